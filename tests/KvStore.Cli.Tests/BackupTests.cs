@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using KvStore.Cli.Backups;
+using KvStore.Cli.Backups.Storage;
 using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
@@ -53,17 +54,17 @@ public sealed class BackupTests(SingleNode node) : IClassFixture<SingleNode>, ID
     public async Task One_that_was_stopped_is_gone_on_with()
     {
         var folder = await CreateAsync(encrypted: true);
-        var whole = folder.ReadManifest(BackupKey.ReadFile(KeyFile));
+        var whole = await folder.ReadManifestAsync(BackupKey.ReadFile(KeyFile), default);
         var kept = whole.Files.Take(3).ToList();
         var ranges = whole.Ranges.Select((range, i) => i < 2 ? range : range with { Complete = false }).ToList();
         var key = folder.Open(whole, BackupKey.ReadFile(KeyFile));
         File.Delete(folder.PathOf("manifest.json"));
-        folder.WriteProgress(whole with { Finished = null, Ranges = ranges, Files = kept }, key);
+        await folder.WriteProgressAsync(whole with { Finished = null, Ranges = ranges, Files = kept }, key, default);
         Assert.Contains("unfinished", (await RunAsync("list", Backups)).Output, StringComparison.Ordinal);
 
         var (code, output, error) = await RunAsync("create", Backups, "--key-file", KeyFile);
         Assert.Equal((0, folder.Path + "\n", $"kvctl: going on with {folder.Path}\n"), (code, output, error));
-        var after = folder.ReadManifest(BackupKey.ReadFile(KeyFile));
+        var after = await folder.ReadManifestAsync(BackupKey.ReadFile(KeyFile), default);
         Assert.Equal(kept, after.Files.Take(3));
         Assert.Equal(whole.Keys, after.Keys);
         Assert.Equal(whole.Ranges.Select(range => range.Revision), after.Ranges.Select(range => range.Revision));
@@ -110,7 +111,7 @@ public sealed class BackupTests(SingleNode node) : IClassFixture<SingleNode>, ID
         string[] key = encrypted ? ["--key-file", KeyFile] : [];
         var (code, output, error) = await RunAsync(["create", Backups, .. key]);
         Assert.Equal((0, ""), (code, error));
-        return new BackupFolder(output.TrimEnd('\n'));
+        return new BackupFolder(new DirectoryStorage(output.TrimEnd('\n')), "");
     }
 
     private async Task<(int Code, string Output, string Error)> RunAsync(params string[] arguments)

@@ -13,8 +13,8 @@ namespace KvStore.Cli.Backups;
 internal sealed class BackupCreation(KvClient client, BackupFolder folder, BackupManifest begun, BackupKey? key,
     TimeProvider time)
 {
-    /// <summary>What is lost at most when a backup is stopped.</summary>
-    private const long TextBytesMax = 64 << 20;
+    /// <summary>What is lost at most when a backup is stopped, and what a file takes of memory.</summary>
+    private const long TextBytesMax = 16 << 20;
 
     private readonly BackupFileReader _files = new(folder, key);
     private BackupManifest _manifest = begun;
@@ -38,7 +38,7 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
         await WriteLeasesAsync(cancellationToken).ConfigureAwait(false);
         var leaseNumber = await FindLeaseNumberAsync(map, cancellationToken).ConfigureAwait(false);
         _manifest = _manifest with { Finished = time.GetUtcNow(), LeaseNumber = leaseNumber };
-        folder.Finish(_manifest, key);
+        await folder.FinishAsync(_manifest, key, cancellationToken).ConfigureAwait(false);
         return _manifest;
     }
 
@@ -63,8 +63,8 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
         {
             var given = _manifest.Files.Where(file => file.Range == range.Range).ToList();
             _manifest.Files.RemoveAll(given.Contains);
-            Note(index, range with { Revision = 0 });
-            foreach (var file in given) File.Delete(folder.PathOf(file.Name));
+            await NoteAsync(index, range with { Revision = 0 }, cancellationToken).ConfigureAwait(false);
+            foreach (var file in given) await folder.DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -95,8 +95,8 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
                 bytes += length;
                 await pace.DoneAsync(length, cancellationToken).ConfigureAwait(false);
             }
-            Keep(writer, range.Range, keys);
-            Note(index, range with { Complete = !more });
+            await KeepAsync(writer, range.Range, keys, cancellationToken).ConfigureAwait(false);
+            await NoteAsync(index, range with { Complete = !more }, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -105,7 +105,7 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
     {
         if (_manifest.Files.LastOrDefault(file => file.Range == range.Range) is not { } last) return default;
         KvBytes end = default;
-        await using var text = _files.Open(last);
+        await using var text = await _files.OpenAsync(last, cancellationToken).ConfigureAwait(false);
         await foreach (var entry in new EntryReader(text, KeyEncoding.Utf8).ReadAsync(cancellationToken)
             .ConfigureAwait(false))
             end = KvRange.Single(entry.Key).End;
@@ -131,7 +131,7 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
                 count++;
             }
         }
-        Keep(writer, 0, count);
+        await KeepAsync(writer, 0, count, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Each group numbers its leases: a new one tells how far it is.</summary>
@@ -168,15 +168,15 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
         }
     }
 
-    private void Keep(BackupFileWriter writer, ulong range, long count)
+    private async Task KeepAsync(BackupFileWriter writer, ulong range, long count, CancellationToken cancellationToken)
     {
-        if (count > 0) _manifest.Files.Add(writer.Complete(range, count));
-        else writer.Discard();
+        if (count > 0)
+            _manifest.Files.Add(await writer.CompleteAsync(range, count, cancellationToken).ConfigureAwait(false));
     }
 
-    private void Note(int index, BackupRange range)
+    private Task NoteAsync(int index, BackupRange range, CancellationToken cancellationToken)
     {
         _manifest.Ranges[index] = range;
-        folder.WriteProgress(_manifest, key);
+        return folder.WriteProgressAsync(_manifest, key, cancellationToken);
     }
 }

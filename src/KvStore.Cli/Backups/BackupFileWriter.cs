@@ -1,23 +1,22 @@
 using System.IO.Compression;
-using KvStore.Cli.Streams;
+using System.Security.Cryptography;
 
 namespace KvStore.Cli.Backups;
 
 /// <summary>One file of a backup: compressed lines, encrypted when there is a key.</summary>
 internal sealed class BackupFileWriter : IDisposable
 {
-    private readonly FileStream _file;
-    private readonly HashingStream _hash;
+    private readonly BackupFolder _folder;
+    private readonly MemoryStream _content = new();
     private readonly EncryptingStream? _cipher;
     private readonly GZipStream _zip;
 
     public BackupFileWriter(BackupFolder folder, string name, BackupKey? key)
     {
         Name = name;
-        _file = new FileStream(folder.PathOf(name), FileMode.Create, FileAccess.Write, FileShare.Read, 1 << 16);
-        _hash = new HashingStream(_file);
-        _cipher = key is null ? null : new EncryptingStream(_hash, key);
-        _zip = new GZipStream((Stream?)_cipher ?? _hash, CompressionLevel.Fastest, leaveOpen: true);
+        _folder = folder;
+        _cipher = key is null ? null : new EncryptingStream(_content, key);
+        _zip = new GZipStream((Stream?)_cipher ?? _content, CompressionLevel.Fastest, leaveOpen: true);
         Lines = new BufferedStream(_zip, 1 << 16);
     }
 
@@ -26,23 +25,21 @@ internal sealed class BackupFileWriter : IDisposable
     /// <summary>Takes the text.</summary>
     public Stream Lines { get; }
 
-    /// <summary>Brings the file to the disk. Without this it is left as it is.</summary>
-    public BackupFile Complete(ulong range, long keys)
+    /// <summary>Brings the file to the storage. Without this there is no such file.</summary>
+    public async Task<BackupFile> CompleteAsync(ulong range, long keys, CancellationToken cancellationToken)
     {
-        Lines.Flush();
-        _zip.Dispose();
+        await Lines.DisposeAsync().ConfigureAwait(false);
         _cipher?.Complete();
-        DurableFiles.Sync(_file);
-        return new BackupFile(Name, range, keys, _hash.Written, _hash.Sha256);
+        var content = _content.GetBuffer().AsMemory(0, (int)_content.Length);
+        await _folder.WriteFileAsync(Name, content, cancellationToken).ConfigureAwait(false);
+        var hash = Convert.ToHexStringLower(SHA256.HashData(content.Span));
+        return new BackupFile(Name, range, keys, content.Length, hash);
     }
-
-    /// <summary>Nothing was written: there is no such file.</summary>
-    public void Discard() => File.Delete(_file.Name);
 
     public void Dispose()
     {
+        _zip.Dispose();
         _cipher?.Dispose();
-        _hash.Dispose();
-        _file.Dispose();
+        _content.Dispose();
     }
 }

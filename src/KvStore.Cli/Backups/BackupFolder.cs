@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using KvStore.Cli.Streams;
+using KvStore.Cli.Backups.Storage;
 
 namespace KvStore.Cli.Backups;
 
@@ -10,65 +10,92 @@ namespace KvStore.Cli.Backups;
 /// The folder of one backup, named after when it was begun. It is whole when it has a manifest, which is written last;
 /// until then another file says how far it is.
 /// </summary>
-internal sealed class BackupFolder(string path)
+/// <param name="storage">Where it is.</param>
+/// <param name="folder">Its name there; "": the storage is the backup's own folder.</param>
+internal sealed class BackupFolder(IBackupStorage storage, string folder)
 {
     private const string ManifestName = "manifest.json";
     private const string ProgressName = "unfinished.json";
     private const string NameFormat = "yyyyMMdd'T'HHmmss.fff'Z'";
 
-    public string Path => path;
+    public string Path => storage.PathOf(folder);
 
-    public string Name => System.IO.Path.GetFileName(path);
+    public string Name => System.IO.Path.GetFileName(Path);
 
-    public bool IsWhole => File.Exists(PathOf(ManifestName));
+    public string PathOf(string file) => storage.PathOf(NameOf(file));
 
-    public string PathOf(string file) => System.IO.Path.Combine(path, file);
-
-    /// <summary>The backups in a folder, oldest first.</summary>
-    /// <exception cref="IOException">There is no such folder.</exception>
-    public static List<BackupFolder> In(string directory) =>
-        [.. Directory.EnumerateDirectories(directory).Order(StringComparer.Ordinal)
-            .Select(found => new BackupFolder(found))
-            .Where(found => found.IsWhole || File.Exists(found.PathOf(ProgressName)))];
+    /// <summary>The backups in a storage, oldest first.</summary>
+    /// <exception cref="CommandException">There is no such place.</exception>
+    public static async Task<List<BackupFolder>> InAsync(IBackupStorage storage, CancellationToken cancellationToken)
+    {
+        var listing = await storage.ListAsync("", cancellationToken).ConfigureAwait(false)
+            ?? throw new CommandException(ExitCode.NotFound, $"there is no {storage.PathOf("")}");
+        var backups = new List<BackupFolder>();
+        foreach (var found in listing.Folders.Select(name => new BackupFolder(storage, name)))
+            if (await found.IsWholeAsync(cancellationToken).ConfigureAwait(false)
+                || await found.FindFileAsync(ProgressName, cancellationToken).ConfigureAwait(false) is not null)
+                backups.Add(found);
+        return backups;
+    }
 
     /// <summary>The backup that a user names: its own folder, or the newest whole one in the folder of all.</summary>
     /// <exception cref="CommandException">There is none.</exception>
-    public static BackupFolder Find(string directory)
+    public static async Task<BackupFolder> FindAsync(IBackupStorage storage, CancellationToken cancellationToken)
     {
-        var named = new BackupFolder(System.IO.Path.TrimEndingDirectorySeparator(directory));
-        if (named.IsWhole) return named;
-        if (!Directory.Exists(directory)) throw new CommandException(ExitCode.NotFound, $"there is no {directory}");
-        return In(directory).LastOrDefault(found => found.IsWhole)
-            ?? throw new CommandException(ExitCode.NotFound, $"there is no finished backup in {directory}");
+        var named = new BackupFolder(storage, "");
+        if (await named.IsWholeAsync(cancellationToken).ConfigureAwait(false)) return named;
+        foreach (var found in Enumerable.Reverse(await InAsync(storage, cancellationToken).ConfigureAwait(false)))
+            if (await found.IsWholeAsync(cancellationToken).ConfigureAwait(false)) return found;
+        throw new CommandException(ExitCode.NotFound, $"there is no finished backup in {named.Path}");
     }
 
-    public static BackupFolder Create(string directory, DateTimeOffset now)
+    public static BackupFolder New(IBackupStorage storage, DateTimeOffset now) =>
+        new(storage, now.UtcDateTime.ToString(NameFormat, CultureInfo.InvariantCulture));
+
+    public async Task<bool> IsWholeAsync(CancellationToken cancellationToken) =>
+        await FindFileAsync(ManifestName, cancellationToken).ConfigureAwait(false) is not null;
+
+    /// <inheritdoc cref="IBackupStorage.ClaimAsync"/>
+    public Task<IAsyncDisposable> ClaimAsync(CancellationToken cancellationToken) =>
+        storage.ClaimAsync(folder, cancellationToken);
+
+    /// <exception cref="CommandException">It is missing.</exception>
+    public async Task<byte[]> ReadFileAsync(string file, CancellationToken cancellationToken) =>
+        await storage.ReadAsync(NameOf(file), cancellationToken).ConfigureAwait(false)
+        ?? throw new CommandException(ExitCode.Error, $"{PathOf(file)} is missing");
+
+    /// <summary>Writes a file that no manifest names yet; a backup that was stopped may have left one.</summary>
+    public async Task WriteFileAsync(string file, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
     {
-        var folder =
-            new BackupFolder(
-                System.IO.Path.Combine(directory,
-                    now.UtcDateTime.ToString(NameFormat, CultureInfo.InvariantCulture)));
-        Directory.CreateDirectory(folder.Path);
-        return folder;
+        await DeleteFileAsync(file, cancellationToken).ConfigureAwait(false);
+        await storage.CreateAsync(NameOf(file), content, cancellationToken).ConfigureAwait(false);
     }
+
+    public Task DeleteFileAsync(string file, CancellationToken cancellationToken) =>
+        storage.DeleteAsync(NameOf(file), cancellationToken);
 
     /// <summary>Null: there is none, since the backup is whole.</summary>
     /// <exception cref="CommandException">It is damaged.</exception>
-    public (BackupManifest Manifest, DateTimeOffset Written)? ReadProgress() =>
-        !IsWhole && File.Exists(PathOf(ProgressName))
-            ? (Read(ProgressName, null), File.GetLastWriteTimeUtc(PathOf(ProgressName))) : null;
+    public async Task<(BackupManifest Manifest, DateTimeOffset Written)?> ReadProgressAsync(
+        CancellationToken cancellationToken) =>
+        !await IsWholeAsync(cancellationToken).ConfigureAwait(false)
+        && await FindFileAsync(ProgressName, cancellationToken).ConfigureAwait(false) is { } file
+            ? (await ReadAsync(ProgressName, null, cancellationToken).ConfigureAwait(false), file.Written) : null;
 
     /// <param name="given">The user's key; null: only what an encrypted backup says openly is asked for.</param>
+    /// <param name="cancellationToken">Stops it.</param>
     /// <exception cref="CommandException">It is damaged, of a newer format, or the key is another one.</exception>
-    public BackupManifest ReadManifest(byte[]? given) => Read(ManifestName, given);
+    public Task<BackupManifest> ReadManifestAsync(byte[]? given, CancellationToken cancellationToken) =>
+        ReadAsync(ManifestName, given, cancellationToken);
 
-    public void WriteProgress(BackupManifest manifest, BackupKey? key) => Write(ProgressName, manifest, key);
+    public Task WriteProgressAsync(BackupManifest manifest, BackupKey? key, CancellationToken cancellationToken) =>
+        storage.ReplaceAsync(NameOf(ProgressName), Seal(manifest, key), cancellationToken);
 
     /// <summary>From here on the backup is whole.</summary>
-    public void Finish(BackupManifest manifest, BackupKey? key)
+    public async Task FinishAsync(BackupManifest manifest, BackupKey? key, CancellationToken cancellationToken)
     {
-        Write(ManifestName, manifest, key);
-        File.Delete(PathOf(ProgressName));
+        await storage.CreateAsync(NameOf(ManifestName), Seal(manifest, key), cancellationToken).ConfigureAwait(false);
+        await DeleteFileAsync(ProgressName, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>The key of the backup's files; null: they are not encrypted.</summary>
@@ -76,39 +103,38 @@ internal sealed class BackupFolder(string path)
     public BackupKey? Open(BackupManifest manifest, byte[]? given)
     {
         if (manifest.Key is null) return null;
-        if (given is null) throw new CommandException(ExitCode.Usage, $"{path} is encrypted: give --key-file");
+        if (given is null) throw new CommandException(ExitCode.Usage, $"{Path} is encrypted: give --key-file");
         return BackupKey.Open(manifest.Key, given)
-            ?? throw new CommandException(ExitCode.Usage, $"{path} is encrypted with another key");
+            ?? throw new CommandException(ExitCode.Usage, $"{Path} is encrypted with another key");
     }
 
     /// <summary>Removes the backup; the manifest first, so that what is left of it passes for none.</summary>
-    public void Delete()
+    public async Task DeleteAsync(CancellationToken cancellationToken)
     {
-        File.Delete(PathOf(ManifestName));
-        Directory.Delete(path, recursive: true);
+        await DeleteFileAsync(ManifestName, cancellationToken).ConfigureAwait(false);
+        foreach (var file in (await storage.ListAsync(folder, cancellationToken).ConfigureAwait(false))?.Files ?? [])
+            await DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);
     }
 
-    private void Write(string name, BackupManifest manifest, BackupKey? key)
+    private string NameOf(string file) => folder == "" ? file : $"{folder}/{file}";
+
+    private Task<StoredFile?> FindFileAsync(string file, CancellationToken cancellationToken) =>
+        storage.FindAsync(NameOf(file), cancellationToken);
+
+    private static byte[] Seal(BackupManifest manifest, BackupKey? key)
     {
         var text = JsonSerializer.SerializeToUtf8Bytes(manifest, BackupJson.Default.BackupManifest);
         var seal = $",\"sha256\":\"{Convert.ToHexStringLower(SHA256.HashData(text))}\""
             + (key is null ? "}" : $",\"hmac\":\"{key.Sign(text)}\"}}");
-        var temporary = PathOf(name + ".new");
-        using (var file = new FileStream(temporary, FileMode.Create, FileAccess.Write))
-        {
-            file.Write("{\"manifest\":"u8);
-            file.Write(text);
-            file.Write(Encoding.ASCII.GetBytes(seal));
-            DurableFiles.Sync(file);
-        }
-        DurableFiles.Rename(temporary, PathOf(name));
+        return [.. "{\"manifest\":"u8, .. text, .. Encoding.ASCII.GetBytes(seal)];
     }
 
-    private BackupManifest Read(string name, byte[]? given)
+    private async Task<BackupManifest> ReadAsync(string name, byte[]? given, CancellationToken cancellationToken)
     {
+        var content = await ReadFileAsync(name, cancellationToken).ConfigureAwait(false);
         try
         {
-            using var json = JsonDocument.Parse(File.ReadAllBytes(PathOf(name)));
+            using var json = JsonDocument.Parse(content);
             var text = Encoding.UTF8.GetBytes(json.RootElement.GetProperty("manifest").GetRawText());
             if (json.RootElement.GetProperty("sha256").GetString() != Convert.ToHexStringLower(SHA256.HashData(text)))
                 throw Damaged(name);

@@ -1,10 +1,11 @@
+using KvStore.Cli.Backups.Storage;
 using KvStore.Client;
 
 namespace KvStore.Cli.Backups;
 
 /// <summary>A backup that is being taken: a new one, or one that was stopped. No other kvctl works on it.</summary>
-internal sealed record BackupStart(BackupFolder Folder, BackupManifest Manifest, BackupKey? Key, FileStream Hold)
-    : IDisposable
+internal sealed record BackupStart(BackupFolder Folder, BackupManifest Manifest, BackupKey? Key, IAsyncDisposable Hold)
+    : IAsyncDisposable
 {
     /// <summary>
     /// So long after it was stopped a backup is gone on with. One that has waited for longer would be of very different
@@ -12,49 +13,39 @@ internal sealed record BackupStart(BackupFolder Folder, BackupManifest Manifest,
     /// </summary>
     private static readonly TimeSpan GoneOnWithin = TimeSpan.FromHours(1);
 
-    /// <param name="directory">Where backups are kept.</param>
+    /// <param name="storage">Where backups are kept.</param>
     /// <param name="map">The cluster.</param>
     /// <param name="keyspaces">Null: all.</param>
     /// <param name="given">The user's key; null: the files are not encrypted.</param>
     /// <param name="now">The time.</param>
+    /// <param name="cancellationToken">Stops it.</param>
     /// <exception cref="CommandException">There is no such keyspace, or another kvctl is at it.</exception>
-    public static BackupStart In(string directory, KvClusterMap map, string[]? keyspaces, byte[]? given,
-        DateTimeOffset now)
+    public static async Task<BackupStart> InAsync(IBackupStorage storage, KvClusterMap map, string[]? keyspaces,
+        byte[]? given, DateTimeOffset now, CancellationToken cancellationToken)
     {
         if (keyspaces?.FirstOrDefault(name => map.Ranges.All(place => place.Keyspace != name)) is { } unknown)
             throw new CommandException(ExitCode.NotFound, $"there is no keyspace '{unknown}'");
         var ranges =
             map.Ranges.Where(place => keyspaces is null || keyspaces.Contains(place.Keyspace)).Select(
                 place => new BackupRange(place.Id, place.Keyspace, 0, default, false)).ToList();
-        Directory.CreateDirectory(directory);
-        foreach (var folder in BackupFolder.In(directory))
+        var listing = await storage.ListAsync("", cancellationToken).ConfigureAwait(false);
+        foreach (var folder in (listing?.Folders ?? []).Select(name => new BackupFolder(storage, name)))
         {
-            if (folder.ReadProgress() is not { } stopped || now - stopped.Written > GoneOnWithin
+            if (await folder.ReadProgressAsync(cancellationToken).ConfigureAwait(false) is not { } stopped
+                || now - stopped.Written > GoneOnWithin
                 || stopped.Manifest.ClusterId != map.ClusterId
                 || !stopped.Manifest.Ranges.Select(range => range.Range).SequenceEqual(ranges.Select(r => r.Range))
                 || stopped.Manifest.Key is null != given is null)
                 continue;
-            return new BackupStart(folder, stopped.Manifest, folder.Open(stopped.Manifest, given), Claim(folder));
+            return new BackupStart(folder, stopped.Manifest, folder.Open(stopped.Manifest, given),
+                await folder.ClaimAsync(cancellationToken).ConfigureAwait(false));
         }
         var key = given is null ? null : BackupKey.New(given);
         var begun =
             new BackupManifest(BackupManifest.CurrentFormat, map.ClusterId, now, null, key?.Wrapped, 0, ranges, []);
-        var created = BackupFolder.Create(directory, now);
-        return new BackupStart(created, begun, key, Claim(created));
+        var created = BackupFolder.New(storage, now);
+        return new BackupStart(created, begun, key, await created.ClaimAsync(cancellationToken).ConfigureAwait(false));
     }
 
-    public void Dispose() => Hold.Dispose();
-
-    private static FileStream Claim(BackupFolder folder)
-    {
-        try
-        {
-            return new FileStream(folder.PathOf("lock"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None,
-                bufferSize: 1, FileOptions.DeleteOnClose);
-        }
-        catch (IOException)
-        {
-            throw new CommandException(ExitCode.Error, $"another kvctl is at {folder.Path}");
-        }
-    }
+    public ValueTask DisposeAsync() => Hold.DisposeAsync();
 }

@@ -118,7 +118,7 @@ internal sealed class Restoration(KvClient client, BackupFolder folder, BackupMa
     {
         foreach (var file in manifest.Files.Where(file => file.Range == 0))
         {
-            using var text = new StreamReader(_files.Open(file));
+            using var text = new StreamReader(await _files.OpenAsync(file, cancellationToken).ConfigureAwait(false));
             while (await text.ReadLineAsync(cancellationToken).ConfigureAwait(false) is { } line)
             {
                 var lease = JsonSerializer.Deserialize(line, BackupJson.Default.BackupLease)!;
@@ -130,7 +130,7 @@ internal sealed class Restoration(KvClient client, BackupFolder folder, BackupMa
     private async Task RestoreAsync(BackupFile file, string keyspace, EntryWriter writer,
         CancellationToken cancellationToken)
     {
-        await using var text = _files.Open(file);
+        await using var text = await _files.OpenAsync(file, cancellationToken).ConfigureAwait(false);
         await foreach (var entry in new EntryReader(text, KeyEncoding.Utf8).ReadAsync(cancellationToken)
             .ConfigureAwait(false))
         {

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using KvStore.Cli.Backups;
+using KvStore.Cli.Backups.Storage;
 using KvStore.Cli.Output;
 
 namespace KvStore.Cli.Commands;
@@ -72,7 +73,7 @@ internal static class BackupCommand
                 "kvctl backup create backups && kvctl backup list backups");
         command.Add(directory);
         return builder.Runs(command,
-            (parsed, context, _) => Task.FromResult(List(parsed.GetValue(directory)!, context)));
+            (parsed, context, token) => ListAsync(parsed.GetValue(directory)!, context, token));
     }
 
     private static Command Prune(CommandBuilder builder)
@@ -92,8 +93,8 @@ internal static class BackupCommand
         {
             if (result.GetValue(keep) < 1) result.AddError("--keep must be at least 1");
         });
-        return builder.Runs(command, (parsed, context, _) => Task.FromResult(
-            Prune(parsed.GetValue(directory)!, parsed.GetValue(keep), context)));
+        return builder.Runs(command, (parsed, context, token) =>
+            PruneAsync(parsed.GetValue(directory)!, parsed.GetValue(keep), context, token));
     }
 
     private static Command OnOne(CommandBuilder builder, string name, string does,
@@ -104,24 +105,30 @@ internal static class BackupCommand
         var command = CommandBuilder.New(name, does, $"kvctl backup create backups && kvctl backup {name} backups");
         command.Add(directory);
         command.Add(keyFile);
-        return builder.Runs(command,
-            (parsed, context, token) => run(BackupFolder.Find(parsed.GetValue(directory)!), ReadKey(parsed, keyFile),
-                context, token));
+        return builder.Runs(command, async (parsed, context, token) =>
+        {
+            using var storage = BackupStorage.At(parsed.GetValue(directory)!, context.Console);
+            var folder = await BackupFolder.FindAsync(storage, token).ConfigureAwait(false);
+            return await run(folder, ReadKey(parsed, keyFile), context, token).ConfigureAwait(false);
+        });
     }
 
     internal static async Task<ExitCode> CreateAsync(CreateOptions options, CommandContext context,
         CancellationToken cancellationToken)
     {
         Waiting.Silenced = true;
+        using var storage = BackupStorage.At(options.Directory, context.Console);
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        using var start =
-            BackupStart.In(options.Directory, map, options.Keyspaces, options.Key, DateTimeOffset.UtcNow);
+        await using var start =
+            await BackupStart.InAsync(storage, map, options.Keyspaces, options.Key, DateTimeOffset.UtcNow,
+                cancellationToken).ConfigureAwait(false);
         var folder = start.Folder;
         if (start.Manifest.Files.Count > 0) context.Console.Error.WriteLine($"kvctl: going on with {folder.Path}");
+        BackupManifest? done = null;
         try
         {
-            var done =
+            done =
                 await new BackupCreation(client, folder, start.Manifest, start.Key, TimeProvider.System).RunAsync(
                     options.BytesPerSecondMax, line => context.Console.Error.WriteLine($"kvctl: {line}"),
                     cancellationToken).ConfigureAwait(false);
@@ -130,26 +137,36 @@ internal static class BackupCommand
         }
         finally
         {
-            if (!folder.IsWhole)
+            if (done is null)
                 context.Console.Error.WriteLine(
                     $"kvctl: {folder.Path} is not finished; the same command goes on with it within an hour");
         }
     }
 
-    internal static ExitCode List(string directory, CommandContext context)
+    internal static async Task<ExitCode> ListAsync(string place, CommandContext context,
+        CancellationToken cancellationToken)
     {
-        context.Print(CommandResult.List(["backup", "state", "started", "finished", "keys", "bytes", "keyspaces"],
-            BackupFolder.In(directory).Select(folder => Row(folder, folder.ReadProgress()?.Manifest
-                ?? folder.ReadManifest(null)))));
+        using var storage = BackupStorage.At(place, context.Console);
+        var rows = new List<object?[]>();
+        foreach (var folder in await BackupFolder.InAsync(storage, cancellationToken).ConfigureAwait(false))
+            rows.Add(Row(folder, (await folder.ReadProgressAsync(cancellationToken).ConfigureAwait(false))?.Manifest
+                ?? await folder.ReadManifestAsync(null, cancellationToken).ConfigureAwait(false)));
+        context.Print(
+            CommandResult.List(["backup", "state", "started", "finished", "keys", "bytes", "keyspaces"], rows));
         return ExitCode.Ok;
     }
 
-    internal static ExitCode Prune(string directory, int keep, CommandContext context)
+    internal static async Task<ExitCode> PruneAsync(string place, int keep, CommandContext context,
+        CancellationToken cancellationToken)
     {
-        var backups = BackupFolder.In(directory);
-        var first = backups.Where(folder => folder.IsWhole).SkipLast(keep - 1).LastOrDefault();
+        using var storage = BackupStorage.At(place, context.Console);
+        var backups = await BackupFolder.InAsync(storage, cancellationToken).ConfigureAwait(false);
+        var whole = new List<BackupFolder>();
+        foreach (var folder in backups)
+            if (await folder.IsWholeAsync(cancellationToken).ConfigureAwait(false)) whole.Add(folder);
+        var first = whole.SkipLast(keep - 1).LastOrDefault();
         var old = backups.TakeWhile(folder => folder != first && first is not null).ToList();
-        foreach (var folder in old) folder.Delete();
+        foreach (var folder in old) await folder.DeleteAsync(cancellationToken).ConfigureAwait(false);
         context.Print(
             new CommandResult
             {
@@ -159,17 +176,17 @@ internal static class BackupCommand
         return ExitCode.Ok;
     }
 
-    internal static Task<ExitCode> ShowAsync(BackupFolder folder, byte[]? key, CommandContext context,
+    internal static async Task<ExitCode> ShowAsync(BackupFolder folder, byte[]? key, CommandContext context,
         CancellationToken cancellationToken)
     {
-        var manifest = folder.ReadManifest(key);
+        var manifest = await folder.ReadManifestAsync(key, cancellationToken).ConfigureAwait(false);
         context.Print(CommandResult.List(["keyspace", "range", "at", "revision", "keys", "bytes"],
             manifest.Ranges.Select(range => new object?[]
         {
             range.Keyspace, range.Range, Show(range.At), range.Revision, Sum(range, file => file.Keys),
             Sum(range, file => file.Bytes),
         })));
-        return Task.FromResult(ExitCode.Ok);
+        return ExitCode.Ok;
 
         long Sum(BackupRange range, Func<BackupFile, long> count) =>
             manifest.Files.Where(file => file.Range == range.Range).Sum(count);
@@ -178,7 +195,7 @@ internal static class BackupCommand
     internal static async Task<ExitCode> VerifyAsync(BackupFolder folder, byte[]? key, CommandContext context,
         CancellationToken cancellationToken)
     {
-        var manifest = folder.ReadManifest(key);
+        var manifest = await folder.ReadManifestAsync(key, cancellationToken).ConfigureAwait(false);
         var files = new BackupFileReader(folder, null);
         foreach (var file in manifest.Files) await files.CheckAsync(file, cancellationToken).ConfigureAwait(false);
         context.Print(Describe(folder, manifest));

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using KvStore.Cli.Backups;
+using KvStore.Cli.Backups.Storage;
 using KvStore.Cli.Output;
 using KvStore.Client;
 
@@ -40,7 +41,7 @@ internal static class RestoreCommand
                 && (result.GetValue(instead) is not null || result.GetValue(into) is not null))
                 result.AddError("--as and --into say where keys of --prefix go: give it, too");
         });
-        return builder.Runs(command, (parsed, context, token) =>
+        return builder.Runs(command, async (parsed, context, token) =>
         {
             var target = RestoreTarget.WholeCluster;
             if (parsed.GetValue(prefix) is { } beginning)
@@ -48,8 +49,9 @@ internal static class RestoreCommand
                     new RestoreTarget(context.Keyspace, context.Keys.Read(beginning),
                         parsed.GetValue(into) ?? context.Keyspace,
                         context.Keys.Read(parsed.GetValue(instead) ?? beginning));
-            return RunAsync(BackupFolder.Find(parsed.GetValue(directory)!), target,
-                BackupCommand.ReadKey(parsed, keyFile), context, token);
+            using var storage = BackupStorage.At(parsed.GetValue(directory)!, context.Console);
+            return await RunAsync(await BackupFolder.FindAsync(storage, token).ConfigureAwait(false), target,
+                BackupCommand.ReadKey(parsed, keyFile), context, token).ConfigureAwait(false);
         });
     }
 
@@ -57,7 +59,7 @@ internal static class RestoreCommand
         CommandContext context, CancellationToken cancellationToken)
     {
         Waiting.Silenced = true;
-        var manifest = folder.ReadManifest(given);
+        var manifest = await folder.ReadManifestAsync(given, cancellationToken).ConfigureAwait(false);
         var key = folder.Open(manifest, given);
         await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Session)
             .ConfigureAwait(false);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using KvStore.Cli.Output;
@@ -9,10 +10,19 @@ namespace KvStore.Cli.Exchange;
 /// Writes keys for <see cref="EntryLine"/> to read. Bytes that are no UTF-8 become base64 under the field's name with
 /// `_base64`.
 /// </summary>
-internal sealed class EntryLineWriter(Stream output, KeyEncoding keys) : IDisposable
+internal sealed class EntryLineWriter : IDisposable
 {
-    private readonly Utf8JsonWriter _json =
-        new(output, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+    /// <summary>A JSON writer flushes its stream with each line, which would end a compressed block there.</summary>
+    private readonly ArrayBufferWriter<byte> _line = new();
+    private readonly Utf8JsonWriter _json;
+    private readonly Stream _output;
+    private readonly KeyEncoding _keys;
+
+    public EntryLineWriter(Stream output, KeyEncoding keys)
+    {
+        (_output, _keys) = (output, keys);
+        _json = new(_line, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+    }
 
     /// <param name="keyspace">Null: it is not named.</param>
     /// <param name="entry">The key.</param>
@@ -21,14 +31,16 @@ internal sealed class EntryLineWriter(Stream output, KeyEncoding keys) : IDispos
     {
         _json.WriteStartObject();
         if (keyspace is not null) _json.WriteString("keyspace", keyspace);
-        JsonPrinter.WriteBytes(_json, "key", keys.Write(entry.Key).Span);
+        JsonPrinter.WriteBytes(_json, "key", _keys.Write(entry.Key).Span);
         JsonPrinter.WriteBytes(_json, "value", entry.Value.Span);
         if (version != 0) _json.WriteNumber("version", version);
         if (!entry.Lease.IsNone) _json.WriteString("lease", entry.Lease.ToString());
         _json.WriteEndObject();
         _json.Flush();
         _json.Reset();
-        output.WriteByte((byte)'\n');
+        _line.Write("\n"u8);
+        _output.Write(_line.WrittenSpan);
+        _line.ResetWrittenCount();
     }
 
     public void Dispose() => _json.Dispose();

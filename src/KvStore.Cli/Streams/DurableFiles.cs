@@ -12,12 +12,21 @@ internal static class DurableFiles
         Require(DescriptorCalls.Sync((int)file.SafeFileHandle.DangerousGetHandle()), file.Name);
     }
 
-    /// <summary>Gives a file a name, which stays when the machine loses its power.</summary>
-    /// <exception cref="IOException">It may not.</exception>
-    public static void Rename(string path, string name)
+    /// <summary>Makes a folder and those above it, which stay when the machine loses its power.</summary>
+    /// <exception cref="IOException">They may not.</exception>
+    public static void CreateFolder(string folder)
     {
-        File.Move(path, name, overwrite: true);
-        var folder = Path.GetDirectoryName(Path.GetFullPath(name))!;
+        if (Directory.Exists(folder)) return;
+        var above = Path.GetDirectoryName(Path.GetFullPath(folder))!;
+        CreateFolder(above);
+        Directory.CreateDirectory(folder);
+        SyncFolder(above);
+    }
+
+    /// <summary>The names in a folder stay as they are when the machine loses its power.</summary>
+    /// <exception cref="IOException">They may not.</exception>
+    public static void SyncFolder(string folder)
+    {
         var descriptor = DescriptorCalls.Open(folder, DescriptorCalls.ReadOnly);
         Require(descriptor, folder);
         try
