@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
 namespace KvStore.Cli.Tests;
@@ -81,6 +82,38 @@ public sealed class CertificateTests : IDisposable
         Assert.False(File.Exists(Path.Combine(_directory, "node-2.key")));
     }
 
+    [Fact]
+    public async Task An_authority_that_was_just_made_elsewhere_signs_with_RSA()
+    {
+        using var key = RSA.Create(2048);
+        var request = new CertificateRequest("CN=Firm", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        await File.WriteAllTextAsync(Path.Combine(_directory, "ca.key"), key.ExportPkcs8PrivateKeyPem());
+        WriteAuthority();
+        await Refuses("create node 1 --cluster shop", 1, "ca.crt is not an authority's certificate");
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
+        WriteAuthority();
+        await Make("create node 1 --cluster shop");
+        using var node = Read("node-1");
+        Assert.True(Leads(node, "1.3.6.1.5.5.7.3.1"));
+
+        void WriteAuthority()
+        {
+            var now = DateTimeOffset.UtcNow;
+            using var authority = request.CreateSelfSigned(now.AddMinutes(-1), now.AddDays(9));
+            File.WriteAllText(Path.Combine(_directory, "ca.crt"), authority.ExportCertificatePem());
+        }
+    }
+
+    [Fact]
+    public async Task A_renewal_needs_no_old_key()
+    {
+        await Make("create ca");
+        await Make("create node 1");
+        File.Delete(Path.Combine(_directory, "node-1.key"));
+        await Make("renew");
+        Assert.True(File.Exists(Path.Combine(_directory, "node-1.key")));
+    }
+
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     private async Task Make(string command)
@@ -114,7 +147,7 @@ public sealed class CertificateTests : IDisposable
         chain.ChainPolicy.CustomTrustStore.Add(authority);
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         chain.ChainPolicy.DisableCertificateDownloads = true;
-        chain.ChainPolicy.ApplicationPolicy.Add(new System.Security.Cryptography.Oid(usage));
+        chain.ChainPolicy.ApplicationPolicy.Add(new Oid(usage));
         return chain.Build(certificate);
     }
 }

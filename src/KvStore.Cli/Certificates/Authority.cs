@@ -26,6 +26,8 @@ internal sealed partial class Authority : IDisposable
         _files = files;
         _cluster = cluster;
         _certificate = files.Read();
+        if (!_certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(basic => basic.CertificateAuthority))
+            throw new CommandException(ExitCode.Error, $"{files.Certificate} is not an authority's certificate");
     }
 
     public static X509Certificate2 Create(string directory, string cluster, int days)
@@ -75,7 +77,7 @@ internal sealed partial class Authority : IDisposable
     /// <summary>The same names and usages with a new key and a new end.</summary>
     public X509Certificate2 Renew(CertificateFiles files, int days)
     {
-        using var old = files.Read();
+        using var old = files.ReadWithoutKey();
         return Sign(files, old.SubjectName,
             old.Extensions.Where(extension => extension.Oid!.Value is Names or ExtendedUsage), days);
     }
@@ -100,15 +102,22 @@ internal sealed partial class Authority : IDisposable
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
         foreach (var extension in extensions) request.CertificateExtensions.Add(extension);
-        request.CertificateExtensions.Add(
-            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(_certificate, true, false));
+        foreach (var signer in _certificate.Extensions.OfType<X509SubjectKeyIdentifierExtension>())
+            request.CertificateExtensions.Add(
+                X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(signer));
         var now = DateTimeOffset.UtcNow;
         if (now >= _certificate.NotAfter)
             throw new CommandException(ExitCode.Error, $"{_files.Certificate} ended on {_certificate.NotAfter:yyyy-MM-dd}");
         var end = EndFor(files.Name, now, days);
         if (end > _certificate.NotAfter) end = _certificate.NotAfter;
-        var certificate =
-            request.Create(_certificate, now - ClockDifference, end, RandomNumberGenerator.GetBytes(16));
+        using var rsa = _certificate.GetRSAPrivateKey();
+        using var curve = _certificate.GetECDsaPrivateKey();
+        var signature = rsa is not null
+            ? X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1)
+            : X509SignatureGenerator.CreateForECDsa(
+                curve ?? throw new CommandException(ExitCode.Error, $"{_files.Key} is neither for ECDSA nor for RSA"));
+        var certificate = request.Create(_certificate.SubjectName, signature, now - ClockDifference, end,
+            RandomNumberGenerator.GetBytes(16));
         files.Write(certificate, key);
         return certificate;
     }

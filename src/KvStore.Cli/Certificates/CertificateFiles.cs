@@ -36,6 +36,21 @@ internal sealed record CertificateFiles(string Directory, string Name)
         }
     }
 
+    /// <summary>The key may be on its owner's machine alone, or lost.</summary>
+    /// <exception cref="CommandException">It cannot be used.</exception>
+    public X509Certificate2 ReadWithoutKey()
+    {
+        if (!File.Exists(Certificate)) throw new CommandException(ExitCode.Error, $"there is no {Certificate}");
+        try
+        {
+            return X509Certificate2.CreateFromPem(File.ReadAllText(Certificate));
+        }
+        catch (CryptographicException)
+        {
+            throw new CommandException(ExitCode.Error, $"{Certificate} holds no certificate in PEM");
+        }
+    }
+
     /// <summary>Each file is replaced whole; only its owner may read the key.</summary>
     public void Write(X509Certificate2 certificate, ECDsa key)
     {

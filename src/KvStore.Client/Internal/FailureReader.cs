@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
+using KvStore.Protocol.Tls;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
@@ -67,6 +68,9 @@ internal static class FailureReader
     {
         var innermost = call.Status.DebugException;
         while (innermost?.InnerException is { } inner) innermost = inner;
-        return innermost is System.Net.Sockets.SocketException socket ? socket.Message : call.Status.Detail;
+        if (innermost is System.Net.Sockets.SocketException or UntrustedNodeException) return innermost.Message;
+        return call.Status.DebugException
+            is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
+            ? $"it does not answer with TLS; is its setting Tls off? ({innermost!.Message})" : call.Status.Detail;
     }
 }

@@ -25,8 +25,13 @@ internal sealed class ClientTls(CredentialSource? source, Func<X509Certificate2,
         },
         // A resumed connection would not show anew who is on it.
         AllowTlsResume = false,
-        RemoteCertificateValidationCallback = refuse is null ? null : Accepts,
+        RemoteCertificateValidationCallback = refuse is null ? MustFitAddress : Accepts,
     };
+
+    /// <summary>Throws, since that alone carries the reason to the call that fails.</summary>
+    private static bool MustFitAddress(object sender, X509Certificate? certificate, X509Chain? chain,
+        SslPolicyErrors errors) => CertificateCheck.Refusal(certificate, chain, errors) is { } refusal
+        ? throw new UntrustedNodeException(refusal) : true;
 
     private bool Accepts(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
     {

@@ -42,6 +42,9 @@ internal sealed class CredentialSource : IDisposable
         _timer = _time.CreateTimer(_ => Look(), null, Interval, Interval);
     }
 
+    /// <summary>Raised when <see cref="Current"/> has become another.</summary>
+    public event Action? Changed;
+
     public Credentials Current => _current;
 
     /// <summary>
@@ -58,6 +61,7 @@ internal sealed class CredentialSource : IDisposable
                 if (!HeldStill(texts.Digest())) return;
                 _current = Load(texts);
                 TlsLog.Taken(_logger, _current.Certificate?.Subject ?? _files.Authority, _current.Ends);
+                Changed?.Invoke();
             }
             catch (UnreadableException e)
             {
@@ -94,10 +98,12 @@ internal sealed class CredentialSource : IDisposable
     private void WarnOfEnd(Credentials credentials)
     {
         var now = _time.GetUtcNow();
-        if (credentials.Certificate is not { } certificate || now - _warnedAt < TimeSpan.FromDays(1)) return;
+        if (credentials.FirstToEnd is not { } certificate || now - _warnedAt < TimeSpan.FromDays(1)) return;
         var part = (certificate.NotAfter - certificate.NotBefore) * LastPart;
         if (now < certificate.NotAfter - (part < WarningMax ? part : WarningMax)) return;
         _warnedAt = now;
-        TlsLog.Ends(_logger, _files.Certificate, certificate.NotAfter);
+        var ends = certificate.NotAfter.ToUniversalTime();
+        if (certificate.Equals(credentials.Certificate)) TlsLog.Ends(_logger, _files.Certificate, ends);
+        else TlsLog.AuthorityEnds(_logger, certificate.Subject, _files.Certificate, ends);
     }
 }

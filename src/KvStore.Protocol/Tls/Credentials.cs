@@ -22,7 +22,10 @@ internal sealed class Credentials
         Certificate = WithKey(texts, files);
         Identity = CertificateIdentity.Of(Certificate);
         chain.RemoveAt(0);
-        Check(Certificate, chain, files, use, now);
+        Check(Certificate, files.Certificate, use, now);
+        // A client's may come from another authority than the nodes'.
+        FirstToEnd = use.HasFlag(CredentialUse.Server) && _authorities.Count > 0
+            ? WayToAuthority(Certificate, chain, files).MinBy(link => link.NotAfter) : Certificate;
         Context = SslStreamCertificateContext.Create(Certificate, chain, offline: true);
     }
 
@@ -33,8 +36,11 @@ internal sealed class Credentials
 
     public CertificateIdentity? Identity { get; }
 
-    /// <summary>When the certificate ends, or the authority's last one when there is no other.</summary>
-    public DateTimeOffset? Ends => Certificate?.NotAfter
+    /// <summary>Of the certificate and, for a node, those that it rests on: with that one it is of no use.</summary>
+    public X509Certificate2? FirstToEnd { get; }
+
+    /// <summary>When the certificate's use ends, or the authority's last one when there is no other.</summary>
+    public DateTimeOffset? Ends => FirstToEnd?.NotAfter
         ?? (_authorities.Count > 0 ? _authorities.Max(authority => authority.NotAfter) : null);
 
     /// <exception cref="CredentialException">They cannot be used.</exception>
@@ -54,21 +60,28 @@ internal sealed class Credentials
         return policy;
     }
 
-    private void Check(X509Certificate2 certificate, X509Certificate2Collection between, CredentialFiles files,
-        CredentialUse use, DateTimeOffset now)
+    /// <summary>Whether an authority that was accepted once, given in DER, is still among those trusted.</summary>
+    public bool Keeps(byte[] authority) =>
+        _authorities.Count == 0 || _authorities.Any(trusted => trusted.RawDataMemory.Span.SequenceEqual(authority));
+
+    private static void Check(X509Certificate2 certificate, string file, CredentialUse use, DateTimeOffset now)
     {
-        var file = files.Certificate;
-        if (now < certificate.NotBefore) throw new CredentialException($"{file} begins on {certificate.NotBefore:u}");
-        if (now > certificate.NotAfter) throw new CredentialException($"{file} ended on {certificate.NotAfter:u}");
+        DateTimeOffset begins = certificate.NotBefore, ends = certificate.NotAfter;
+        if (now < begins) throw new CredentialException($"{file} begins on {begins:u}");
+        if (now > ends) throw new CredentialException($"{file} ended on {ends:u}");
         if (use.HasFlag(CredentialUse.Server)) MustAllow(certificate, ServerUsage, "servers", file);
         if (use.HasFlag(CredentialUse.Client)) MustAllow(certificate, ClientUsage, "clients", file);
-        // A client's may come from another authority than the nodes'.
-        if (!use.HasFlag(CredentialUse.Server) || _authorities.Count == 0) return;
+    }
+
+    private List<X509Certificate2> WayToAuthority(X509Certificate2 certificate, X509Certificate2Collection between,
+        CredentialFiles files)
+    {
         using var chain = new X509Chain { ChainPolicy = NewPolicy() };
         chain.ChainPolicy.ExtraStore.AddRange(between);
         if (!chain.Build(certificate))
-            throw new CredentialException(
-                $"{file} does not lead to an authority in {files.Authority}: {CertificateCheck.Describe(chain)}");
+            throw new CredentialException($"{files.Certificate} does not lead to an authority in {files.Authority}: "
+                + CertificateCheck.Describe(chain));
+        return [.. chain.ChainElements.Select(link => link.Certificate)];
     }
 
     /// <summary>A certificate that names no usages has all.</summary>

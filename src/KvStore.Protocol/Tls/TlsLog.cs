@@ -12,4 +12,7 @@ internal static partial class TlsLog
 
     [LoggerMessage(3, LogLevel.Warning, "{File} ends on {Ends:u}: renew it (kvctl cert renew).")]
     public static partial void Ends(ILogger logger, string file, DateTime ends);
+
+    [LoggerMessage(4, LogLevel.Warning, "The authority {Subject} of {File} ends on {Ends:u}: change to a new one.")]
+    public static partial void AuthorityEnds(ILogger logger, string subject, string file, DateTime ends);
 }

@@ -26,6 +26,7 @@ internal sealed class NodeTls : IDisposable
                 Path(nameof(options.TlsKeyFile), options.TlsKeyFile));
         _source =
             new CredentialSource(files, CredentialUse.Server | CredentialUse.Client, RefuseOwn, logger);
+        Connections = new TrustedConnections(_source);
 
         string? RefuseOwn(Credentials credentials)
         {
@@ -42,6 +43,8 @@ internal sealed class NodeTls : IDisposable
 
     /// <summary>Whether plain text is refused.</summary>
     public bool Required { get; }
+
+    public TrustedConnections Connections { get; }
 
     public DateTimeOffset Ends => _source.Current.Ends!.Value;
 
@@ -111,6 +114,9 @@ internal sealed class NodeTls : IDisposable
         return named == _source.Current.Identity! with { Name = node.Value.ToString(CultureInfo.InvariantCulture) }
             ? null : $"its certificate is for {named?.ToString() ?? "nobody"}, not for node {node}";
     }
+
+    /// <inheritdoc cref="CredentialSource.Look"/>
+    internal void Look() => _source.Look();
 
     public void Dispose() => _source.Dispose();
 

@@ -1,3 +1,4 @@
+using System.Net.Security;
 using KvStore.Server.Services;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
@@ -26,9 +27,17 @@ internal sealed class TlsPort(NodeTls tls, string name, CallerCertificate caller
         listen.Use(next => connection => ServeAsync(connection, next, behind!));
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {
-            OnConnection = context => new(tls.ServerOptions(context.Connection.RemoteEndPoint, callers)),
+            OnConnection = context => new(OptionsFor(context.Connection)),
         });
         listen.Use(next => behind = next);
+    }
+
+    private SslServerAuthenticationOptions OptionsFor(ConnectionContext connection)
+    {
+        var options = tls.ServerOptions(connection.RemoteEndPoint, callers);
+        options.RemoteCertificateValidationCallback = connection.Features.Get<TrustedConnections.Connection>()!
+            .Noting(options.RemoteCertificateValidationCallback);
+        return options;
     }
 
     private async Task ServeAsync(ConnectionContext connection, ConnectionDelegate withTls, ConnectionDelegate without)
@@ -50,6 +59,8 @@ internal sealed class TlsPort(NodeTls tls, string name, CallerCertificate caller
 
             if (!isTls) plain.Count(name);
             silence.CancelAfter(Timeout.InfiniteTimeSpan);
+            using var trusted = tls.Connections.Open(connection.Abort);
+            connection.Features.Set(trusted);
             await (isTls ? withTls : without)(connection).ConfigureAwait(false);
         }
         catch (Exception e) when (e is OperationCanceledException or ConnectionResetException)

@@ -15,11 +15,13 @@ internal sealed class PeerTls : IDisposable
     private const int RecordBytes = 16 << 10, RecordOverhead = 64;
     private readonly RecordStream _records;
     private readonly SslStream _stream;
+    private readonly TrustedConnections.Connection _trusted;
 
-    private PeerTls(RecordStream records)
+    private PeerTls(Socket socket, ReadOnlyMemory<byte> ahead, NodeTls tls)
     {
-        _records = records;
-        _stream = new SslStream(records);
+        _trusted = tls.Connections.Open(() => End(socket));
+        _records = new RecordStream(socket, ahead);
+        _stream = new SslStream(_records);
     }
 
     /// <summary>For what the other side sends.</summary>
@@ -28,14 +30,18 @@ internal sealed class PeerTls : IDisposable
     /// <exception cref="IOException">There is no TLS with that node.</exception>
     public static PeerTls Call(Socket socket, NodeTls tls, NodeId node)
     {
-        var connection = new PeerTls(new RecordStream(socket));
+        var connection = new PeerTls(socket, default, tls);
         string? refusal = null;
         try
         {
-            connection._stream.AuthenticateAsClient(tls.ClientTo(node, why => refusal = why).Options());
+            var options = tls.ClientTo(node, why => refusal = why).Options();
+            options.RemoteCertificateValidationCallback =
+                connection._trusted.Noting(options.RemoteCertificateValidationCallback);
+            connection._stream.AuthenticateAsClient(options);
             return connection;
         }
-        catch (Exception e) when (e is AuthenticationException or IOException or SocketException)
+        catch (Exception e) when (e is AuthenticationException or IOException or SocketException
+            or ObjectDisposedException)
         {
             connection.Dispose();
             throw new IOException($"TLS: {refusal ?? e.Message}", e);
@@ -48,13 +54,17 @@ internal sealed class PeerTls : IDisposable
     /// <exception cref="IOException">There is no TLS with the caller.</exception>
     public static PeerTls Answer(Socket socket, ReadOnlySpan<byte> ahead, NodeTls tls)
     {
-        var connection = new PeerTls(new RecordStream(socket, ahead.ToArray()));
+        var connection = new PeerTls(socket, ahead.ToArray(), tls);
         try
         {
-            connection._stream.AuthenticateAsServer(tls.ServerOptions(socket.RemoteEndPoint, CallerCertificate.Needed));
+            var options = tls.ServerOptions(socket.RemoteEndPoint, CallerCertificate.Needed);
+            options.RemoteCertificateValidationCallback =
+                connection._trusted.Noting(options.RemoteCertificateValidationCallback);
+            connection._stream.AuthenticateAsServer(options);
             return connection;
         }
-        catch (Exception e) when (e is AuthenticationException or IOException or SocketException)
+        catch (Exception e) when (e is AuthenticationException or IOException or SocketException
+            or ObjectDisposedException)
         {
             connection.Dispose();
             throw new IOException($"TLS: {e.Message}", e);
@@ -77,5 +87,22 @@ internal sealed class PeerTls : IDisposable
         return _records.Take();
     }
 
-    public void Dispose() => _stream.Dispose();
+    public void Dispose()
+    {
+        _trusted.Dispose();
+        _stream.Dispose();
+    }
+
+    /// <summary>The socket stays its owner's, who may be sending on it and sees a connection that broke.</summary>
+    private static void End(Socket socket)
+    {
+        try
+        {
+            socket.Shutdown(SocketShutdown.Both);
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // It has ended by itself.
+        }
+    }
 }

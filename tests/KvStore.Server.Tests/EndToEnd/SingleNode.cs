@@ -38,6 +38,9 @@ public sealed class SingleNode : IAsyncLifetime
     /// <summary>Another one.</summary>
     public string OtherSpareAddress => $"127.0.0.1:{_ports[4]}";
 
+    /// <summary>While it runs.</summary>
+    public KvStoreServer Server => _server!;
+
     public string Endpoint => $"http://{Options.ClientAddress}";
 
     public async Task InitializeAsync() => _server = await StartAsync(Options);

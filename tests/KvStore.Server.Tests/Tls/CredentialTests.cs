@@ -84,6 +84,18 @@ public sealed class CredentialTests : IDisposable
     }
 
     [Fact]
+    public void A_chain_needs_its_middle_and_ends_with_it()
+    {
+        using var middle = new TestAuthority(_authority, ends: 110);
+        var certificate = middle.MakeNode(1);
+        Refused(certificate, null, "a certificate between them is missing");
+        middle.AppendTo(certificate);
+        using var source = Open(certificate, null);
+        Assert.Equal(source.Current.Certificate!.NotAfter.ToUniversalTime().AddDays(-90), source.Current.Ends);
+        Assert.StartsWith("The authority CN=middle", Assert.Single(_log.Lines), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_node_does_not_start_with_another_nodes_certificate()
     {
         await using var node = new Disposing(new SingleNode());

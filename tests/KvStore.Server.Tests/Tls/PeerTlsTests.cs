@@ -66,6 +66,10 @@ public sealed class PeerTlsTests : IDisposable
         Refused(_authority.Make("other", "kvstore://other/node/2"), "its certificate is for node 2 of cluster other");
         Refused(_authority.Make("user", "kvstore://test/client/2"),
             "its certificate is for client 2 of cluster test, not for node 2");
+        Refused(_authority.Make("past", "kvstore://test/node/2", ends: 99), "it has ended, or not begun");
+        Refused(_authority.Make("future", "kvstore://test/node/2", begins: 101), "it has ended, or not begun");
+        Refused(_authority.Make("server", "kvstore://test/node/2", [TestAuthority.ServerUsage]),
+            "it is not for this use");
         Refused(_authority.MakeNode(3), "its certificate is for node 3 of cluster test, not for node 2");
         Refused(_authority.Make("nobody", null), "its certificate is for nobody, not for node 2");
 
@@ -92,6 +96,30 @@ public sealed class PeerTlsTests : IDisposable
 
             _log.Await(why);
         }
+    }
+
+    [Fact]
+    public void The_connections_with_a_node_end_when_its_authority_is_withdrawn()
+    {
+        using var old = new TestAuthority();
+        var alone = File.ReadAllText(_authority.File);
+        old.AppendTo(_authority.File);
+        _authority.AppendTo(old.File);
+        using var tls = Open(1, TlsMode.Required)!;
+        using var oldTls = NodeTls.Open(old.Secure(new KvStoreServerOptions { NodeId = 2 }, TlsMode.Required), _log);
+        using var dials = new LineLog();
+        using var a = new End(1, "cluster", tls: tls, loggers: dials);
+        using var b = new End(2, "cluster", tls: oldTls);
+        a.Start([a, b]);
+        b.Start([a, b]);
+        a.SendUntilReceived(b);
+        b.SendUntilReceived(a);
+
+        File.WriteAllText(_authority.File, alone);
+        tls.Look();
+        tls.Look();
+        _log.Await("Refused a connection from 127.0.0.1: its certificate (CN=node-2) is not accepted");
+        dials.Await("TLS: its certificate (CN=node-2) is not accepted");
     }
 
     public void Dispose()

@@ -49,7 +49,27 @@ public sealed class SecureNodeTests(SecureNodeTests.SecureNode node) : IClassFix
         var refused =
             await Assert.ThrowsAsync<KvUnavailableException>(
                 () => KvClient.ConnectAsync(Address, stranger.ClientOptions(stranger.MakeClient())));
-        Assert.Contains("certificate", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("its certificate (CN=node-1) is not accepted: it comes from an unknown authority",
+            refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_client_compares_the_name_that_it_dials()
+    {
+        var refused = await Assert.ThrowsAsync<KvUnavailableException>(() => KvClient.ConnectAsync(
+            $"localhost:{node.Node.Options.ClientPort}", Authority.ClientOptions(Authority.MakeClient())));
+        Assert.Contains("(CN=node-1) is for another address", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_clients_chain_needs_its_middle()
+    {
+        using var middle = new TestAuthority(Authority);
+        var certificate = middle.MakeClient();
+        await RefusedAsync(certificate, "does not accept the client's certificate (CN=client)");
+        middle.AppendTo(certificate);
+        await using var client = await KvClient.ConnectAsync(Address, Authority.ClientOptions(certificate));
+        Assert.Null(await client.GetAsync("absent"));
     }
 
     [Fact]

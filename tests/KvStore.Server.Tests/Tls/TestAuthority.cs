@@ -17,7 +17,17 @@ public sealed class TestAuthority : IDisposable
     public TestAuthority()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        _root = RequestFor("test", key, isAuthority: true).CreateSelfSigned(Begin, Begin.AddDays(1000));
+        _root = RequestFor($"test {Guid.NewGuid():N}", key, isAuthority: true)
+            .CreateSelfSigned(Begin, Begin.AddDays(1000));
+        File = Write("ca.crt", _root.ExportCertificatePem());
+    }
+
+    /// <summary>One between <paramref name="above"/> and the certificates that it makes.</summary>
+    public TestAuthority(TestAuthority above, int ends = 500)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var signed = above.Sign(RequestFor($"middle {Guid.NewGuid():N}", key, isAuthority: true), 0, ends);
+        _root = signed.CopyWithPrivateKey(key);
         File = Write("ca.crt", _root.ExportCertificatePem());
     }
 
@@ -36,8 +46,7 @@ public sealed class TestAuthority : IDisposable
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(
             [.. (usages ?? [ServerUsage, ClientUsage]).Select(usage => new Oid(usage))], false));
-        using var certificate =
-            request.Create(_root, Begin.AddDays(begins), Begin.AddDays(ends), Guid.NewGuid().ToByteArray());
+        using var certificate = Sign(request, begins, ends);
         Write($"{name}.key", key.ExportPkcs8PrivateKeyPem());
         return Write($"{name}.crt", certificate.ExportCertificatePem());
     }
@@ -46,6 +55,9 @@ public sealed class TestAuthority : IDisposable
         Make(name, $"kvstore://{cluster}/client/{name}", [ClientUsage]);
 
     public string MakeNode(ulong node) => Make($"node-{node}", $"kvstore://test/node/{node}");
+
+    /// <summary>Puts the authority's certificate at the end of a file.</summary>
+    public void AppendTo(string file) => System.IO.File.AppendAllText(file, "\n" + _root.ExportCertificatePem());
 
     public static string KeyOf(string certificate) => Path.ChangeExtension(certificate, ".key");
 
@@ -75,6 +87,13 @@ public sealed class TestAuthority : IDisposable
     {
         _root.Dispose();
         Directory.Delete(_directory, recursive: true);
+    }
+
+    private X509Certificate2 Sign(CertificateRequest request, int begins, int ends)
+    {
+        using var key = _root.GetECDsaPrivateKey()!;
+        return request.Create(_root.SubjectName, X509SignatureGenerator.CreateForECDsa(key), Begin.AddDays(begins),
+            Begin.AddDays(ends), Guid.NewGuid().ToByteArray());
     }
 
     private static CertificateRequest RequestFor(string name, ECDsa key, bool isAuthority)
