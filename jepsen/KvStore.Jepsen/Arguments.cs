@@ -5,20 +5,23 @@ namespace KvStore.Jepsen;
 /// <summary>"--name value" pairs of a command; what is unknown or malformed is refused in one line.</summary>
 internal sealed class Arguments
 {
+    /// <summary>The options that take no value.</summary>
+    private static readonly string[] Switches = ["secure"];
     private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
 
     /// <exception cref="UsageException">Not pairs, or a name that the command does not know.</exception>
     public Arguments(IReadOnlyList<string> arguments, params string[] known)
     {
-        for (var i = 0; i < arguments.Count; i += 2)
+        for (var i = 0; i < arguments.Count; i++)
         {
             var name = arguments[i].StartsWith("--", StringComparison.Ordinal)
                 ? arguments[i][2..] : throw new UsageException($"'{arguments[i]}': expected --option value");
             if (!known.Contains(name))
                 throw new UsageException(
                     $"--{name}: unknown option; known are {string.Join(", ", known.Select(k => "--" + k))}");
-            if (i + 1 == arguments.Count) throw new UsageException($"--{name}: expected a value after it");
-            if (!_values.TryAdd(name, arguments[i + 1])) throw new UsageException($"--{name}: given twice");
+            var value = Switches.Contains(name) ? ""
+                : arguments.ElementAtOrDefault(++i) ?? throw new UsageException($"--{name}: expected a value after it");
+            if (!_values.TryAdd(name, value)) throw new UsageException($"--{name}: given twice");
         }
     }
 
@@ -58,14 +61,18 @@ internal sealed class Arguments
     }
 
     /// <summary>The server that the nodes run.</summary>
-    public string Server()
+    public string Server() => Program("server", "KvStore.Server, a program or a dll,", "KVSTORE_SERVER");
+
+    /// <summary>What makes certificates.</summary>
+    public string Kvctl() => Program("kvctl", "kvctl", "KVSTORE_KVCTL");
+
+    private string Program(string name, string what, string variable)
     {
-        var path = Text("server")
-            ?? (Environment.GetEnvironmentVariable("KVSTORE_SERVER") is { Length: > 0 } given ? given : null)
-                ?? throw new UsageException(
-                    "--server: the path of KvStore.Server, a program or a dll, is missing (or set KVSTORE_SERVER)");
+        var path = Text(name)
+            ?? (Environment.GetEnvironmentVariable(variable) is { Length: > 0 } given ? given : null)
+                ?? throw new UsageException($"--{name}: the path of {what} is missing (or set {variable})");
         return File.Exists(path)
-            ? Path.GetFullPath(path) : throw new UsageException($"--server {path}: there is no such file");
+            ? Path.GetFullPath(path) : throw new UsageException($"--{name} {path}: there is no such file");
     }
 }
 

@@ -5,7 +5,7 @@ using KvStore.Jepsen.Processes;
 namespace KvStore.Jepsen.Nemeses;
 
 /// <summary>What a nemesis works with. Nodes are numbered from 0 here, from 1 in words.</summary>
-internal sealed class Battlefield(ProcessCluster cluster, Leaders leaders, KvClient client, NodeClaims claims,
+internal sealed class Battlefield(ProcessCluster cluster, Leaders leaders, ClusterClient client, NodeClaims claims,
     FaultLog log, Random random, CancellationToken stop)
 {
     private const int SettleAttemptsMax = 50;
@@ -25,7 +25,7 @@ internal sealed class Battlefield(ProcessCluster cluster, Leaders leaders, KvCli
     public Leaders Leaders => leaders;
 
     /// <summary>For calls that are part of a fault, such as a transfer of leadership.</summary>
-    public KvClient Client => client;
+    public KvClient Client => client.Current;
 
     public FaultLog Log => log;
 

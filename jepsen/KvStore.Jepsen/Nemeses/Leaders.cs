@@ -10,7 +10,7 @@ namespace KvStore.Jepsen.Nemeses;
 internal sealed class Leaders(ProcessCluster cluster) : IAsyncDisposable
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(1);
-    private readonly KvClient _client = KvClient.Create(cluster.Nodes.Select(DirectAddress));
+    private readonly ClusterClient _client = new(cluster, [.. cluster.Nodes.Select(DirectAddress)], () => new());
 
     /// <summary>The most groups that were ever seen with a leader.</summary>
     public int GroupsSeen { get; private set; }
@@ -43,7 +43,7 @@ internal sealed class Leaders(ProcessCluster cluster) : IAsyncDisposable
         using var limit = new CancellationTokenSource(timeout);
         try
         {
-            return await _client.Cluster.StatusAsync(DirectAddress(cluster.Nodes[node]), limit.Token)
+            return await _client.Current.Cluster.StatusAsync(DirectAddress(cluster.Nodes[node]), limit.Token)
                 .ConfigureAwait(false);
         }
         catch (Exception e) when (e is KvException or OperationCanceledException)

@@ -14,13 +14,15 @@ internal static class PeerGreeting
     private const int NodeIdField = 2;
     private const int LengthDelimited = 2;
 
-    /// <returns>The dialling node's id and what was read; null: no greeting came.</returns>
-    public static async ValueTask<(int Node, ReadOnlyMemory<byte> Bytes)?> ReadAsync(Socket socket,
+    /// <returns>The dialling node's id, null under TLS, and what was read; null: no greeting came.</returns>
+    public static async ValueTask<(int? Node, ReadOnlyMemory<byte> Bytes)?> ReadAsync(Socket socket,
         CancellationToken cancellationToken)
     {
         var bytes = new byte[HeaderBytes + HelloBytesMax];
         if (!await FillAsync(socket, bytes.AsMemory(0, HeaderBytes), cancellationToken).ConfigureAwait(false))
             return null;
+        // A record of the handshake, of version 3.x (RFC 8446, 5.1); no length of a greeting begins so.
+        if (bytes is [22, 3, > 0, ..]) return (null, bytes.AsMemory(0, HeaderBytes));
         var length = BinaryPrimitives.ReadInt32LittleEndian(bytes);
         if (length is <= 0 or > HelloBytesMax) return null;
         if (!await FillAsync(socket, bytes.AsMemory(HeaderBytes, length), cancellationToken).ConfigureAwait(false))

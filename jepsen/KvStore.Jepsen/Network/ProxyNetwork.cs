@@ -33,6 +33,9 @@ internal sealed class ProxyNetwork : IAsyncDisposable
         foreach (var proxy in _proxies) proxy.Start();
     }
 
+    /// <summary>The nodes' process ids, null of one that is down: under TLS no greeting tells who dials.</summary>
+    public Func<IReadOnlyList<int?>> Processes { get; init; } = () => [];
+
     public int Nodes => _toNode.Length;
 
     /// <summary>All ordered pairs of different nodes.</summary>
@@ -60,7 +63,7 @@ internal sealed class ProxyNetwork : IAsyncDisposable
     {
         if (await PeerGreeting.ReadAsync(socket, cancellationToken).ConfigureAwait(false) is not { } greeting)
             return null;
-        var from = greeting.Node - 1;
+        var from = greeting.Node is { } node ? node - 1 : SocketOwners.Find(socket, Processes());
         return from >= 0 && from < Nodes && from != to
             ? new Caller(_links[from, to], _links[to, from], greeting.Bytes) : null;
     }

@@ -10,6 +10,9 @@ internal sealed record ClusterOptions
     /// <summary>Everything of the cluster lies below it: configurations, logs, data.</summary>
     public required string Directory { get; init; }
 
+    /// <summary>The kvctl that makes its certificates; null: it has none. It begins without TLS either way.</summary>
+    public string? Kvctl { get; init; }
+
     public int Nodes { get; init; } = 3;
 
     /// <summary>Copies of each group.</summary>

@@ -4,12 +4,13 @@ using System.Text.Json.Nodes;
 namespace KvStore.Jepsen.Processes;
 
 /// <summary>The configuration files of a cluster's nodes.</summary>
-internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> ports, int replicasPerGroup)
+internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> ports, int replicasPerGroup,
+    ClusterCertificates? certificates)
 {
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
 
     /// <summary>Writes the file of the n-th node, from 0.</summary>
-    public void Write(string file, int n, string dataDirectory, NodeClock clock)
+    public void Write(string file, int n, string dataDirectory, NodeClock clock, NodeTls tls)
     {
         var founders = new JsonArray();
         for (var i = 0; i < ports.Count;
@@ -43,6 +44,14 @@ internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> p
             ["TestClockStrobeMilliseconds"] = clock.StrobeMilliseconds,
             ["Founders"] = founders,
         };
+        if (tls != NodeTls.Off)
+        {
+            settings["Tls"] = tls.ToString();
+            settings["TlsAuthorityFile"] = certificates!.AuthorityFile;
+            settings["TlsCertificateFile"] = certificates.CertificateFile(n + 1);
+            settings["TlsKeyFile"] = certificates.KeyFile(n + 1);
+        }
+
         File.WriteAllText(file, settings.ToJsonString(Indented));
     }
 

@@ -11,7 +11,9 @@ internal sealed class ProcessCluster : IAsyncDisposable
 {
     private const int UsageExitCode = 2;
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(120);
-    private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(2) };
+    private readonly SocketsHttpHandler _connections = new() { UseProxy = false };
+    private readonly HttpClient _http;
+    private readonly (NodeClock Clock, NodeTls Tls)[] _settings;
     private readonly ClusterOptions _options;
     private readonly PortBlock _ports;
     private readonly ProcessGuard _guard;
@@ -23,9 +25,14 @@ internal sealed class ProcessCluster : IAsyncDisposable
         _options = options;
         _ports = PortBlock.Claim(options.Nodes * 5);
         var all = Enumerable.Range(0, options.Nodes).Select(n => PortsOf(n)).ToList();
-        _configuration = new NodeConfiguration(Guid.NewGuid().ToString("N"), all, options.ReplicasPerGroup);
+        _http = new HttpClient(_connections) { Timeout = TimeSpan.FromSeconds(2) };
+        _settings = [.. all.Select(_ => (NodeClock.Right, NodeTls.Off))];
+        if (options.Kvctl is { } kvctl)
+            Certificates = new ClusterCertificates(kvctl, Path.Combine(options.Directory, "certs"));
+        _configuration =
+            new NodeConfiguration(Guid.NewGuid().ToString("N"), all, options.ReplicasPerGroup, Certificates);
         _guard = new ProcessGuard();
-        Network = options.Wiring == Wiring.Proxies ? new ProxyNetwork(all) : null;
+        Network = options.Wiring == Wiring.Proxies ? new ProxyNetwork(all) { Processes = ProcessIds } : null;
         Nodes = [
             .. all.Select(
                 (ports, n) =>
@@ -49,8 +56,14 @@ internal sealed class ProcessCluster : IAsyncDisposable
     /// <summary>Null when the nodes are all on this machine.</summary>
     public PacketNetwork? Packets { get; private set; }
 
-    /// <summary>What clients dial.</summary>
-    public IEnumerable<string> Endpoints => Nodes.Select(n => $"http://{n.Ports.Host}:{n.Ports.Client}");
+    /// <summary>Null when it stays without TLS.</summary>
+    public ClusterCertificates? Certificates { get; }
+
+    /// <summary>Whether all nodes do.</summary>
+    public bool TakesTls => Array.TrueForAll(_settings, node => node.Tls != NodeTls.Off);
+
+    /// <summary>What clients dial, without a scheme.</summary>
+    public IReadOnlyList<string> Endpoints => [.. Nodes.Select(n => $"{n.Ports.Host}:{n.Ports.Client}")];
 
     /// <summary>Makes configurations and starts all nodes; returns when they serve.</summary>
     public static async Task<ProcessCluster> StartAsync(ClusterOptions options, CancellationToken cancellationToken)
@@ -67,6 +80,12 @@ internal sealed class ProcessCluster : IAsyncDisposable
                 cluster.SetClock(n, options.Clock?.Invoke(n) ?? NodeClock.Right);
             }
 
+            if (cluster.Certificates is { } certificates)
+            {
+                await certificates.CreateAsync(cluster.Nodes).ConfigureAwait(false);
+                cluster._connections.SslOptions = certificates.Trust();
+            }
+
             foreach (var node in cluster.Nodes) node.Start();
             await cluster.WaitReadyAsync(cancellationToken).ConfigureAwait(false);
             return cluster;
@@ -79,8 +98,10 @@ internal sealed class ProcessCluster : IAsyncDisposable
     }
 
     /// <summary>Holds from the next start of the n-th node, from 0.</summary>
-    public void SetClock(int n, NodeClock clock) =>
-        _configuration.Write(Nodes[n].ConfigurationFile, n, Disks[n].DataDirectory, clock);
+    public void SetClock(int n, NodeClock clock) => Configure(n, clock, _settings[n].Tls);
+
+    /// <summary>Of the n-th node, from 0, while it is down.</summary>
+    public void SetTls(int n, NodeTls tls) => Configure(n, _settings[n].Clock, tls);
 
     /// <summary>Until every running node answers /readyz with 200.</summary>
     /// <exception cref="TimeoutException">A node did not become ready; its last answer and the end of its log are in
@@ -95,6 +116,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
         foreach (var node in Nodes)
         {
             var last = "no answer";
+            var scheme = _settings[node.Id - 1].Tls == NodeTls.Off ? "http" : "https";
             while (true)
             {
                 if (node is { EndedByItself: true, ExitCode: UsageExitCode })
@@ -106,7 +128,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
                 try
                 {
                     if (await Readiness.MissingAsync(_http,
-                        new Uri($"http://{node.Ports.Host}:{node.Ports.Http}/readyz"), limit.Token)
+                        new Uri($"{scheme}://{node.Ports.Host}:{node.Ports.Http}/readyz"), limit.Token)
                         .ConfigureAwait(false) is not { } missing)
                         break;
                     last = missing;
@@ -149,10 +171,19 @@ internal sealed class ProcessCluster : IAsyncDisposable
         _guard.Dispose();
         _ports.Dispose();
         _http.Dispose();
+        _connections.Dispose();
     }
 
     /// <summary>Removes data, configurations and logs; after Dispose.</summary>
     public void Wipe() => Directory.Delete(_options.Directory, recursive: true);
+
+    private void Configure(int n, NodeClock clock, NodeTls tls)
+    {
+        _settings[n] = (clock, tls);
+        _configuration.Write(Nodes[n].ConfigurationFile, n, Disks[n].DataDirectory, clock, tls);
+    }
+
+    private List<int?> ProcessIds() => [.. Nodes.Select(node => node.IsRunning ? node.ProcessId : (int?)null)];
 
     private string HomeOf(int n) => Path.Combine(_options.Directory, $"node-{n + 1}");
 

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using KvStore.Client;
+using KvStore.Jepsen.Processes;
 using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Recording;
@@ -9,13 +10,11 @@ namespace KvStore.Jepsen.Recording;
 /// an answer, certainly no effect, or unknown. The SDK's retries carry one write id, so an answer after a retry is the
 /// answer of the one write; a call's interval spans all its attempts.
 /// </summary>
-internal sealed class Actor(ActorRole role, KvClient client, Recorder recorder, Random random)
+internal sealed class Actor(ActorRole role, ClusterClient client, Recorder recorder, Random random)
 {
     private int _name = recorder.NewClient();
 
     public ActorRole Role => role;
-
-    public KvClient Client => client;
 
     /// <summary>Its own, made from the run's seed.</summary>
     public Random Random => random;
@@ -40,7 +39,7 @@ internal sealed class Actor(ActorRole role, KvClient client, Recorder recorder, 
         var entry = new Entry { Client = _name, Key = key, Op = op, In = request, Call = recorder.Now };
         try
         {
-            var answer = await call(client).ConfigureAwait(false);
+            var answer = await call(client.Current).ConfigureAwait(false);
             recorder.Add(entry with { Out = answer, Outcome = Outcome.Completed, Return = recorder.Now });
             return true;
         }

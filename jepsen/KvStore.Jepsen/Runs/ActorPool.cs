@@ -15,7 +15,7 @@ internal sealed class ActorPool : IAsyncDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
     // Every third client only reads.
     private const int ReaderOf = 3;
-    private readonly List<KvClient> _clients = [];
+    private readonly List<ClusterClient> _clients = [];
     private readonly List<Actor> _actors = [];
 
     public ActorPool(ProcessCluster cluster, Recorder recorder, int count, int seed)
@@ -24,8 +24,8 @@ internal sealed class ActorPool : IAsyncDisposable
         {
             var role = n % ReaderOf == ReaderOf - 1 ? ActorRole.Reader : ActorRole.Writer;
             var client =
-                KvClient.Create(cluster.Endpoints,
-                    new KvClientOptions
+                new ClusterClient(cluster, cluster.Endpoints,
+                    () => new KvClientOptions
                     {
                         Timeout = OperationTimeout,
                         AttemptTimeout = role == ActorRole.Reader ? OperationTimeout : Patience,

@@ -66,12 +66,9 @@ internal sealed class JepsenRun
             await using var cluster =
                 await ProcessCluster.StartAsync(ClusterOptions(), cancellationToken).ConfigureAwait(false);
             await using var leaders = new Leaders(cluster);
-            await using var control =
-                await KvClient.ConnectAsync(cluster.Endpoints,
-                    new KvClientOptions { ConnectTimeout = TimeSpan.FromSeconds(60) }, cancellationToken)
-                    .ConfigureAwait(false);
+            await using var control = new ClusterClient(cluster, cluster.Endpoints, () => new());
             await using var actors = new ActorPool(cluster, _recorder, _options.Clients, _options.Seed);
-            _groups = GroupMap.From(await control.Cluster.MapAsync(cancellationToken).ConfigureAwait(false));
+            _groups = await GroupsAsync(cluster, cancellationToken).ConfigureAwait(false);
             var problem = await StormAsync(cluster, leaders, control, actors, cancellationToken).ConfigureAwait(false);
             cancellationToken.ThrowIfCancellationRequested();
             if (problem is not null) return problem;
@@ -88,9 +85,16 @@ internal sealed class JepsenRun
         }
     }
 
+    private static async Task<GroupMap> GroupsAsync(ProcessCluster cluster, CancellationToken cancellationToken)
+    {
+        await using var client = await KvClient.ConnectAsync(cluster.Endpoints,
+            new KvClientOptions { ConnectTimeout = TimeSpan.FromSeconds(60) }, cancellationToken).ConfigureAwait(false);
+        return GroupMap.From(await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false));
+    }
+
     // Load and faults; then healing with the load still on.
-    private async Task<string?> StormAsync(ProcessCluster cluster, Leaders leaders, KvClient control, ActorPool actors,
-        CancellationToken cancellationToken)
+    private async Task<string?> StormAsync(ProcessCluster cluster, Leaders leaders, ClusterClient control,
+        ActorPool actors, CancellationToken cancellationToken)
     {
         using var storm = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var load = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -129,6 +133,7 @@ internal sealed class JepsenRun
     private ClusterOptions ClusterOptions() => new()
     {
         Server = _options.Server,
+        Kvctl = _options.Kvctl,
         Directory = _options.Directory,
         Nodes = _options.Nodes,
         // Else every node votes, so that five nodes tolerate two faults.

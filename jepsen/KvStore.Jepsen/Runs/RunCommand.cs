@@ -9,7 +9,7 @@ internal static class RunCommand
 {
     public const string Usage =
         "run --workload NAME --nemesis NAME[,NAME…] [--time 60s] [--nodes 3|5] [--clients N] [--seed N] [--out DIR] "
-        + "[--plant NAME]";
+        + "[--plant NAME] [--secure]";
     private static readonly TimeSpan TimeMax = TimeSpan.FromHours(24);
 
     /// <returns>The exit code: 0 linearizable, 1 anything else.</returns>
@@ -18,7 +18,8 @@ internal static class RunCommand
         CancellationToken cancellationToken)
     {
         var arguments =
-            new Arguments(rest, "workload", "nemesis", "time", "nodes", "clients", "seed", "out", "plant", "server");
+            new Arguments(rest, "workload", "nemesis", "time", "nodes", "clients", "seed", "out", "plant", "server",
+                "secure", "kvctl");
         var workload =
             WorkloadList.Find(
                 arguments.Text("workload")
@@ -35,6 +36,8 @@ internal static class RunCommand
             throw new UsageException(
                 $"--nemesis: packets and {other.Name} do not go together: one drops packets between the nodes, the "
                 + "other needs proxies there");
+        var isSecure = arguments.Text("secure") is not null;
+        if (isSecure) nemeses = [.. nemeses, new TlsNemesis()];
         var directory = arguments.Text("out")
             ?? Path.Combine(ResultsDirectory(),
                 FormattableString.Invariant(
@@ -51,6 +54,7 @@ internal static class RunCommand
             Seed = arguments.Integer("seed", Environment.TickCount & int.MaxValue, 0, int.MaxValue),
             Directory = Path.GetFullPath(directory),
             Server = arguments.Server(),
+            Kvctl = isSecure ? arguments.Kvctl() : null,
             Plant = arguments.Text("plant"),
         };
         return (await JepsenRun.RunAsync(options, output, cancellationToken).ConfigureAwait(false)).ExitCode;

@@ -15,6 +15,8 @@ internal sealed record RunOptions
     /// <summary>The folder of the run; it must not exist.</summary>
     public required string Directory { get; init; }
     public required string Server { get; init; }
+    /// <inheritdoc cref="Processes.ClusterOptions.Kvctl"/>
+    public string? Kvctl { get; init; }
     /// <summary>A planted bug that the nodes are to have; null: none.</summary>
     public string? Plant { get; init; }
 

@@ -28,7 +28,8 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("--workload cas --nemesis kill --out /", "--out /: exists already")]
     [InlineData("--workload cas --nemesis kill --color red",
         "--color: unknown option; known are --workload, --nemesis, --time, --nodes, --clients, --seed, --out, --plant, "
-        + "--server")]
+        + "--server, --secure, --kvctl")]
+    [InlineData("--workload cas --secure yes", "'yes': expected --option value")]
     [InlineData("--workload cas --nemesis", "--nemesis: expected a value after it")]
     public async Task A_wrong_command_line_is_refused_in_one_line(string line, string message)
     {

@@ -1,0 +1,79 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using KvStore.Client;
+using KvStore.Jepsen.Disks;
+
+namespace KvStore.Jepsen.Processes;
+
+/// <summary>The certificates of a cluster, made and renewed by kvctl as an operator would. Nodes go by id.</summary>
+internal sealed class ClusterCertificates(string kvctl, string directory)
+{
+    private const string User = "jepsen", Client = $"client-{User}";
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(2);
+
+    public string AuthorityFile => Path.Combine(directory, "ca.crt");
+
+    public string CertificateFile(int node) => Path.Combine(directory, $"node-{node}.crt");
+
+    public string KeyFile(int node) => Path.Combine(directory, $"node-{node}.key");
+
+    public async Task CreateAsync(IEnumerable<NodeProcess> nodes)
+    {
+        await RunAsync("create", "ca").ConfigureAwait(false);
+        await RunAsync("create", "client", User).ConfigureAwait(false);
+        foreach (var node in nodes)
+            await RunAsync("create", "node", $"{node.Id}", "--host", node.Ports.Host).ConfigureAwait(false);
+    }
+
+    public Task RenewAsync(int node) => RunAsync("renew", $"node-{node}");
+
+    public Task RenewClientsAsync() => RunAsync("renew", Client);
+
+    /// <summary>The same options with the clients' certificate.</summary>
+    public KvClientOptions In(KvClientOptions options)
+    {
+        options.AuthorityFile = AuthorityFile;
+        options.CertificateFile = Path.Combine(directory, $"{Client}.crt");
+        options.KeyFile = Path.Combine(directory, $"{Client}.key");
+        return options;
+    }
+
+    /// <summary>For a caller who trusts the cluster's authority alone, and fetches nothing.</summary>
+    public SslClientAuthenticationOptions Trust() => new()
+    {
+        AllowTlsResume = false,
+        CertificateChainPolicy = new X509ChainPolicy
+        {
+            RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true,
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            CustomTrustStore = { X509CertificateLoader.LoadCertificateFromFile(AuthorityFile) },
+        },
+    };
+
+    /// <summary>Whether the node answers, and with the certificate that stands in its file.</summary>
+    public async Task<bool> IsShownAsync(NodeProcess node)
+    {
+        using var newest = X509CertificateLoader.LoadCertificateFromFile(CertificateFile(node.Id));
+        using var limit = new CancellationTokenSource(HandshakeTimeout);
+        using var connection = new TcpClient();
+        var options = Trust();
+        options.TargetHost = node.Ports.Host;
+        try
+        {
+            await connection.ConnectAsync(node.Ports.Host, node.Ports.Http, limit.Token).ConfigureAwait(false);
+            await using var stream = new SslStream(connection.GetStream());
+            await stream.AuthenticateAsClientAsync(options, limit.Token).ConfigureAwait(false);
+            return newest.Equals(stream.RemoteCertificate);
+        }
+        catch (Exception e) when (e is SocketException or IOException or AuthenticationException
+            or OperationCanceledException)
+        {
+            return false;
+        }
+    }
+
+    private Task<string> RunAsync(params string[] words) =>
+        Shell.RunAsync(kvctl, ["cert", .. words, "--directory", directory]);
+}
