@@ -35,13 +35,14 @@ internal sealed record BenchOptions
 
         kvbench watch --help     measures watches
         kvbench leases --help    measures what the end of many leases at once does to writes
+        kvbench connect --help   measures many clients that connect at once
 
         Exit codes: 0 measured, 1 failed or more than 1 % errors, 2 wrong usage.
         """;
 
     public required TargetKind Target { get; init; }
 
-    public required string[] Endpoints { get; init; }
+    public required ClusterAccess Cluster { get; init; }
 
     public LoadKind Load { get; init; }
 
@@ -68,7 +69,7 @@ internal sealed record BenchOptions
         {
             Target = Named<TargetKind>("target",
                 arguments.Take("target") ?? throw new UsageException("--target is missing; see kvbench --help")),
-            Endpoints = arguments.TakeEndpoints(),
+            Cluster = new ClusterAccess(arguments),
             Load = Named<LoadKind>("op", arguments.Take("op") ?? "put"),
             Callers = (int)arguments.Take("callers", 64, 1, 100_000),
             Keys = (int)arguments.Take("keys", 10000, 1, 100_000_000),

@@ -5,13 +5,14 @@ namespace KvStore.Bench;
 
 /// <summary>
 /// Turns the lines of many runs into one table: medians over the rounds, and the ratios to etcd, and to a peer where
-/// one was measured, round by round.
+/// one was measured, round by round; or those of a secured cluster to a plain one.
 /// </summary>
 internal sealed class BenchTable
 {
     private sealed record Run(string Target, string Op, int Callers, string Phase, double OpsPerSecond, double P50,
         double P99);
 
+    private const string SecurePhase = "secure";
     private readonly List<Run> _runs = [];
 
     /// <exception cref="UsageException">A line is not one that a run printed.</exception>
@@ -40,6 +41,27 @@ internal sealed class BenchTable
     }
 
     public void Write(TextWriter output)
+    {
+        if (_runs.Exists(r => r.Phase == SecurePhase)) WriteBesidePlain(output);
+        else WriteBesideOthers(output);
+    }
+
+    private void WriteBesidePlain(TextWriter output)
+    {
+        output.WriteLine("| load | callers | plain, ops/s | secured, ops/s | secured / plain |");
+        output.WriteLine("|---|---|---|---|---|");
+        foreach (var secured in _runs.Where(r => r.Phase == SecurePhase).GroupBy(r => (r.Target, r.Op, r.Callers)))
+        {
+            var (target, op, callers) = secured.Key;
+            if (Of(target, op, callers, "") is not { Count: > 0 } plain) continue;
+            output.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"| {target} {op} | {callers} | {Median(plain.Select(r => r.OpsPerSecond)):N0} "
+                + $"| {Median(secured.Select(r => r.OpsPerSecond)):N0} "
+                + $"| {Median(secured.Zip(plain, (a, b) => a.OpsPerSecond / b.OpsPerSecond)):P0} |"));
+        }
+    }
+
+    private void WriteBesideOthers(TextWriter output)
     {
         var hasPeer = _runs.Any(r => r.Target == "dotnext");
         output.WriteLine(

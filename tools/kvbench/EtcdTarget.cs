@@ -19,7 +19,7 @@ internal sealed class EtcdTarget : ITarget
     {
         _options = options;
         _channels = [
-            .. options.Endpoints.Select(
+            .. options.Cluster.Endpoints.Select(
                 e => GrpcChannel.ForAddress(e.Contains("://", StringComparison.Ordinal) ? e : $"http://{e}"))];
         _clients = [.. _channels.Select(c => new KV.KVClient(c))];
         var keys = new BenchKeys(options);

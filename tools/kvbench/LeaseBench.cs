@@ -30,8 +30,8 @@ internal sealed class LeaseBench(LeaseBenchOptions options)
     public async Task<int> RunAsync(TextWriter output)
     {
         // Those who put do not share a connection with those who renew and look.
-        await using var owning = await KvClient.ConnectAsync(options.Endpoints);
-        await using var putting = await KvClient.ConnectAsync(options.Endpoints);
+        await using var owning = await options.Cluster.ConnectAsync();
+        await using var putting = await options.Cluster.ConnectAsync();
         var began = Stopwatch.GetTimestamp();
         await GrantAllAsync(owning);
         var grantSeconds = Stopwatch.GetElapsedTime(began).TotalSeconds;

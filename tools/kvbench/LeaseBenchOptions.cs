@@ -18,7 +18,7 @@ internal sealed record LeaseBenchOptions
         Exit codes: 0 measured, 1 a put failed or keys were left after a minute, 2 wrong usage.
         """;
 
-    public required string[] Endpoints { get; init; }
+    public required ClusterAccess Cluster { get; init; }
 
     public int Leases { get; init; }
 
@@ -36,7 +36,7 @@ internal sealed record LeaseBenchOptions
         var arguments = new Arguments(args, "kvbench leases --help");
         var options = new LeaseBenchOptions
         {
-            Endpoints = arguments.TakeEndpoints(),
+            Cluster = new ClusterAccess(arguments),
             Leases = (int)arguments.Take("leases", 100_000, 1, 500_000),
             Groups = arguments.Take("groups") switch { null or "one" => LeaseGroups.One, "all" => LeaseGroups.All,
                 var groups => throw new UsageException($"--groups is '{groups}'; expected one or all") },

@@ -3,7 +3,8 @@ using KvStore.Bench;
 if (args.Length == 0 || args.Contains("--help"))
 {
     Console.WriteLine(args switch { ["watch", ..] => WatchBenchOptions.Usage, ["leases", ..] => LeaseBenchOptions.Usage,
-        _ => BenchOptions.Usage });
+        ["connect", ..] => ConnectBench.Usage, _ => BenchOptions.Usage });
+    Console.WriteLine(ClusterAccess.Usage);
     return 0;
 }
 try
@@ -17,6 +18,7 @@ try
         return await new WatchBench(WatchBenchOptions.Parse(rest)).RunAsync(Console.Out);
     if (args is ["leases", .. var others])
         return await new LeaseBench(LeaseBenchOptions.Parse(others)).RunAsync(Console.Out);
+    if (args is ["connect", .. var words]) return await ConnectBench.RunAsync(words, Console.Out);
     var options = BenchOptions.Parse(args);
     await using var target = await Targets.OpenAsync(options);
     var report = await new LoadRun(options, target).RunAsync();

@@ -8,8 +8,6 @@ internal static class Targets
     {
         if (options.Target is TargetKind.Etcd or TargetKind.DotNext) return new EtcdTarget(options);
         var transport = options.Target == TargetKind.Session ? KvTransport.Session : KvTransport.Unary;
-        return new SdkTarget(options,
-            await KvClient.ConnectAsync(options.Endpoints, new KvClientOptions { Transport = transport })
-                .ConfigureAwait(false));
+        return new SdkTarget(options, await options.Cluster.ConnectAsync(transport).ConfigureAwait(false));
     }
 }

@@ -26,8 +26,8 @@ internal sealed class WatchBench(WatchBenchOptions options)
     public async Task<int> RunAsync(TextWriter output)
     {
         // Watchers and writers do not share a connection, so that the writers' batches do not delay events.
-        await using var watching = await KvClient.ConnectAsync(options.Endpoints);
-        await using var writing = await KvClient.ConnectAsync(options.Endpoints);
+        await using var watching = await options.Cluster.ConnectAsync();
+        await using var writing = await options.Cluster.ConnectAsync();
         using var ended = new CancellationTokenSource();
         var watchers = new List<Task>();
         var established = new List<Task>();

@@ -19,7 +19,7 @@ internal sealed record WatchBenchOptions
         Exit codes: 0 measured and every event came to every watcher, 1 failed, 2 wrong usage.
         """;
 
-    public required string[] Endpoints { get; init; }
+    public required ClusterAccess Cluster { get; init; }
 
     public int Single { get; init; }
 
@@ -39,7 +39,7 @@ internal sealed record WatchBenchOptions
         var arguments = new Arguments(args, "kvbench watch --help");
         var options = new WatchBenchOptions
         {
-            Endpoints = arguments.TakeEndpoints(),
+            Cluster = new ClusterAccess(arguments),
             Single = (int)arguments.Take("single", 1000, 0, 100_000),
             All = (int)arguments.Take("all", 10, 0, 10_000),
             Rate = (int)arguments.Take("rate", 5000, 1, 1_000_000),

@@ -1,0 +1,41 @@
+using KvStore.Client;
+
+namespace KvStore.Bench;
+
+/// <summary>Where a cluster is and what lets a client in, by the options and variables that kvctl has.</summary>
+internal sealed class ClusterAccess
+{
+    public const string Usage = """
+
+        For a secured cluster, as with kvctl:
+
+          --ca FILE              the nodes' authority (default $KVCTL_CA)
+          --cert FILE            the client's certificate (default $KVCTL_CERT)
+          --key FILE             its key (default $KVCTL_KEY, else as the certificate, but with .key)
+        """;
+
+    private readonly string? _authority, _certificate, _key;
+
+    /// <exception cref="UsageException">The endpoints are missing.</exception>
+    public ClusterAccess(Arguments arguments)
+    {
+        Endpoints = arguments.TakeEndpoints();
+        (_authority, _certificate, _key) = (Take("ca"), Take("cert"), Take("key"));
+        if (Path.ChangeExtension(_certificate, ".key") is var beside && File.Exists(beside)) _key ??= beside;
+
+        string? Take(string name) => arguments.Take(name) ?? Variable($"KVCTL_{name.ToUpperInvariant()}");
+    }
+
+    public string[] Endpoints { get; }
+
+    public KvClientOptions Options(KvTransport transport = KvTransport.Session) => new()
+    {
+        Transport = transport, AuthorityFile = _authority, CertificateFile = _certificate, KeyFile = _key,
+    };
+
+    public Task<KvClient> ConnectAsync(KvTransport transport = KvTransport.Session) =>
+        KvClient.ConnectAsync(Endpoints, Options(transport));
+
+    private static string? Variable(string name) =>
+        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+}

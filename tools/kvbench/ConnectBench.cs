@@ -1,0 +1,51 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using KvStore.Client;
+
+namespace KvStore.Bench;
+
+/// <summary>One measurement of many clients that connect at the same moment.</summary>
+internal static class ConnectBench
+{
+    public const string Usage = """
+        Lets clients connect at once, each with connections of its own, and get a key; prints one line of JSON.
+
+        kvbench connect --endpoints 127.0.0.1:7101,127.0.0.1:7102 [options]
+
+          --clients N            (default 1000)
+
+        Times count from the common start, when the clients have read their certificates.
+        "client_cpu_ms" is the processor time that this process took until the last was served.
+        Exit codes: 0 all were served, 1 not within a minute, 2 wrong usage.
+        """;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+
+    /// <exception cref="UsageException">An argument is unknown, missing or out of its limits.</exception>
+    /// <exception cref="KvException">A client was not served.</exception>
+    public static async Task<int> RunAsync(string[] args, TextWriter output)
+    {
+        var arguments = new Arguments(args, "kvbench connect --help");
+        var cluster = new ClusterAccess(arguments);
+        var count = (int)arguments.Take("clients", 1000, 1, 20_000);
+        arguments.End();
+        var options = cluster.Options();
+        options.Timeout = options.ConnectTimeout = Patience;
+        var clients = Enumerable.Range(0, count).Select(_ => KvClient.Create(cluster.Endpoints, options)).ToList();
+        var used = Environment.CpuUsage.TotalTime;
+        var clock = Stopwatch.StartNew();
+        var served = await Task.WhenAll(clients.Select(async client =>
+        {
+            await client.GetAsync("bench");
+            return clock.ElapsedMilliseconds;
+        }));
+        Array.Sort(served);
+        await output.WriteLineAsync(new JsonObject
+        {
+            ["clients"] = count, ["half_served_ms"] = served[count / 2], ["all_served_ms"] = served[^1],
+            ["client_cpu_ms"] = (long)(Environment.CpuUsage.TotalTime - used).TotalMilliseconds,
+        }.ToJsonString());
+        foreach (var client in clients) await client.DisposeAsync();
+        return 0;
+    }
+}
