@@ -32,6 +32,15 @@ public sealed class KvClientOptions
     public string? KeyFile { get; set; }
 
     /// <summary>
+    /// The user who signs in with <see cref="Password"/>, over TLS only; null: the one that the certificate names. The
+    /// client gets and renews its token by itself.
+    /// </summary>
+    public string? User { get; set; }
+
+    /// <summary>The password of <see cref="User"/>.</summary>
+    public string? Password { get; set; }
+
+    /// <summary>
     /// The time that a call may take, all attempts together. Above 0, at most 24 hours; default 10 s.
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(10);
@@ -72,13 +81,14 @@ public sealed class KvClientOptions
 
     /// <summary>The scheme of endpoints that name none.</summary>
     internal string Scheme =>
-        string.IsNullOrEmpty(AuthorityFile) && string.IsNullOrEmpty(CertificateFile) ? "http" : "https";
+        string.IsNullOrEmpty(AuthorityFile) && string.IsNullOrEmpty(CertificateFile) && string.IsNullOrEmpty(User)
+            ? "http" : "https";
 
     /// <summary>Null when no files are given.</summary>
     /// <exception cref="KvInvalidArgumentException">They cannot be used.</exception>
     internal CredentialSource? OpenCredentials(ILogger log)
     {
-        if (Scheme == "http")
+        if (string.IsNullOrEmpty(AuthorityFile) && string.IsNullOrEmpty(CertificateFile))
             return string.IsNullOrEmpty(KeyFile)
                 ? null : throw new KvInvalidArgumentException($"{nameof(KeyFile)} needs a {nameof(CertificateFile)}.");
         var files = new CredentialFiles(AuthorityFile ?? "", CertificateFile ?? "", KeyFile ?? "");
@@ -105,6 +115,8 @@ public sealed class KvClientOptions
                 $"{nameof(BackoffMax)} ({BackoffMax}) is less than {nameof(BackoffMin)} ({BackoffMin}).");
         if (string.IsNullOrEmpty(DefaultKeyspace))
             throw new KvInvalidArgumentException($"{nameof(DefaultKeyspace)} is empty.");
+        if (string.IsNullOrEmpty(User) != string.IsNullOrEmpty(Password))
+            throw new KvInvalidArgumentException($"{nameof(User)} and {nameof(Password)} are given both, or neither.");
         return copy;
     }
 

@@ -6,6 +6,7 @@ using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
 using KvStore.Node.Startup;
 using KvStore.Node.Transport;
+using KvStore.Node.Users;
 using KvStore.Node.Watches;
 using KvStore.Node.Workers;
 using KvStore.Node.Writes;
@@ -48,6 +49,7 @@ public sealed class KvNode : IDisposable
         _watches = new WatchPath(replicas, _reads);
         _writes = new WritePath(options, replicas, failure, services.Time, () => Volatile.Read(ref _stopping) != 0);
         Locks = new NodeLocks(replicas, _reads);
+        Users = new KnownUsers(replicas, _reads, services.Time);
         peers.Map = () => replicas.View.Map;
         failure.Reported += _ => replicas.WakeAll();
     }
@@ -188,6 +190,8 @@ public sealed class KvNode : IDisposable
     /// <summary>Locks and elections.</summary>
     public NodeLocks Locks { get; }
 
+    internal KnownUsers Users { get; }
+
     /// <summary>
     /// Set once, when the node has stopped by itself (failed disk, broken invariant): the host exits non-zero.
     /// </summary>
@@ -239,15 +243,16 @@ public sealed class KvNode : IDisposable
     /// Live leases of the group with greater ids, in order, linearizably. Only at the group's leader.
     /// </summary>
     /// <exception cref="NodeException">Why it cannot be answered here and now.</exception>
-    public Task<IReadOnlyList<LeaseId>> ListLeasesAsync(GroupId group, LeaseId after, int limit,
+    public Task<IReadOnlyList<LeaseId>> ListLeasesAsync(GroupId group, LeaseId after, int limit, uint? granter,
         CancellationToken cancellationToken)
     {
         RefuseRead();
-        return _leases.ListAsync(group, after, limit, cancellationToken);
+        return _leases.ListAsync(group, after, limit, granter, cancellationToken);
     }
 
     /// <summary>Opens a client session in a group; the callback gets the session's index, or an error.</summary>
-    public void OpenSession(GroupId group, MonotonicTime deadline, Action<LogIndex, NodeError?> completed)
+    public void OpenSession(GroupId group, MonotonicTime deadline, Action<LogIndex, NodeError?> completed,
+        uint user = 0)
     {
         ArgumentNullException.ThrowIfNull(completed);
         if (_writes.Refuse(group, out var replica) is { } error)
@@ -260,7 +265,7 @@ public sealed class KvNode : IDisposable
             OpenSession = new OpenSession
             {
                 TimeToLiveUs = (ulong)_options.SessionTimeToLive.TotalMicroseconds,
-                TableBytesMax = (ulong)_options.SessionBytesMax,
+                TableBytesMax = (ulong)_options.SessionBytesMax, User = user,
             },
         };
         var proposal = new GroupProposal(command, deadline, (_, result, failure) =>

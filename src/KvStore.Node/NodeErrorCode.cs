@@ -8,4 +8,5 @@ public enum NodeErrorCode
     Compacted = 8, FailedPrecondition = 9, FutureRevision = 10, NotFound = 11, Internal = 12, Fenced = 13,
     NotColocated = 14, LeaseNotFound = 15,
     LockNotFound = 20, LeaseElsewhere = 21,
+    PermissionDenied = 40, Unauthenticated = 41, TokenExpired = 42,
 }

@@ -43,6 +43,8 @@ internal enum EffectKind : byte
     FenceAdmitted = 37,
     FenceRemoved = 38,
     MapChanged = 40,
+    UsersChanged = 41,
+    LeaseGranter = 42,
     StartedAbove = 50,
     VersionGiven = 51,
 }

@@ -8,6 +8,7 @@ using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine;
@@ -17,13 +18,14 @@ namespace KvStore.StateMachine;
 /// <see cref="CommandResult.Number"/>: the log index of a session that was opened.
 /// </summary>
 internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, SessionTable sessions, LeaseCommands leases,
-    LockCommands locks, EffectHash hash, ClusterMap? map, ulong sessionBase)
+    LockCommands locks, EffectHash hash, ClusterMap? map, ulong sessionBase, UserTable users)
 {
     private static readonly CommandResult Unchanged = new(CommandStatus.Ok, default);
     private static readonly CommandResult Changed = new(CommandStatus.Ok, default, Flag: true);
     private static readonly CommandResult Refused = new(CommandStatus.InvalidArgument, default);
 
     private ClusterMap? _map = map;
+    private UserTable _users = users;
     private LogIndex _index;
     /// <summary>
     /// Added to a log index to make a client session's. Only grows, so that no session comes twice, nor one of a
@@ -38,6 +40,9 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
 
     /// <summary>Any thread.</summary>
     public ClusterMap? Map => Volatile.Read(ref _map);
+
+    /// <summary>Any thread.</summary>
+    public UserTable Users => Volatile.Read(ref _users);
 
     public void BeginEntry(LogIndex entry, ulong time)
     {
@@ -64,6 +69,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
                 return InitializeCluster(command.InitializeCluster);
             case GroupCommand.CommandOneofCase.ChangeClusterMap:
                 return ChangeClusterMap(command.ChangeClusterMap);
+            case GroupCommand.CommandOneofCase.ChangeUsers:
+                return ChangeUsers(command.ChangeUsers);
             case GroupCommand.CommandOneofCase.CreateRange:
                 return CreateRange(command.CreateRange);
             case GroupCommand.CommandOneofCase.CompactRange:
@@ -85,7 +92,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     {
         if (_sessionOpened || command.TimeToLiveUs == 0) return Refused;
         _sessionOpened = true;
-        var id = new SessionId(group, SessionBase + _index.Value);
+        var id = SessionId.Of(group, SessionBase + _index.Value, command.User);
         sessions.Open(id, command.TimeToLiveUs, command.TableBytesMax, _groupTime);
         return Changed with { Number = (long)id.Index };
     }
@@ -114,6 +121,16 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         Volatile.Write(ref _map, changed);
         hash.Change(EffectKind.MapChanged, changed.Revision, (ulong)command.ChangeCase, change.Number);
         return Changed with { Number = (long)change.Number, Response = response };
+    }
+
+    private CommandResult ChangeUsers(ChangeUsers command)
+    {
+        if (group != GroupId.Meta) return Refused;
+        if (command.Revision != _users.State.Revision) return new CommandResult(CommandStatus.Mismatch, default);
+        Volatile.Write(ref _users, _users.After(command));
+        var state = _users.State;
+        hash.Change(EffectKind.UsersChanged, state.Revision, (ulong)state.Users.Count, (ulong)state.Roles.Count);
+        return Changed;
     }
 
     private CommandResult CreateRange(CreateRange command)

@@ -10,6 +10,7 @@ using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine;
@@ -65,7 +66,8 @@ public sealed class GroupStateMachine
         _lockCommands = new LockCommands(_ranges, _sessions, _leases, _locks, _fences);
         _groupCommands =
             new GroupCommandApplier(group, _ranges, _sessions, leaseCommands, _lockCommands, _hash,
-                state.ClusterMap is null ? null : ClusterMapRecords.FromRecord(state.ClusterMap), state.SessionBase);
+                state.ClusterMap is null ? null : ClusterMapRecords.FromRecord(state.ClusterMap), state.SessionBase,
+                state.Users is null ? UserTable.Empty : new UserTable(state.Users));
         _applied = state.AppliedIndex;
         _appliedTerm = state.AppliedTerm;
         _groupTime = state.GroupTimeUs;
@@ -118,6 +120,9 @@ public sealed class GroupStateMachine
     /// <summary>The cluster map as applied (meta group), or null. Immutable; safe to read from any thread.</summary>
     public ClusterMap? Map => _groupCommands.Map;
 
+    /// <summary>As applied (meta group). Immutable; safe to read from any thread.</summary>
+    internal UserTable Users => _groupCommands.Users;
+
     /// <summary>
     /// The ranges that this group owns now, with their stores: an immutable snapshot, safe to read from any thread.
     /// </summary>
@@ -132,6 +137,7 @@ public sealed class GroupStateMachine
             Configuration = ConfigurationRecords.ToRecord(Configuration),
             ClusterMap = Map is { } map ? ClusterMapRecords.ToRecord(map) : null,
             SessionBytesMax = _sessions.BytesMax, SessionBase = _groupCommands.SessionBase,
+            Users = Users.IsEmpty ? null : Users.State,
         };
         Span<byte> hashBytes = stackalloc byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(hashBytes, _hash.Value);

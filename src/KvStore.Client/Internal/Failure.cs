@@ -15,11 +15,13 @@ internal sealed record Failure(ErrorCode Code, string Message)
     public KvBytes OtherKey { get; init; }
     public Exception? Cause { get; init; }
     /// <summary>Set when the node refuses the caller, which no retry changes.</summary>
-    public bool Denied { get; init; }
+    public bool Denied { get; init; } = Code is ErrorCode.PermissionDenied or ErrorCode.Unauthenticated;
     /// <summary>It is the same at the next attempt.</summary>
     public bool IsFinal => Denied || Code == ErrorCode.InvalidArgument;
 
-    public static Failure From(Error error) => new(error.Code, error.Message)
+    /// <summary>A token that has ended is no reason to give up: the next attempt signs in anew.</summary>
+    public static Failure From(Error error) =>
+        new(error.Code == ErrorCode.TokenExpired ? ErrorCode.Unavailable : error.Code, error.Message)
     {
         OutcomeUnknown = error.OutcomeUnknown,
         RetryAfter = TimeSpan.FromMilliseconds(error.RetryAfterMs),

@@ -8,7 +8,7 @@ namespace KvStore.Client.Internal;
 /// <summary>Reads what a failed gRPC call says.</summary>
 internal static class FailureReader
 {
-    private const string ErrorTrailer = "kvstore-error-bin";
+    public const string ErrorTrailer = "kvstore-error-bin";
 
     public static Failure Read(Exception exception, string address)
     {

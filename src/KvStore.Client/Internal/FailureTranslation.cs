@@ -31,7 +31,7 @@ internal static class FailureTranslation
             ErrorCode.InvalidArgument => new KvInvalidArgumentException(message, outcome, cause),
             ErrorCode.ResourceExhausted => new KvResourceExhaustedException(message, outcome, cause),
             ErrorCode.DeadlineExceeded => new KvTimeoutException(message, outcome, cause),
-            ErrorCode.Unavailable or ErrorCode.NotLeader or ErrorCode.EpochNotMatch =>
+            ErrorCode.Unavailable or ErrorCode.NotLeader or ErrorCode.EpochNotMatch or ErrorCode.TokenExpired =>
                 new KvUnavailableException(message, outcome, cause),
             ErrorCode.SessionExpired => new KvSessionExpiredException(message, outcome, cause),
             ErrorCode.Compacted => new KvCompactedException(message, outcome, cause),

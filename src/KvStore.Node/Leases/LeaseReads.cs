@@ -21,14 +21,18 @@ internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
             ? TimeSpan.FromMicroseconds(lease.Deadline - groupTime) : TimeSpan.Zero;
         return new LeaseView(id, TimeSpan.FromMicroseconds(lease.TimeToLive), remaining,
             !table.IsLive(id) || (lease.IsOwn && remaining == TimeSpan.Zero),
-            [.. lease.Users], [.. lease.Keys.Take(keysMax).Select(key => new LeaseKey(key.Keyspace, key.Key))]);
+            [.. lease.Users], [.. lease.Keys.Take(keysMax).Select(key => new LeaseKey(key.Keyspace, key.Key))])
+        {
+            Granter = lease.Granter,
+        };
     }, cancellationToken);
 
-    /// <summary>The group's own live leases with greater ids, in order.</summary>
-    public Task<IReadOnlyList<LeaseId>> ListAsync(GroupId group, LeaseId after, int limit,
+    /// <summary>The group's own live leases with greater ids, in order; with a granter, only that one's.</summary>
+    public Task<IReadOnlyList<LeaseId>> ListAsync(GroupId group, LeaseId after, int limit, uint? granter,
         CancellationToken cancellationToken) => ReadAsync<IReadOnlyList<LeaseId>>(group, (table, groupTime) =>
         [.. table.All.Where(
             lease => lease is { IsOwn: true, Phase: LeasePhase.Live } && lease.Deadline > groupTime
+                && (granter is null || lease.Granter == granter)
                 && lease.Id.CompareTo(after) > 0).Take(limit).Select(lease => lease.Id)], cancellationToken);
 
     private async Task<T> ReadAsync<T>(GroupId group, Func<LeaseTable, ulong, T> read,

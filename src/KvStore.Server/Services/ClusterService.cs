@@ -4,12 +4,13 @@ using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
+using KvStore.Server.Configuration;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Services;
 
 /// <summary>kvstore.v1.Cluster: the map, this node's status, leadership transfer.</summary>
-internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router router, ITimeSource time)
+internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time)
     : V1.Cluster.ClusterBase
 {
     private readonly MonotonicTime _started = time.Now;
@@ -83,6 +84,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             UptimeMs = (ulong)(time.Now - _started).TotalMilliseconds,
             ClusterId = Convert.ToHexStringLower(status.ClusterId.Span),
             NewestClusterVersion = StateMachine.Placement.ClusterVersions.Newest,
+            RequiresTls = tls == TlsMode.Required,
         };
         foreach (var r in status.Replicas)
         {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using KvStore.Node;
+using KvStore.Server.Access;
 using KvStore.Server.Metrics;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -12,16 +13,16 @@ namespace KvStore.Server.Services;
 internal static class HttpEndpoints
 {
     public static void Map(IEndpointRouteBuilder endpoints, KvNode node, NodeMetrics metrics, int port,
-        OtherPort advice)
+        OtherPort advice, MetricsAccess access)
     {
         Map("/healthz", context => Answer(context, node.Failure is { } failure ? failure.Message : null));
         Map("/readyz", context => Answer(context, node.Failure?.Message ?? node.NotReadyReason));
-        Map("/metrics", context =>
+        Map("/metrics", access.Guard(context =>
         {
             context.Response.ContentType = "text/plain; version=0.0.4; charset=utf-8";
             var text = PrometheusText.Of(metrics.Reader.Read());
             return context.Response.Body.WriteAsync(Encoding.UTF8.GetBytes(text)).AsTask();
-        });
+        }));
 
         Map("/", context =>
         {

@@ -4,6 +4,7 @@ using KvStore.Node.Calls;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
+using KvStore.Server.Access;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
@@ -15,10 +16,12 @@ namespace KvStore.Server.Services;
 /// have.
 /// </summary>
 internal sealed class LeaseKeepAliveStream(KvNode node, IServerStreamWriter<LeaseKeepAliveResponse> responses,
-    ITimeSource time)
+    LeaseAccess access, ServerCallContext context, ITimeSource time)
 {
     /// <summary>Requests of a stream that are being answered, beyond which no more are read.</summary>
     private const int OpenMax = 64;
+    /// <summary>Leases of a request whose granters are asked for at the same time.</summary>
+    private const int AskedAtOnce = 64;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private readonly SemaphoreSlim _open = new(OpenMax);
@@ -72,8 +75,10 @@ internal sealed class LeaseKeepAliveStream(KvNode node, IServerStreamWriter<Leas
     private async Task<LeaseKeepAliveResponse> RenewAsync(LeaseKeepAliveRequest request)
     {
         var response = new LeaseKeepAliveResponse();
+        IEnumerable<ulong> allowed = access.IsLimited(context)
+            ? await OwnAsync(request, response).ConfigureAwait(false) : request.Leases;
         var parts =
-            request.Leases.GroupBy(lease => new LeaseId(lease).Owner)
+            allowed.GroupBy(lease => new LeaseId(lease).Owner)
                 .Select(part => (Leases: part.ToList(), Answer: CallAsync(part.Key, part))).ToList();
         foreach (var (leases, answer) in parts)
         {
@@ -96,6 +101,24 @@ internal sealed class LeaseKeepAliveStream(KvNode node, IServerStreamWriter<Leas
         }
 
         return response;
+    }
+
+    /// <summary>Those that the caller may renew; of the others the response tells.</summary>
+    private async Task<List<ulong>> OwnAsync(LeaseKeepAliveRequest request, LeaseKeepAliveResponse response)
+    {
+        var own = new List<ulong>();
+        foreach (var some in request.Leases.Chunk(AskedAtOnce))
+        {
+            var refusals = await Task.WhenAll(some.Select(lease => access.RefusalAsync(context, lease, LeaseUse.Renew)))
+                .ConfigureAwait(false);
+            foreach (var (lease, refusal) in some.Zip(refusals))
+            {
+                if (refusal is null) own.Add(lease);
+                else if (refusal.Code == NodeErrorCode.LeaseNotFound) response.Ended.Add(lease);
+                else response.Error = Errors.ToProto(refusal);
+            }
+        }
+        return own;
     }
 
     private Task<CommandResult> CallAsync(GroupId owner, IEnumerable<ulong> leases)

@@ -5,6 +5,7 @@ using KvStore.Node.Calls;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
+using KvStore.Server.Access;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
@@ -18,7 +19,7 @@ namespace KvStore.Server.Services;
 /// that leads the group.
 /// </summary>
 internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router router, RequestLimits limits,
-    ITimeSource time) : Proto.Lease.LeaseBase
+    LeaseAccess access, ITimeSource time) : Proto.Lease.LeaseBase
 {
     private const int KeysPerGroupMax = 10_000;
     private const int LeasesPerPageMax = 10_000;
@@ -40,9 +41,11 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
                 GrantLease = new GrantLease
                 {
                     TimeToLiveUs = request.TtlMs * 1000, TableBytesMax = (ulong)limits.LeaseBytesMax,
+                    Granter = access.UserOf(context),
                 },
             };
             var result = await CallAsync(group, command, CallRetry.WhenRefused, context).ConfigureAwait(false);
+            access.Remember((ulong)result.Number, command.GrantLease.Granter);
             return new LeaseGrantResponse { Lease = (ulong)result.Number, TtlMs = request.TtlMs };
         }
         catch (NodeException e)
@@ -55,6 +58,10 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     {
         try
         {
+            if (access.IsLimited(context)
+                && await access.RefusalAsync(context, request.Lease, LeaseUse.Revoke)
+                    .ConfigureAwait(false) is { } error)
+                throw new NodeException(error);
             await CallAsync(OwnerOf(request.Lease),
                 new GroupCommand { RevokeLease = new RevokeLease { Lease = request.Lease } }, CallRetry.WhenRefused,
                 context).ConfigureAwait(false);
@@ -68,7 +75,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
 
     public override Task KeepAlive(IAsyncStreamReader<LeaseKeepAliveRequest> requestStream,
         IServerStreamWriter<LeaseKeepAliveResponse> responseStream, ServerCallContext context) =>
-        new LeaseKeepAliveStream(node, responseStream, time).RunAsync(requestStream, context.CancellationToken);
+        new LeaseKeepAliveStream(node, responseStream, access, context, time)
+            .RunAsync(requestStream, context.CancellationToken);
 
     public override async Task<LeaseTimeToLiveResponse> TimeToLive(LeaseTimeToLiveRequest request,
         ServerCallContext context)
@@ -102,7 +110,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
                 var page = new LeaseListResponse();
                 page.Leases.AddRange(
                     (await node.ListLeasesAsync(new GroupId(next), new LeaseId(after), LeasesPerPageMax,
-                        context.CancellationToken).ConfigureAwait(false)).Select(lease => lease.Value));
+                        access.ListedUser(context), context.CancellationToken).ConfigureAwait(false))
+                    .Select(lease => lease.Value));
                 return page;
             }, (client, options) =>
                 client.ListAsync(new LeaseListRequest { Group = next, Resume = Position(next, after) },
@@ -132,14 +141,14 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         var answer = new LeaseTimeToLiveResponse
         {
             Lease = request.Lease, TtlMs = (ulong)lease.TimeToLive.TotalMilliseconds,
-            RemainingMs = (ulong)lease.Remaining.TotalMilliseconds,
+            RemainingMs = (ulong)lease.Remaining.TotalMilliseconds, Granter = lease.Granter,
         };
         answer.Keys.AddRange(
             lease.Keys.Select(
                 key => new Proto.LeaseKey
                 {
                     Keyspace = NameOf(key.Keyspace), Key = ByteString.CopyFrom(key.Key.Span),
-                }));
+                }).Where(key => access.MaySee(context, key)));
         if (request.Group != 0 || !request.Keys) return answer;
         foreach (var user in lease.Users)
         {
@@ -192,7 +201,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     private string NameOf(KeyspaceId id) =>
         ranges.Map.Keyspaces.FirstOrDefault(keyspace => keyspace.Id == id)?.Name ?? "";
 
-    private static NodeException NotFound(ulong lease) =>
+    internal static NodeException NotFound(ulong lease) =>
         new(new NodeError(NodeErrorCode.LeaseNotFound, $"lease: {lease:x} is unknown or has ended"));
 
     private static NodeException NotFound(GroupId group) =>

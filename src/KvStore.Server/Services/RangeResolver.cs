@@ -28,13 +28,22 @@ internal sealed class RangeResolver(KvNode node)
             throw new NodeException(Stale(map, routed, route.RangeId, route.Epoch, key));
         }
 
-        var name = keyspace.Length == 0 ? "default" : keyspace;
+        var name = OrDefault(keyspace);
         var found = map.FindKeyspace(name)
             ?? throw new NodeException(new NodeError(NodeErrorCode.NotFound, $"keyspace: there is no '{name}'"));
         return map.Resolve(found.Id, key)
             ?? throw new NodeException(
                 new NodeError(NodeErrorCode.Internal, $"keyspace '{name}' has no range for the key"));
     }
+
+    public static string OrDefault(string keyspace) => keyspace.Length == 0 ? "default" : keyspace;
+
+    /// <summary>In which a request is carried out: a route comes before a name.</summary>
+    /// <exception cref="NodeException">There is no such range.</exception>
+    public string KeyspaceOf(string keyspace, Route? route) => route is null
+        ? OrDefault(keyspace) : KeyspaceOf(Map.Find(new RangeId(route.RangeId)) ?? Find(route.RangeId, route.Epoch));
+
+    public string KeyspaceOf(RangeDescriptor range) => Map.Find(range.Keyspace)!.Name;
 
     /// <summary>Null when this node does not know the range.</summary>
     public Colocation? ColocationOf(ulong range) => node.Map?.Find(new RangeId(range))?.Colocation;

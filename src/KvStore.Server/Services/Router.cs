@@ -6,8 +6,10 @@ using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Protocol;
 using KvStore.Raft;
+using KvStore.Server.Access;
 using KvStore.Server.Grpc;
 using KvStore.Server.Tls;
+using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Services;
 
@@ -26,8 +28,9 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     private readonly ConcurrentDictionary<(string Address, bool HasTls), GrpcChannel> _channels = [];
 
     /// <summary>Asked of every call: looks at the one header instead of making metadata of all.</summary>
-    public static bool IsForwarded(ServerCallContext context) =>
-        context.GetHttpContext().Request.Headers.ContainsKey(Header);
+    public static bool IsForwarded(ServerCallContext context) => IsForwarded(context.GetHttpContext());
+
+    public static bool IsForwarded(HttpContext http) => http.Request.Headers.ContainsKey(Header);
 
     /// <param name="context">The call.</param>
     /// <param name="routing">Whose answer will do, and what the call does.</param>
@@ -70,6 +73,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     public static CallOptions Options(ServerCallContext context)
     {
         var headers = new Metadata { { Header, "1" } };
+        if (Caller.Of(context) is { Address.Length: > 0 } caller) headers.Add(Callers.Header, Callers.TextOf(caller));
         if (Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } span } activity)
         {
             headers.Add("traceparent", span);

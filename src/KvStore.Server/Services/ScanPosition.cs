@@ -14,6 +14,10 @@ internal readonly record struct ScanPosition(ulong Range, ulong Revision, ReadOn
     private const byte Format = 1;
     private const int HeaderBytes = 17;
 
+    /// <summary>The interval that is still to be read.</summary>
+    public (ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End) RestOf(ScanRequest request) =>
+        request.Descending ? (request.Start.Memory, Key) : (Key, request.End.Memory);
+
     public ByteString Encode()
     {
         var bytes = new byte[HeaderBytes + Key.Length];

@@ -15,13 +15,16 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     private const int PageBytesMax = 1 << 20;
     private const int PageKeysMax = 100_000;
 
+    /// <summary>It counts for the first page alone.</summary>
+    public static Route? RouteOf(ScanRequest request) => request.Resume.IsEmpty ? request.Route : null;
+
     /// <summary>The range that the next page reads.</summary>
     /// <exception cref="NodeException">Unknown keyspace, bad interval or token.</exception>
     public RangeDescriptor RangeOf(ScanRequest request)
     {
         if (!request.End.IsEmpty && request.Start.Span.SequenceCompareTo(request.End.Span) > 0)
             throw Bad("end: lies before start");
-        if (request.Resume.IsEmpty && request.Route is { } route) return ranges.Find(route.RangeId, route.Epoch);
+        if (RouteOf(request) is { } route) return ranges.Find(route.RangeId, route.Epoch);
         var position = ScanPosition.Of(request);
         if (!request.Descending) return ranges.Resolve(request.Keyspace, position.Key.Span, null);
         return LastBefore(request.Keyspace, position.Key);
@@ -31,8 +34,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         CancellationToken cancellationToken)
     {
         var position = ScanPosition.Of(request);
-        var (start, end) = request.Descending
-            ? (request.Start.Memory, position.Key) : (position.Key, request.End.Memory);
+        var (start, end) = position.RestOf(request);
         if (start.Span.SequenceCompareTo(range.Start.Span) < 0) start = range.Start;
         if (!range.End.IsEmpty && (end.IsEmpty || end.Span.SequenceCompareTo(range.End.Span) > 0)) end = range.End;
         var at = position.Range == range.Id.Value && position.Revision != 0

@@ -3,6 +3,7 @@ using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
+using KvStore.Server.Access;
 using KvStore.Server.Services;
 using KvStore.Server.Telemetry;
 using KvStore.StateMachine.Ranges;
@@ -16,7 +17,8 @@ namespace KvStore.Server.Session;
 /// while the client has too many of them still to take, so that neither the number of gets nor the size of values
 /// decides how much a node holds in memory.
 /// </summary>
-internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService service, ITimeSource time)
+internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService service, Caller caller,
+    ITimeSource time)
 {
     private const int BytesPerGet = 64;
     private readonly ScanService _scans = new(node, ranges);
@@ -67,7 +69,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     }
 
     // Only gets of the newest value, linearizable, without fields that the fast path does not read.
-    private static bool Plain(ReadOnlySpan<byte> batch, in BatchHeader header)
+    public static bool Plain(ReadOnlySpan<byte> batch, in BatchHeader header)
     {
         for (var i = 0; i < header.Count; i++)
             if (header.Kinds[i] != OperationKind.Get) return false;
@@ -76,7 +78,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
         return true;
     }
 
-    private static NodeError ErrorOf(Exception failure) => failure switch
+    public static NodeError ErrorOf(Exception failure) => failure switch
     {
         NodeException refused => refused.Error,
         OperationCanceledException =>
@@ -130,7 +132,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                 break;
             case Operation.OperationOneofCase.OpenSession:
                 result.OpenSession =
-                    await service.OpenSessionAsync(range, time.Now + CallTime.Of(timeoutMilliseconds))
+                    await service.OpenSessionAsync(range, caller, time.Now + CallTime.Of(timeoutMilliseconds))
                         .ConfigureAwait(false);
                 break;
             default:

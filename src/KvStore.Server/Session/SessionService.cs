@@ -2,6 +2,7 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.Server.Access;
 using KvStore.Server.Hosting;
 using KvStore.Server.Services;
 using KvStore.Server.Telemetry;
@@ -15,25 +16,28 @@ namespace KvStore.Server.Session;
 /// came.
 /// </summary>
 internal sealed class SessionService(KvNode node, RangeResolver ranges, KvService service, RequestLimits limits,
-    KeyspaceNames keyspaces, SessionCounts counts, ITimeSource time)
+    KeyspaceNames keyspaces, SessionCounts counts, AccessGate gate, ITimeSource time)
 {
-    private readonly SessionReads _reads = new(node, ranges, service, time);
-
     public async Task RunAsync(IAsyncStreamReader<RawRequest> requests, IServerStreamWriter<RawResponse> responses,
         ServerCallContext context)
     {
         var output = new SessionOutput(responses);
+        var caller = Caller.Of(context);
+        var (reads, access) =
+            (new SessionReads(node, ranges, service, caller, time), new BatchAccess(gate, ranges, caller));
         while (await requests.MoveNext(context.CancellationToken).ConfigureAwait(false))
         {
             try
             {
                 var request = requests.Current.Bytes;
                 var traces = OperationTelemetry.IsOn ? SessionTraces.Read(request) : null;
+                access.BeginRequest();
                 for (var place = 0; place < request.Length;)
                 {
                     if (!output.HasRoom) await output.RoomAsync(context.CancellationToken).ConfigureAwait(false);
+                    if (access.AwaitsUsers) await access.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
                     using (BorrowedTurns.Collect())
-                        place = Handle(request, place, traces, output, context.CancellationToken);
+                        place = Handle(request, place, traces, reads, access, output, context.CancellationToken);
                 }
             }
             catch (InvalidDataException e)
@@ -45,14 +49,14 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         await output.DrainedAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Handles batches while there is room for their answers.</summary>
+    /// <summary>Handles batches while there is room for their answers, and the gate can decide.</summary>
     /// <param name="traces">Null while nobody asks for spans and durations.</param>
     /// <returns>Where the next batch begins, or the end.</returns>
-    private int Handle(byte[] request, int from, SessionTraces? traces, SessionOutput output,
-        CancellationToken cancellationToken)
+    private int Handle(byte[] request, int from, SessionTraces? traces, SessionReads reads, BatchAccess access,
+        SessionOutput output, CancellationToken cancellationToken)
     {
         var reader = new WireReader(request.AsSpan(from));
-        while (output.HasRoom && reader.TryReadTag(out var tag))
+        for (var at = 0; output.HasRoom && reader.TryReadTag(out var tag); at = reader.Position)
         {
             if (tag >> 3 != 1)
             {
@@ -62,9 +66,14 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
 
             var bytes = reader.ReadBytes();
             SessionWire.Require(request.AsSpan().Overlaps(bytes, out var start) || bytes.IsEmpty);
-            var batch = request.AsMemory(start, bytes.Length);
+            ReadOnlyMemory<byte> batch = request.AsMemory(start, bytes.Length);
             var header = BatchHeader.Read(batch.Span);
             if (header.Count == 0) continue;
+            if (gate.IsOn && !Admit(ref batch, ref header, traces, access, output))
+            {
+                if (access.AwaitsUsers) return from + at;
+                continue;
+            }
             output.Opened();
             var now = time.Now;
             var telemetry = BatchTelemetry.Begin(counts, header, now, traces, keyspaces);
@@ -73,11 +82,24 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
                     new NodeError(NodeErrorCode.InvalidArgument, "batch: holds writes and reads; send them apart"),
                     telemetry, output);
             else if (header.HasWrites) Write(batch, header, now, telemetry, output);
-            else _ = _reads.AnswerAsync(batch, header, telemetry, output, cancellationToken);
+            else _ = reads.AnswerAsync(batch, header, telemetry, output, cancellationToken);
         }
 
         SessionWire.Require(!reader.Malformed);
         return from + reader.Position;
+    }
+
+    /// <summary>Leaves of the batch what is to be carried out; false: nothing.</summary>
+    private bool Admit(ref ReadOnlyMemory<byte> batch, ref BatchHeader header, SessionTraces? traces,
+        BatchAccess access, SessionOutput output)
+    {
+        var admitted = access.Admit(ref batch, ref header);
+        foreach (var (part, error) in access.Refused)
+        {
+            output.Opened();
+            Refuse(part, error, BatchTelemetry.Begin(counts, part, time.Now, traces, keyspaces), output);
+        }
+        return admitted;
     }
 
     private static void Refuse(in BatchHeader header, NodeError error, in BatchTelemetry telemetry,

@@ -89,6 +89,7 @@ internal sealed class NodeTls : IDisposable
         options.CertificateChainPolicy = credentials.NewPolicy();
         options.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
         {
+            if (certificate is null && callers == CallerCertificate.Optional) return true;
             if ((CertificateCheck.Refusal(certificate, chain, errors)
                 ?? RefuseCluster(CertificateIdentity.Of((X509Certificate2)certificate!))) is not { } refusal)
                 return true;
@@ -128,5 +129,7 @@ internal sealed class NodeTls : IDisposable
 internal enum CallerCertificate
 {
     Needed,
+    /// <summary>Who shows none has a password, or is refused at the gate.</summary>
+    Optional,
     NotAsked,
 }

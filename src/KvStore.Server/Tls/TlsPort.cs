@@ -14,7 +14,7 @@ namespace KvStore.Server.Tls;
 /// <param name="name">The port's, in metrics.</param>
 /// <param name="callers">Whether callers have to show a certificate.</param>
 /// <param name="plain">Told of connections without TLS.</param>
-internal sealed class TlsPort(NodeTls tls, string name, CallerCertificate callers, PlainConnections plain)
+internal sealed class TlsPort(NodeTls tls, string name, Func<CallerCertificate> callers, PlainConnections plain)
 {
     /// <summary>How each connection with TLS begins: a record of its handshake (RFC 8446, 5.1).</summary>
     public const byte FirstByte = 22;
@@ -34,7 +34,7 @@ internal sealed class TlsPort(NodeTls tls, string name, CallerCertificate caller
 
     private SslServerAuthenticationOptions OptionsFor(ConnectionContext connection)
     {
-        var options = tls.ServerOptions(connection.RemoteEndPoint, callers);
+        var options = tls.ServerOptions(connection.RemoteEndPoint, callers());
         options.RemoteCertificateValidationCallback = connection.Features.Get<TrustedConnections.Connection>()!
             .Noting(options.RemoteCertificateValidationCallback);
         return options;

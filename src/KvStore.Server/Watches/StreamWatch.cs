@@ -1,4 +1,5 @@
 using KvStore.Node.Watches;
+using KvStore.Server.Access;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Watches;
@@ -13,6 +14,9 @@ internal sealed class StreamWatch(WatchStream stream, ulong id) : IWatchSink
 
     /// <summary>What it watches lies in this range; known when it has begun.</summary>
     public RangeDescriptor? Range { get; set; }
+
+    /// <summary>What the gate has let it read; null until then, and while the gate is off.</summary>
+    public Demand? Demand { get; set; }
 
     /// <summary>It stands in the stream's queue of those that have something to tell.</summary>
     public bool IsReady { get; set; }

@@ -1,13 +1,15 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol.V1;
+using KvStore.Server.Access;
 using KvStore.Server.Services;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Watches;
 
 /// <summary>kvstore.v1.Watch: streams that carry many watches.</summary>
-internal sealed class WatchService(KvNode node, RangeResolver ranges, TimeSpan bookmarkInterval) : V1.Watch.WatchBase
+internal sealed class WatchService(KvNode node, RangeResolver ranges, TimeSpan bookmarkInterval,
+    Func<ServerCallContext, WatchAccess?> accessOf) : V1.Watch.WatchBase
 {
     // Not disposed: a call may come in after the node has begun to go down, and links to it.
     private readonly CancellationTokenSource _closing = new();
@@ -16,7 +18,7 @@ internal sealed class WatchService(KvNode node, RangeResolver ranges, TimeSpan b
         IServerStreamWriter<WatchResponse> responseStream, ServerCallContext context)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, _closing.Token);
-        var stream = new WatchStream(node, ranges, responseStream, bookmarkInterval);
+        var stream = new WatchStream(node, ranges, responseStream, bookmarkInterval, accessOf(context));
         try
         {
             await stream.RunAsync(requestStream, ended).ConfigureAwait(false);

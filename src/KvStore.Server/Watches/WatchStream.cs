@@ -3,6 +3,7 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Watches;
 using KvStore.Protocol.V1;
+using KvStore.Server.Access;
 using KvStore.Server.Services;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Ranges;
@@ -16,7 +17,7 @@ namespace KvStore.Server.Watches;
 /// leaves these watches behind; nobody else waits.
 /// </summary>
 internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStreamWriter<WatchResponse> writer,
-    TimeSpan bookmarkInterval)
+    TimeSpan bookmarkInterval, WatchAccess? access)
 {
     public const int WatchesMax = 10_000;
     private const int UpdatesPerMessageMax = 1024;
@@ -31,6 +32,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     /// <summary>Ends when the client half-closes or goes, or <paramref name="ended"/> says so.</summary>
     public async Task RunAsync(IAsyncStreamReader<WatchRequest> requests, CancellationTokenSource ended)
     {
+        using var followed = access?.Follow(EndWithdrawn);
         var writing = WriteAsync(ended);
         try
         {
@@ -108,7 +110,15 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     {
         try
         {
-            var begun = await node.WatchAsync(Query(create), watch, cancellationToken).ConfigureAwait(false);
+            var query = Query(create);
+            if (access is not null)
+            {
+                var demand = await access.AdmitAsync(query, cancellationToken).ConfigureAwait(false);
+                lock (_lock) watch.Demand = demand;
+                // The users may have changed since the decision, and this watch been passed over.
+                EndIfWithdrawn(watch);
+            }
+            var begun = await node.WatchAsync(query, watch, cancellationToken).ConfigureAwait(false);
             bool isCancelled;
             lock (_lock)
             {
@@ -126,16 +136,16 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
         }
         catch (NodeException refused)
         {
-            if (Take(watch.Id) is not null) Answer(WatchUpdates.Ended(watch.Id, refused.Error));
+            if (Take(watch)) Answer(WatchUpdates.Ended(watch.Id, refused.Error));
         }
         catch (OperationCanceledException)
         {
             // The stream has ended, and with it everything that could be answered.
-            Take(watch.Id);
+            Take(watch);
         }
         catch (Exception unexpected)
         {
-            if (Take(watch.Id) is not null)
+            if (Take(watch))
                 Answer(WatchUpdates.Ended(watch.Id, new NodeError(NodeErrorCode.Internal, unexpected.Message)));
         }
     }
@@ -152,15 +162,38 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
         }
         catch (NodeException failed)
         {
-            if (Take(watch.Id) is null) return;
+            if (!Take(watch)) return;
             Cancel(watch);
             Answer(WatchUpdates.Ended(watch.Id, failed.Error));
         }
         catch (OperationCanceledException)
         {
             // The stream has ended.
-            Take(watch.Id);
+            Take(watch);
         }
+    }
+
+    private void EndWithdrawn()
+    {
+        StreamWatch[] admitted;
+        lock (_lock) admitted = [.. _watches.Values.Where(watch => watch.Demand is not null)];
+        foreach (var watch in admitted) EndIfWithdrawn(watch);
+    }
+
+    private void EndIfWithdrawn(StreamWatch watch)
+    {
+        if (access!.Withdrawal(watch.Demand!) is not { } refusal) return;
+        Cancel(watch);
+        if (Take(watch)) Answer(WatchUpdates.Ended(watch.Id, refusal));
+    }
+
+    /// <summary>
+    /// False when it has gone. Its id may be another watch's by then, which has to stay: only those in the table are
+    /// checked and ended.
+    /// </summary>
+    private bool Take(StreamWatch watch)
+    {
+        lock (_lock) return _watches.GetValueOrDefault(watch.Id) == watch && _watches.Remove(watch.Id);
     }
 
     private StreamWatch? Take(ulong id)

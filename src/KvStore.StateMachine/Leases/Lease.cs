@@ -40,6 +40,8 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
     public ulong Deadline { get; set; } = ulong.MaxValue;
     /// <summary>Names the announcement that a confirmation has to answer; 0 in own ones.</summary>
     public ulong Ticket { get; init; }
+    /// <summary>The id of the user who granted it; 0: none. Apply decides nothing by it.</summary>
+    public uint Granter { get; init; }
     /// <summary>It has left the table.</summary>
     public bool IsGone { get; set; }
     public long Bytes { get; private set; } = LeaseLimits.LeaseBytes;

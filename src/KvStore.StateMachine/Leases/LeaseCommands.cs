@@ -50,7 +50,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         // Before the look at the room: a table that is full gets some by a greater limit.
         leases.Limit(command.TableBytesMax);
         if (!leases.HasRoom(LeaseLimits.LeaseBytes)) return Full;
-        return Changed with { Number = (long)leases.Grant(chosen, command.TimeToLiveUs).Id.Value };
+        return Changed with { Number = (long)leases.Grant(chosen, command.TimeToLiveUs, command.Granter).Id.Value };
     }
 
     private CommandResult KeepAlive(KeepLeasesAlive command)

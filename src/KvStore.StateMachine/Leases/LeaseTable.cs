@@ -88,12 +88,13 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
     public void StartAbove(ulong number) => _lastNumber = Math.Max(_lastNumber, number);
 
     /// <param name="chosen">None: the next number of this group.</param>
-    public Lease Grant(LeaseId chosen, ulong timeToLive)
+    public Lease Grant(LeaseId chosen, ulong timeToLive, uint granter = 0)
     {
         var id = chosen.IsNone ? LeaseId.Given(group, ++_lastNumber) : chosen;
-        var lease = new Lease(id, timeToLive, isOwn: true) { Deadline = DeadlineOf(timeToLive) };
+        var lease = new Lease(id, timeToLive, isOwn: true) { Deadline = DeadlineOf(timeToLive), Granter = granter };
         Insert(lease);
         hash.Change(EffectKind.LeaseGranted, id.Value, timeToLive, lease.Deadline);
+        if (granter != 0) hash.Change(EffectKind.LeaseGranter, id.Value, granter, 0);
         return lease;
     }
 
@@ -243,7 +244,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
         state.Leases.AddRange(All.Select(lease => new LeaseState
         {
             Lease = lease.Id.Value, TimeToLiveUs = lease.TimeToLive, DeadlineUs = lease.Deadline,
-            Phase = (uint)lease.Phase, Foreign = !lease.IsOwn, Ticket = lease.Ticket,
+            Phase = (uint)lease.Phase, Foreign = !lease.IsOwn, Ticket = lease.Ticket, Granter = lease.Granter,
             Users = { lease.Users.Select(user => user.Value) },
         }));
     }
@@ -260,6 +261,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
             var lease = new Lease(new LeaseId(record.Lease), record.TimeToLiveUs, !record.Foreign)
             {
                 Phase = (LeasePhase)record.Phase, Deadline = record.DeadlineUs, Ticket = record.Ticket,
+                Granter = record.Granter,
             };
             foreach (var user in record.Users) lease.AddUser(new GroupId(user));
             Insert(lease);

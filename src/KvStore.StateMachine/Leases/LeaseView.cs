@@ -10,7 +10,11 @@ namespace KvStore.StateMachine.Leases;
 /// <param name="Users">Other groups that may hold keys of it, in order.</param>
 /// <param name="Keys">Of this group, in order.</param>
 public sealed record LeaseView(LeaseId Id, TimeSpan TimeToLive, TimeSpan Remaining, bool HasEnded,
-    IReadOnlyList<GroupId> Users, IReadOnlyList<LeaseKey> Keys);
+    IReadOnlyList<GroupId> Users, IReadOnlyList<LeaseKey> Keys)
+{
+    /// <summary>The id of the user who granted it; 0: none.</summary>
+    public uint Granter { get; init; }
+}
 
 /// <summary>A key that is deleted when its lease ends.</summary>
 public readonly record struct LeaseKey(KeyspaceId Keyspace, ReadOnlyMemory<byte> Key);

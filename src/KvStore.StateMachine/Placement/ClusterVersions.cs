@@ -15,6 +15,9 @@ public static class ClusterVersions
     /// <summary>A backup is restored: puts give versions, and numbers start above those of another cluster.</summary>
     public const uint Restoring = 2;
 
+    /// <summary>There are users and roles, and leases and client sessions are theirs.</summary>
+    public const uint Users = 2;
+
     /// <summary>The newest that this code knows.</summary>
     public const uint Newest = ChangingMap;
 

@@ -23,6 +23,8 @@ internal sealed class OptionsFromConfiguration(IConfiguration configuration)
         options.AuthorityFile = configuration[nameof(options.AuthorityFile)] ?? options.AuthorityFile;
         options.CertificateFile = configuration[nameof(options.CertificateFile)] ?? options.CertificateFile;
         options.KeyFile = configuration[nameof(options.KeyFile)] ?? options.KeyFile;
+        options.User = configuration[nameof(options.User)] ?? options.User;
+        options.Password = configuration[nameof(options.Password)] ?? options.Password;
         options.DefaultKeyspace = configuration[nameof(options.DefaultKeyspace)] ?? options.DefaultKeyspace;
         options.TraceContent = Choice<KvTraceContent>(nameof(options.TraceContent)) ?? options.TraceContent;
         options.Transport = Choice<KvTransport>(nameof(options.Transport)) ?? options.Transport;

@@ -54,6 +54,8 @@ internal sealed class LeaseCalls(KvClient client)
         var answer = await stream.RenewAsync([lease.Value], options.CancellationToken).ConfigureAwait(false);
         if (answer.Ended.Count > 0)
             throw new KvLeaseNotFoundException($"keep lease {lease} alive: it is unknown or has ended");
+        if (answer.Error is { } error && Failure.From(error).Denied)
+            throw new KvPermissionDeniedException($"keep lease {lease} alive: {error.Message}");
         if (answer.Renewed.Count == 0)
             throw new RpcException(new Status(StatusCode.Unavailable, answer.Error?.Message ?? "not renewed"));
         return answer;

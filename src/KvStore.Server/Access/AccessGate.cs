@@ -1,0 +1,80 @@
+using KvStore.Node;
+using KvStore.Node.Users;
+using KvStore.Server.Configuration;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Access;
+
+/// <summary>
+/// The one place where it is decided whether a caller may (docs/internals/decisions/users.md). Thread-safe.
+/// </summary>
+internal sealed class AccessGate(KnownUsers users, TlsMode tls)
+{
+    private static readonly NodeError
+        CutOff = new(NodeErrorCode.Unavailable,
+            "this node does not hear from the meta group, so it cannot tell who may do what")
+        {
+            RetryAfter = TimeSpan.FromMilliseconds(50),
+        },
+        OwnersOnly = new(NodeErrorCode.PermissionDenied,
+            "without a quorum of the meta group nobody can tell who is an administrator: show a node's certificate "
+            + "(--cert node-1.crt)"),
+        NoCertificate = new(NodeErrorCode.Unauthenticated, "the cluster has no users: show a client's certificate");
+
+    /// <summary>False: nothing has to be asked.</summary>
+    public bool IsOn => IsGuarding;
+
+    /// <summary>As old as they may be.</summary>
+    public UserTable LastUsers => users.Last;
+
+    /// <summary>
+    /// Users come only to a cluster whose nodes all require TLS: such a node has to know, too, that there are none.
+    /// </summary>
+    private bool IsGuarding => tls == TlsMode.Required || !users.Last.IsEmpty;
+
+    /// <summary>Null: go on. It refuses only by the newest users, so that a right counts as soon as given.</summary>
+    public async ValueTask<NodeError?> DecideAsync(Caller caller, Demand demand, CancellationToken cancellationToken)
+    {
+        var refusal = Check(caller, demand);
+        if (refusal is not null)
+        {
+            await RefreshAsync(cancellationToken).ConfigureAwait(false);
+            refusal = Check(caller, demand);
+        }
+        return Conclude(caller, demand, refusal);
+    }
+
+    /// <summary>Why it would be refused by what this node knows, or null. Leaves no trace.</summary>
+    public NodeError? Check(Caller caller, Demand demand)
+    {
+        if (!IsGuarding) return null;
+        var known = users.Recent()
+            ?? (caller.Kind == CallerKind.Node || demand.WhenCutOff == WhenCutOff.ByLastUsers ? users.Last : null);
+        if (known is null) return demand.WhenCutOff == WhenCutOff.OwnersOnly ? OwnersOnly : CutOff;
+        if (!known.IsEmpty) return Verdicts.Refusal(known, caller, demand);
+        if (caller.Kind is CallerKind.Certificate or CallerKind.Node || demand.Scope == Scope.Anybody) return null;
+        if (users.Recent() is null) return CutOff;
+        // While a cluster changes over to TLS, other nodes still let in callers without it.
+        return caller is { IsForwarded: true, Kind: CallerKind.Nobody } ? null : NoCertificate;
+    }
+
+    /// <summary>Every decision ends here, once. Returns what the caller is told; null: go on.</summary>
+    public NodeError? Conclude(Caller caller, Demand demand, NodeError? refusal) => refusal;
+
+    /// <summary>Waits for the newest users, or until it is clear that they cannot be had.</summary>
+    public async ValueTask RefreshAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await users.ReadAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (NodeException)
+        {
+            // Check goes by what is known, and refuses when that is too old.
+        }
+    }
+
+    /// <summary>Whose leases and client sessions the caller's are; 0: no user's.</summary>
+    public uint UserIdOf(Caller caller) =>
+        caller.Kind is CallerKind.Certificate or CallerKind.Token ? users.Last.FindUser(caller.Name)?.Id ?? 0 : 0;
+}

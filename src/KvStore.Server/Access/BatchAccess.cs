@@ -1,0 +1,154 @@
+using System.Buffers;
+using System.Text;
+using Google.Protobuf;
+using KvStore.Node;
+using KvStore.Protocol.V1;
+using KvStore.Server.Services;
+using KvStore.Server.Session;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Access;
+
+/// <summary>
+/// Takes the batches of one session through the gate. Their bytes are read by the same code that carries them out.
+/// </summary>
+internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller caller)
+{
+    private const uint OperationsTag = 5 << 3 | WireReader.LengthDelimited;
+    /// <summary>A batch of more operations, which the SDK does not make, is refused as a whole.</summary>
+    private const int SiftedMax = 1 << 17;
+
+    /// <summary>Of what was checked last.</summary>
+    private readonly Demand _demand = new(RawMessages.Session.FullName, Scope.Keys);
+    /// <summary>The users were read anew after the request at hand had come.</summary>
+    private bool _refreshed;
+
+    /// <summary>The last batch is not decided: it is to come again after <see cref="RefreshAsync"/>.</summary>
+    public bool AwaitsUsers { get; private set; }
+
+    /// <summary>What was taken out of the last batch.</summary>
+    public List<(BatchHeader Part, NodeError Error)> Refused { get; } = [];
+
+    public void BeginRequest() => _refreshed = false;
+
+    public ValueTask RefreshAsync(CancellationToken cancellationToken)
+    {
+        (_refreshed, AwaitsUsers) = (true, false);
+        return gate.RefreshAsync(cancellationToken);
+    }
+
+    /// <summary>Leaves of the batch what is to be carried out; false: nothing.</summary>
+    public bool Admit(ref ReadOnlyMemory<byte> batch, ref BatchHeader header)
+    {
+        Refused.Clear();
+        var refusal = Check(batch, header);
+        AwaitsUsers = refusal is not null && !_refreshed;
+        if (AwaitsUsers) return false;
+        if (refusal?.Code == NodeErrorCode.PermissionDenied && header.Count is > 1 and <= SiftedMax)
+        {
+            batch = Sift(batch, header);
+            header = BatchHeader.Read(batch.Span);
+            if (header.Count == 0) return false;
+            refusal = Check(batch, header);
+        }
+        return Conclude(header, refusal);
+    }
+
+    /// <summary>Why the batch as a whole would be refused, or null.</summary>
+    private NodeError? Check(ReadOnlyMemory<byte> batch, in BatchHeader header)
+    {
+        _demand.Keys.Clear();
+        (_demand.Scope, _demand.SessionUser) = (Scope.Keys, null);
+        (_demand.Operations, _demand.Bytes) = (header.Count, batch.Length);
+        try
+        {
+            var keys = new KeyDemands(_demand, ranges.KeyspaceOf(ranges.Find(header.Range, header.Epoch)));
+            if (header.HasWrites) AddWrites(keys, batch);
+            else AddReads(keys, batch, header);
+        }
+        catch (Exception e) when (e is NodeException or InvalidProtocolBufferException)
+        {
+            return SessionReads.ErrorOf(e);
+        }
+        return gate.Check(caller, _demand);
+    }
+
+    /// <summary>Makes the last <see cref="Check"/> count.</summary>
+    private bool Conclude(in BatchHeader header, NodeError? refusal)
+    {
+        if (gate.Conclude(caller, _demand, refusal) is not { } error) return true;
+        Refused.Add((header, error));
+        return false;
+    }
+
+    /// <summary>
+    /// The batch without the operations that are refused, for a client folds those of many callers into one. What is
+    /// left has still to be checked.
+    /// </summary>
+    private ReadOnlyMemory<byte> Sift(ReadOnlyMemory<byte> batch, in BatchHeader header)
+    {
+        var route = new Batch { Route = new Route { RangeId = header.Range, Epoch = header.Epoch } }.ToByteArray();
+        var left = new ArrayBufferWriter<byte>(batch.Length);
+        var reader = new WireReader(batch.Span);
+        for (var start = 0; reader.TryReadTag(out var tag); start = reader.Position)
+        {
+            reader.Skip(tag);
+            var field = batch.Span[start..reader.Position];
+            if (tag != OperationsTag || Passes([.. route, .. field])) left.Write(field);
+        }
+        return left.WrittenMemory;
+
+        bool Passes(byte[] single)
+        {
+            var one = BatchHeader.Read(single);
+            return Check(single, one) is not { } refusal || Conclude(one, refusal);
+        }
+    }
+
+    private void AddWrites(KeyDemands keys, ReadOnlyMemory<byte> batch)
+    {
+        var view = RangeCommandsView.Read(batch.Span);
+        KeyDemands.Session(_demand, view.Session);
+        foreach (var command in view.Commands)
+        {
+            if (command.Fence.IsPresent)
+                KeyDemands.Lock(_demand, KeyRights.Write, Encoding.UTF8.GetString(command.Fence.Lock));
+            var key = PartOf(batch, command.Key);
+            switch (command.Kind)
+            {
+                case CommandKind.Put: keys.Put(key); break;
+                case CommandKind.Delete: keys.Delete(key); break;
+                case CommandKind.CompareAndSwap: keys.CompareAndSwap(key); break;
+                case CommandKind.Increment: keys.Increment(key); break;
+                case CommandKind.Transaction:
+                    keys.Transaction(TransactionRequest.Parser.ParseFrom(command.Transaction));
+                    break;
+                case CommandKind.None: break; // such a batch is not valid
+                default: _demand.Scope = Scope.Nobody; break;
+            }
+        }
+    }
+
+    private void AddReads(KeyDemands keys, ReadOnlyMemory<byte> batch, in BatchHeader header)
+    {
+        if (SessionReads.Plain(batch.Span, header))
+        {
+            foreach (var get in new GetSequence(batch.Span)) keys.Get(PartOf(batch, get.Key));
+            return;
+        }
+        foreach (var operation in Batch.Parser.ParseFrom(batch.Span).Operations)
+        {
+            switch (operation.OperationCase)
+            {
+                case Operation.OperationOneofCase.Get: keys.Get(operation.Get.Key.Memory); break;
+                case Operation.OperationOneofCase.Scan: keys.Scan(operation.Scan); break;
+                case Operation.OperationOneofCase.OpenSession or Operation.OperationOneofCase.None: break;
+                default: _demand.Scope = Scope.Nobody; break;
+            }
+        }
+    }
+
+    private static ReadOnlyMemory<byte> PartOf(ReadOnlyMemory<byte> batch, ReadOnlySpan<byte> part) =>
+        batch.Span.Overlaps(part, out var start) ? batch.Slice(start, part.Length) : part.ToArray();
+}

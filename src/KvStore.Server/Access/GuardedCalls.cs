@@ -1,0 +1,118 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Server.Grpc;
+using KvStore.Server.Services;
+
+namespace KvStore.Server.Access;
+
+/// <summary>Puts the gate before every method of a service, and ends calls that last when their right does.</summary>
+internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDemands demands, RunningCalls running)
+{
+    public ServerServiceDefinition Wrap(ServerServiceDefinition service)
+    {
+        var builder = ServerServiceDefinition.CreateBuilder();
+        service.BindService(new Binder(builder, gate, this));
+        return builder.Build();
+    }
+
+    /// <param name="request">Null: they come as a stream.</param>
+    /// <exception cref="RpcException">It is refused.</exception>
+    private async ValueTask<Demand> AdmitAsync(IMethod method, Rule rule, object? request, ServerCallContext context)
+    {
+        var http = context.GetHttpContext();
+        var caller = await callers.IdentifyAsync(http).ConfigureAwait(false);
+        http.Features.Set(caller);
+        var demand = new Demand(method.FullName, rule.Scope)
+        {
+            WhenCutOff = rule.WhenCutOff, Bytes = (request as IMessage)?.CalculateSize() ?? 0,
+        };
+        NodeError? mistake = null;
+        try
+        {
+            if (request is not null) demands.Fill(demand, caller, request);
+        }
+        catch (NodeException e)
+        {
+            // Strangers are not told even that.
+            mistake = e.Error;
+        }
+        var refusal = await gate.DecideAsync(caller, demand, context.CancellationToken).ConfigureAwait(false);
+        return (refusal ?? mistake) is { } error ? throw Errors.ToRpc(error) : demand;
+    }
+
+    private async Task<TResponse> AnswerAsync<TRequest, TResponse>(IMethod method, Rule rule, TRequest request,
+        ServerCallContext context, UnaryServerMethod<TRequest, TResponse> handler)
+        where TRequest : class
+        where TResponse : class
+    {
+        await AdmitAsync(method, rule, request, context).ConfigureAwait(false);
+        return await handler(request, context).ConfigureAwait(false);
+    }
+
+    private async Task<TResponse> WaitAsync<TRequest, TResponse>(IMethod method, Rule rule, TRequest request,
+        ServerCallContext context, UnaryServerMethod<TRequest, TResponse> handler)
+        where TRequest : class
+        where TResponse : class
+    {
+        Task<TResponse>? answer = null;
+        await RunAsync(method, rule, request, context, call => answer = handler(request, call)).ConfigureAwait(false);
+        return await answer!.ConfigureAwait(false);
+    }
+
+    private async Task RunAsync(IMethod method, Rule rule, object? request, ServerCallContext context,
+        Func<ServerCallContext, Task> run)
+    {
+        var demand = await AdmitAsync(method, rule, request, context).ConfigureAwait(false);
+        var caller = Caller.Of(context);
+        using var call = new EndableCall(context);
+        using var followed = running.Follow(() =>
+        {
+            if (gate.Check(caller, demand) is { } refusal) call.End(refusal);
+        });
+        try
+        {
+            await run(call).ConfigureAwait(false);
+        }
+        catch (Exception e) when (call.EndedBy is { } refusal && e is OperationCanceledException or RpcException)
+        {
+            gate.Conclude(caller, demand, refusal);
+            // What it was let do until then may have been done.
+            throw Errors.ToRpc(refusal with { OutcomeUnknown = true });
+        }
+    }
+
+    /// <summary>A kind of method that is not guarded here cannot be bound.</summary>
+    private sealed class Binder(ServerServiceDefinition.Builder builder, AccessGate gate, GuardedCalls calls)
+        : ServiceBinderBase
+    {
+        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+            UnaryServerMethod<TRequest, TResponse>? handler)
+        {
+            var rule = RuleOf(method);
+            builder.AddMethod(method, (TRequest request, ServerCallContext context) =>
+                !gate.IsOn ? handler!(request, context)
+                : rule.Waits ? calls.WaitAsync(method, rule, request, context, handler!)
+                : calls.AnswerAsync(method, rule, request, context, handler!));
+        }
+
+        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+            ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
+            builder.AddMethod(method,
+                (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
+                    Stream(method, request, context, call => handler!(request, responses, call)));
+
+        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+            DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
+            builder.AddMethod(method,
+                (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
+                    ServerCallContext context) =>
+                    Stream(method, null, context, call => handler!(requests, responses, call)));
+
+        private Task Stream(IMethod method, object? request, ServerCallContext context,
+            Func<ServerCallContext, Task> run) =>
+            gate.IsOn ? calls.RunAsync(method, RuleOf(method), request, context, run) : run(context);
+
+        private static Rule RuleOf(IMethod method) => Rules.Of(method.ServiceName, method.Name);
+    }
+}

@@ -1,0 +1,68 @@
+using Google.Protobuf;
+using KvStore.Protocol.V1;
+using KvStore.Server.Services;
+using KvStore.StateMachine.Locks;
+using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Access;
+
+/// <summary>
+/// What operations in one keyspace read and write, whichever way they came. What an answer tells of stored values, or
+/// of how many there are, is read.
+/// </summary>
+internal readonly struct KeyDemands(Demand demand, string keyspace)
+{
+    public const string LockOperation = "lock";
+    private const string LockKeyspace = "system";
+
+    public void Get(ReadOnlyMemory<byte> key) => Add("get", KeyRights.Read, key);
+
+    public void Put(ReadOnlyMemory<byte> key) => Add("put", KeyRights.Write, key);
+
+    public void Delete(ReadOnlyMemory<byte> key) => Add("delete", KeyRights.Write, key);
+
+    public void CompareAndSwap(ReadOnlyMemory<byte> key) => Add("compare-and-swap", KeyRights.ReadWrite, key);
+
+    public void Increment(ReadOnlyMemory<byte> key) => Add("increment", KeyRights.ReadWrite, key);
+
+    public void Watch(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) => Add("watch", KeyRights.Read, start, end);
+
+    /// <summary>From where it will go on, which the caller may have made up.</summary>
+    public void Scan(ScanRequest scan)
+    {
+        var (start, end) = ScanPosition.Of(scan).RestOf(scan);
+        Add("scan", KeyRights.Read, start, end);
+    }
+
+    /// <summary>Both branches, however deep.</summary>
+    public void Transaction(TransactionRequest transaction)
+    {
+        foreach (var compare in transaction.Compares)
+            Add("compare", KeyRights.Read, compare.Key, compare.HasEnd ? compare.End : null);
+        foreach (var operation in transaction.Success.Concat(transaction.Failure))
+        {
+            if (operation.Get is { } get) Add("get", KeyRights.Read, get.Key, get.HasEnd ? get.End : null);
+            else if (operation.Put is { } put)
+                Add("put", put.ReturnPrevious || put.KeepValue || put.KeepLease ? KeyRights.ReadWrite : KeyRights.Write,
+                    put.Key.Memory);
+            else if (operation.Delete is { } delete)
+                Add("delete", delete.ReturnPrevious || delete.HasEnd ? KeyRights.ReadWrite : KeyRights.Write,
+                    delete.Key, delete.HasEnd ? delete.End : null);
+            else if (operation.Transaction is { } nested) Transaction(nested);
+        }
+    }
+
+    /// <summary>A lock stands for its key. A fence writes it: the next grant waits for the fenced group.</summary>
+    public static void Lock(Demand demand, KeyRights rights, string name) =>
+        demand.Keys.Add(new KeyDemand(LockOperation, rights, LockKeyspace, LockKeys.KeyOf(name)));
+
+    public static void Session(Demand demand, SessionId session) =>
+        demand.SessionUser = session.IsNone ? null : session.User;
+
+    private void Add(string operation, KeyRights rights, ByteString key, ByteString? end) =>
+        Add(operation, rights, key.Memory, end?.Memory);
+
+    private void Add(string operation, KeyRights rights, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? end = null) =>
+        demand.Keys.Add(new KeyDemand(operation, rights, keyspace, key, end));
+}

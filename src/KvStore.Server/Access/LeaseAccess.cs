@@ -1,0 +1,95 @@
+using System.Collections.Concurrent;
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Protocol.V1;
+using KvStore.Server.Services;
+using KvStore.StateMachine.Users;
+using LeaseId = KvStore.StateMachine.Leases.LeaseId;
+
+namespace KvStore.Server.Access;
+
+/// <summary>
+/// Takes calls about leases through the gate. A lease is its granter's: ids can be guessed, and its end deletes keys
+/// and frees locks. Thread-safe.
+/// </summary>
+internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
+{
+    /// <summary>Some 10 MiB; beyond it all are asked for anew.</summary>
+    private const int KnownMax = 200_000;
+
+    /// <summary>Never out of date: a lease keeps its user, and no id comes twice.</summary>
+    private readonly ConcurrentDictionary<ulong, uint> _users = [];
+    private int _known;
+
+    public uint UserOf(ServerCallContext context) => gate.UserIdOf(Caller.Of(context));
+
+    /// <summary>False: the caller may renew and end all leases.</summary>
+    public bool IsLimited(ServerCallContext context) => Lacks(context, Scope.Cluster);
+
+    /// <summary>The user to whose leases a list is cut; null: the caller sees all.</summary>
+    public uint? ListedUser(ServerCallContext context) =>
+        IsLimited(context) && Lacks(context, Scope.Backups) ? UserOf(context) : null;
+
+    public bool MaySee(ServerCallContext context, LeaseKey key) =>
+        gate.LastUsers.IsEmpty || !Lacks(context,
+            new Demand(context.Method, Scope.Keys)
+            {
+                Keys = { new KeyDemand("get", KeyRights.Read, key.Keyspace, key.Key.Memory) },
+            });
+
+    public void Remember(ulong lease, uint user)
+    {
+        if (gate.LastUsers.IsEmpty) return;
+        if (Interlocked.Increment(ref _known) % KnownMax == 0) _users.Clear();
+        _users[lease] = user;
+    }
+
+    /// <summary>Why the caller cannot, or null.</summary>
+    public async Task<NodeError?> RefusalAsync(ServerCallContext context, ulong lease, LeaseUse use)
+    {
+        var (caller, method, cancellationToken) = (Caller.Of(context), context.Method, context.CancellationToken);
+        try
+        {
+            if (await FindUserAsync(context, new LeaseId(lease)).ConfigureAwait(false) is not { } user)
+                return LeaseService.NotFound(lease).Error;
+            // Who held it before the cluster had users goes on.
+            if (user == 0 && use == LeaseUse.Renew) return null;
+            var demand = new Demand(method, Scope.Keys) { LeaseUser = user, Operations = 0 };
+            return await gate.DecideAsync(caller, demand, cancellationToken).ConfigureAwait(false);
+        }
+        catch (RpcException e)
+        {
+            return new NodeError(NodeErrorCode.Unavailable, $"the lease's group does not answer: {e.Status.Detail}");
+        }
+    }
+
+    private bool Lacks(ServerCallContext context, Scope scope) =>
+        !gate.LastUsers.IsEmpty && Lacks(context, new Demand(context.Method, scope));
+
+    /// <summary>Of a call that the gate has let in.</summary>
+    private bool Lacks(ServerCallContext context, Demand demand) =>
+        Verdicts.Refusal(gate.LastUsers, Caller.Of(context), demand) is not null;
+
+    /// <summary>Null: there is no such lease.</summary>
+    private async Task<uint?> FindUserAsync(ServerCallContext context, LeaseId lease)
+    {
+        if (_users.TryGetValue(lease.Value, out var known)) return known;
+        if (node.Map?.Find(lease.Owner) is null) return null;
+        var found = await router.ServeAsync(context,
+            new Routing(ReplicaWanted.Leader, CallEffect.Reads, Forwarding.Again), () => lease.Owner,
+            static group => group,
+            async group =>
+                (await node.FindLeaseAsync(group, lease, 0, context.CancellationToken).ConfigureAwait(false))?.Granter,
+            async (channel, options) =>
+            {
+                var request = new LeaseTimeToLiveRequest { Lease = lease.Value, Group = lease.Owner.Value };
+                var answer = await new Lease.LeaseClient(channel).TimeToLiveAsync(request, options).ResponseAsync
+                    .ConfigureAwait(false);
+                return answer.TtlMs == 0 ? (uint?)null : answer.Granter;
+            }).ConfigureAwait(false);
+        if (found is { } user) Remember(lease.Value, user);
+        return found;
+    }
+}
+
+internal enum LeaseUse { Renew, Revoke }

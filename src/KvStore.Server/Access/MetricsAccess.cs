@@ -1,0 +1,54 @@
+using System.Buffers.Text;
+using System.Text;
+using KvStore.Node;
+using KvStore.Server.Accounts;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.Access;
+
+/// <summary>Takes scrapers through the gate: by certificate, token, or name and password (RFC 7617).</summary>
+internal sealed class MetricsAccess(AccessGate gate, Callers callers, SignIns signIns)
+{
+    private const string Basic = "Basic ";
+
+    public RequestDelegate Guard(RequestDelegate answer) => async http =>
+    {
+        if (gate.LastUsers.IsEmpty || await RefusalAsync(http).ConfigureAwait(false) is not { } refusal)
+        {
+            await answer(http).ConfigureAwait(false);
+            return;
+        }
+        http.Response.StatusCode = refusal.Code switch
+        {
+            NodeErrorCode.PermissionDenied => StatusCodes.Status403Forbidden,
+            NodeErrorCode.Unauthenticated or NodeErrorCode.TokenExpired => StatusCodes.Status401Unauthorized,
+            _ => StatusCodes.Status503ServiceUnavailable,
+        };
+        if (http.Request.IsHttps) http.Response.Headers.WWWAuthenticate = "Basic realm=\"kvstore\"";
+        http.Response.ContentType = "text/plain; charset=utf-8";
+        await http.Response.WriteAsync(refusal.Message + "\n").ConfigureAwait(false);
+    };
+
+    private async Task<NodeError?> RefusalAsync(HttpContext http)
+    {
+        var caller = await callers.IdentifyAsync(http).ConfigureAwait(false);
+        try
+        {
+            if (NameAndPassword(http.Request) is [var name, var password])
+                caller = await signIns.CheckAsync(http, caller, name, password).ConfigureAwait(false);
+        }
+        catch (NodeException e)
+        {
+            return e.Error;
+        }
+        var demand = new Demand("/metrics", Scope.Metrics) { WhenCutOff = WhenCutOff.ByLastUsers };
+        return await gate.DecideAsync(caller, demand, http.RequestAborted).ConfigureAwait(false);
+    }
+
+    private static string[] NameAndPassword(HttpRequest request)
+    {
+        var text = request.Headers.Authorization.ToString();
+        return text.StartsWith(Basic, StringComparison.OrdinalIgnoreCase) && Base64.IsValid(text.AsSpan(Basic.Length))
+            ? Encoding.UTF8.GetString(Convert.FromBase64String(text[Basic.Length..])).Split(':', 2) : [];
+    }
+}

@@ -1,0 +1,40 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Time;
+using KvStore.Server.Accounts;
+using KvStore.Server.Configuration;
+using KvStore.Server.Services;
+
+namespace KvStore.Server.Access;
+
+/// <summary>A node's gate, put together with all that leads to it.</summary>
+internal sealed class NodeAccess : IDisposable
+{
+    private readonly RangeResolver _ranges;
+    private readonly RunningCalls _running;
+
+    public NodeAccess(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time)
+    {
+        Gate = new AccessGate(node.Users, tls);
+        (_ranges, _running) = (ranges, new RunningCalls(node.Users));
+        var (tokens, passwords) = (new Tokens(TimeProvider.System), new Passwords());
+        var (callers, signIns) = (new Callers(Gate, tokens), new SignIns(Gate, node.Users, passwords));
+        Calls = new GuardedCalls(Gate, callers, new RequestDemands(ranges), _running);
+        Leases = new LeaseAccess(node, router, Gate);
+        Metrics = new MetricsAccess(Gate, callers, signIns);
+        Users = new UsersService(node, Gate, new UserChanges(node, ranges, router, tls, time), passwords, signIns,
+            tokens);
+    }
+
+    public AccessGate Gate { get; }
+    public GuardedCalls Calls { get; }
+    public LeaseAccess Leases { get; }
+    public MetricsAccess Metrics { get; }
+    public UsersService Users { get; }
+
+    /// <summary>Null: the gate is off.</summary>
+    public WatchAccess? ForWatches(ServerCallContext context) =>
+        Gate.IsOn ? new WatchAccess(Gate, _running, _ranges, Caller.Of(context)) : null;
+
+    public void Dispose() => _running.Dispose();
+}

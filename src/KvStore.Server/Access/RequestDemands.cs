@@ -1,0 +1,71 @@
+using KvStore.Node;
+using KvStore.Protocol.V1;
+using KvStore.Protocol.V1.Locking;
+using KvStore.Raft;
+using KvStore.Server.Services;
+using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Access;
+
+/// <summary>What the decoded request of a call touches.</summary>
+internal sealed class RequestDemands(RangeResolver ranges)
+{
+    /// <exception cref="NodeException">It cannot be carried out, by anybody.</exception>
+    public void Fill(Demand demand, Caller caller, object request)
+    {
+        if (demand.Scope == Scope.Keys) FillKeys(demand, request);
+        else demand.Subject = Subjects.Of(request);
+        if (request is SetPasswordRequest password) demand.Scope = ScopeOf(password, caller);
+    }
+
+    /// <summary>Not by certificate: a password would outlast it.</summary>
+    public static Scope ScopeOf(SetPasswordRequest request, Caller caller) =>
+        request.HasPassword && caller.Kind == CallerKind.Token && request.Name == caller.Name
+            ? Scope.User : Scope.Users;
+
+    private void FillKeys(Demand demand, object request)
+    {
+        switch (request)
+        {
+            case GetRequest r: In(r.Keyspace, r.Route).Get(r.Key.Memory); break;
+            case PutRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Put(r.Key.Memory); break;
+            case DeleteRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Delete(r.Key.Memory); break;
+            case IncrementRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Increment(r.Key.Memory); break;
+            case TransactionRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Transaction(r); break;
+            case CompareAndSwapRequest r:
+                Write(r.Keyspace, r.Route, r.WriteId, r.Fence).CompareAndSwap(r.Key.Memory);
+                break;
+            case ScanRequest r: In(r.Keyspace, ScanService.RouteOf(r)).Scan(r); break;
+            case AcquireLockRequest r:
+                KeyDemands.Lock(demand, KeyRights.Write, r.Name);
+                Session(r.WriteId);
+                break;
+            case ReleaseLockRequest r: KeyDemands.Lock(demand, KeyRights.Write, r.Name); break;
+            case WithdrawClaimRequest r: KeyDemands.Lock(demand, KeyRights.Write, r.Name); break;
+            case ProclaimRequest r: KeyDemands.Lock(demand, KeyRights.Write, r.Name); break;
+            case DescribeLockRequest r: KeyDemands.Lock(demand, KeyRights.Read, r.Name); break;
+            case LeaderRequest r: KeyDemands.Lock(demand, KeyRights.Read, r.Name); break;
+            // Whose a lease is, its group knows: LeaseAccess.
+            case OpenSessionRequest or LeaseGrantRequest or LeaseRevokeRequest or LeaseTimeToLiveRequest
+                or LeaseListRequest:
+                break;
+            default: demand.Scope = Scope.Nobody; break;
+        }
+
+        KeyDemands In(string keyspace, Route? route) => new(demand, ranges.KeyspaceOf(keyspace, route));
+
+        KeyDemands Write(string keyspace, Route? route, WriteId? id, Fence? fence)
+        {
+            Session(id);
+            if (fence is not null) KeyDemands.Lock(demand, KeyRights.Write, fence.Lock);
+            return In(keyspace, route);
+        }
+
+        void Session(WriteId? id)
+        {
+            if (id is not null)
+                KeyDemands.Session(demand, new SessionId(new GroupId(id.SessionGroup), id.SessionIndex));
+        }
+    }
+}

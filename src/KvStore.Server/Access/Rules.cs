@@ -1,0 +1,37 @@
+namespace KvStore.Server.Access;
+
+/// <summary>Who may call what. The keys that a request touches come on top: <see cref="RequestDemands"/>.</summary>
+internal static class Rules
+{
+    private const string Package = "kvstore.v1.";
+
+    /// <summary><see cref="Scope.Nobody"/> for what is not named here.</summary>
+    public static Rule Of(string service, string method) =>
+        (service.StartsWith(Package, StringComparison.Ordinal) ? service[Package.Length..] : service, method) switch
+        {
+            ("Kv", "Get" or "Put" or "Delete" or "CompareAndSwap" or "Increment" or "Transaction" or "Scan"
+                or "OpenSession") => new(Scope.Keys),
+            // Each batch and watch in them is decided by itself.
+            ("Kv", "Session") or ("Watch", "Watch") => new(Scope.User),
+            ("Lease", "Grant" or "KeepAlive" or "Revoke" or "TimeToLive" or "List") => new(Scope.Keys),
+            ("Lock", "Acquire") or ("Election", "Campaign") => new(Scope.Keys) { Waits = true },
+            ("Lock", "Release" or "Withdraw" or "Describe") => new(Scope.Keys),
+            ("Election", "Proclaim" or "Resign" or "Leader" or "Observe") => new(Scope.Keys),
+            ("Cluster", "GetMap") => new(Scope.User, WhenCutOff.ByLastUsers),
+            ("Cluster", "Status") => new(Scope.Metrics, WhenCutOff.ByLastUsers),
+            ("Cluster", "TransferLeadership") or ("Members", _) or ("Backup", "StartAbove") => new(Scope.Cluster),
+            ("Recovery", _) => new(Scope.Cluster, WhenCutOff.OwnersOnly),
+            ("Backup", _) or ("Users", "Export") => new(Scope.Backups),
+            ("Users", "SignIn") => new(Scope.Anybody, WhenCutOff.ByLastUsers),
+            ("Users", "WhoAmI") => new(Scope.User),
+            ("Users", _) => new(Scope.Users),
+            ("grpc.reflection.v1.ServerReflection" or "grpc.reflection.v1alpha.ServerReflection", _) => new(Scope.User),
+            _ => new(Scope.Nobody),
+        };
+}
+
+internal readonly record struct Rule(Scope Scope, WhenCutOff WhenCutOff = WhenCutOff.Unavailable)
+{
+    /// <summary>A unary call that lasts as long as its caller likes.</summary>
+    public bool Waits { get; init; }
+}

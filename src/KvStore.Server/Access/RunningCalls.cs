@@ -1,0 +1,54 @@
+using System.Collections.Concurrent;
+using KvStore.Node.Users;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Access;
+
+/// <summary>
+/// Has calls that last checked again when the users have changed, or cannot be known any more. Thread-safe.
+/// </summary>
+internal sealed class RunningCalls : IDisposable
+{
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly ConcurrentDictionary<Entry, bool> _calls = [];
+    private readonly KnownUsers _users;
+    private readonly Timer _timer;
+    private int _started;
+
+    public RunningCalls(KnownUsers users)
+    {
+        _users = users;
+        _timer = new Timer(_ => Look());
+    }
+
+    /// <summary>Until the result is disposed; <paramref name="check"/> may still be running then.</summary>
+    public IDisposable Follow(Action check)
+    {
+        var entry = new Entry(this, check);
+        _calls[entry] = true;
+        if (Interlocked.Exchange(ref _started, 1) == 0) _timer.Change(LookInterval, LookInterval);
+        return entry;
+    }
+
+    public void Dispose() => _timer.Dispose();
+
+    private void Look()
+    {
+        if (_calls.IsEmpty) return;
+        var users = _users.Recent();
+        foreach (var (entry, _) in _calls) entry.CheckBy(users);
+    }
+
+    private sealed class Entry(RunningCalls calls, Action check) : IDisposable
+    {
+        private UserTable? _checkedBy;
+
+        public void CheckBy(UserTable? users)
+        {
+            if (Interlocked.Exchange(ref _checkedBy, users) != users || users is null) check();
+        }
+
+        public void Dispose() => calls._calls.TryRemove(this, out _);
+    }
+}

@@ -1,0 +1,32 @@
+using KvStore.Protocol.V1;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Access;
+
+/// <summary>What administrative requests are about, field by field: a whole request may hold a password.</summary>
+internal static class Subjects
+{
+    public static string Of(object request) => request switch
+    {
+        AddUserRequest { Roles.Count: > 0 } r => $"{r.Name}, roles {string.Join(' ', r.Roles)}",
+        AddUserRequest r => r.Name,
+        NameRequest r => r.Name,
+        SetPasswordRequest r => r.Name,
+        UserRoleRequest r => $"{r.User}, role {r.Role}",
+        Role r => string.Join(", ", r.Permissions.Select(Of).Prepend(r.Name))
+            + (r.Admin == 0 ? "" : $", admin on {(AdminRights)r.Admin}"),
+        AddNodeRequest r => $"node at {r.PeerAddress}",
+        DrainNodeRequest r => $"node {r.NodeId}",
+        UndrainNodeRequest r => $"node {r.NodeId}",
+        RemoveNodeRequest r => $"node {r.NodeId}",
+        ReplaceNodeRequest r => $"node {r.NodeId}",
+        ReseedReplicaRequest r => $"group {r.GroupId} on node {r.NodeId}",
+        TransferLeadershipRequest r => $"group {r.GroupId} to node {r.TargetNode}",
+        TakeOverRequest r => $"group {r.GroupId} without nodes {string.Join(' ', r.LostNodes)}",
+        ReadRangeRequest r => $"range {r.Route?.RangeId}",
+        _ => "",
+    };
+
+    private static string Of(Permission given) =>
+        $"{(KeyRights)given.Rights} on {given.Keyspace} [{given.Start.ToStringUtf8()}, {given.End.ToStringUtf8()})";
+}

@@ -1,0 +1,29 @@
+using KvStore.Node;
+using KvStore.Node.Watches;
+using KvStore.Server.Services;
+
+namespace KvStore.Server.Access;
+
+/// <summary>Takes the watches of one stream through the gate, each for as long as it lasts.</summary>
+internal sealed class WatchAccess(AccessGate gate, RunningCalls running, RangeResolver ranges, Caller caller)
+{
+    private const string Method = "/kvstore.v1.Watch/Watch";
+
+    /// <param name="query">As the node will carry it out.</param>
+    /// <exception cref="NodeException">It is refused.</exception>
+    public async ValueTask<Demand> AdmitAsync(WatchQuery query, CancellationToken cancellationToken)
+    {
+        var range = ranges.Find(query.Route.Range.Value, query.Route.Epoch);
+        var demand = new Demand(Method, Scope.Keys);
+        new KeyDemands(demand, ranges.KeyspaceOf(range)).Watch(query.Start, query.End.IsEmpty ? range.End : query.End);
+        return await gate.DecideAsync(caller, demand, cancellationToken).ConfigureAwait(false) is { } refusal
+            ? throw new NodeException(refusal) : demand;
+    }
+
+    /// <inheritdoc cref="RunningCalls.Follow"/>
+    public IDisposable Follow(Action check) => running.Follow(check);
+
+    /// <summary>Why a watch that was let in has to end, or null.</summary>
+    public NodeError? Withdrawal(Demand demand) =>
+        gate.Check(caller, demand) is { } refusal ? gate.Conclude(caller, demand, refusal) : null;
+}

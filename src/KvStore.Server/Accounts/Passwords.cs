@@ -1,0 +1,95 @@
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using Konscious.Security.Cryptography;
+using KvStore.Node;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Server.Accounts;
+
+/// <summary>
+/// Argon2id, few at once and with a short queue, so that a crowd that signs in takes neither the processors nor the
+/// memory of a node. Thread-safe.
+/// </summary>
+/// <param name="turns">As many as may hash at once.</param>
+internal sealed class Passwords(SemaphoreSlim turns)
+{
+    public const int LengthMin = 8, LengthMax = 1024, WaitingMax = 16;
+    private const int SaltBytes = 16, HashBytes = 32, MemoryKibibytes = 19 << 10, Passes = 2;
+
+    /// <summary>Stands in where there is none, so that the time taken tells nothing.</summary>
+    private static readonly PasswordRecord Unmatched = Unhashed();
+    private int _waiting;
+
+    public Passwords() : this(new SemaphoreSlim(Math.Max(1, Environment.ProcessorCount / 8)))
+    {
+    }
+
+    /// <summary>Whether a hash from elsewhere can be checked at a bearable cost.</summary>
+    public static bool IsUsable(PasswordRecord record) => record is
+    {
+        Salt.Length: SaltBytes, Hash.Length: HashBytes, MemoryKibibytes: >= 8 and <= 256 << 10, Passes: >= 1 and <= 10,
+    };
+
+    /// <exception cref="NodeException">It is too short or too long, or too many wait.</exception>
+    public async Task<PasswordRecord> HashAsync(string password, CancellationToken cancellationToken)
+    {
+        if (password.Length is < LengthMin or > LengthMax)
+            throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,
+                $"password: it must have {LengthMin} to {LengthMax} characters"));
+        var record = Unhashed();
+        record.Hash = ByteString.CopyFrom(await DeriveAsync(password, record, cancellationToken).ConfigureAwait(false));
+        return record;
+    }
+
+    /// <exception cref="NodeException">Too many wait.</exception>
+    public async Task<bool> MatchesAsync(string password, PasswordRecord? record, CancellationToken cancellationToken)
+    {
+        if (password.Length is 0 or > LengthMax) return false;
+        record ??= Unmatched;
+        var hash = await DeriveAsync(password, record, cancellationToken).ConfigureAwait(false);
+        return CryptographicOperations.FixedTimeEquals(hash, record.Hash.Span);
+    }
+
+    private static PasswordRecord Unhashed() => new()
+    {
+        Salt = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(SaltBytes)), MemoryKibibytes = MemoryKibibytes,
+        Passes = Passes,
+    };
+
+    private async Task<byte[]> DeriveAsync(string password, PasswordRecord like, CancellationToken cancellationToken)
+    {
+        await TakeTurnAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            using var argon = new Argon2id(Encoding.UTF8.GetBytes(password))
+            {
+                Salt = like.Salt.ToByteArray(), MemorySize = (int)like.MemoryKibibytes, Iterations = (int)like.Passes,
+                DegreeOfParallelism = 1,
+            };
+            return await argon.GetBytesAsync(HashBytes).ConfigureAwait(false);
+        }
+        finally
+        {
+            turns.Release();
+        }
+    }
+
+    private async Task TakeTurnAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (Interlocked.Increment(ref _waiting) > WaitingMax)
+                throw new NodeException(
+                    new NodeError(NodeErrorCode.ResourceExhausted, "too many passwords wait for their check")
+                    {
+                        RetryAfter = TimeSpan.FromMilliseconds(250),
+                    });
+            await turns.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _waiting);
+        }
+    }
+}

@@ -1,0 +1,41 @@
+using KvStore.Node;
+using KvStore.Node.Users;
+using KvStore.Server.Access;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.Accounts;
+
+/// <summary>Checks name and password, on the node that was called.</summary>
+internal sealed class SignIns(AccessGate gate, KnownUsers users, Passwords passwords)
+{
+    private const string Method = "/kvstore.v1.Users/SignIn";
+    private static readonly NodeError
+        Wrong = new(NodeErrorCode.Unauthenticated, "wrong name or password"),
+        Plain = new(NodeErrorCode.Unauthenticated, "passwords are taken over TLS only"),
+        Unknown = new(NodeErrorCode.Unavailable,
+            "wrong name or password, as far as a node can tell that does not hear from the meta group");
+
+    /// <summary>Who the caller is from here on.</summary>
+    /// <exception cref="NodeException">Nobody.</exception>
+    public async Task<Caller> CheckAsync(HttpContext http, Caller caller, string name, string password)
+    {
+        if (!http.Request.IsHttps) throw new NodeException(Plain);
+        var user = users.Last.FindUser(name);
+        var matches = await MatchesAsync().ConfigureAwait(false);
+        if (!matches)
+        {
+            // It may have been set a moment ago, by another node.
+            await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
+            (var tried, user) = (user, users.Last.FindUser(name));
+            matches = !Equals(tried?.Password, user?.Password) && await MatchesAsync().ConfigureAwait(false);
+        }
+        if (matches)
+            caller = new Caller(CallerKind.Token, name, caller.Address) { Stamp = Tokens.StampOf(user!.Password) };
+        // What is no user's name may be a password in the wrong place.
+        var demand = new Demand(Method, Scope.User) { Subject = user?.Name ?? "", Operations = 0 };
+        var refusal = matches ? null : users.Recent() is null ? Unknown : Wrong;
+        return gate.Conclude(caller, demand, refusal) is { } error ? throw new NodeException(error) : caller;
+
+        Task<bool> MatchesAsync() => passwords.MatchesAsync(password, user?.Password, http.RequestAborted);
+    }
+}

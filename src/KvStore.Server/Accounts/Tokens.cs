@@ -1,0 +1,48 @@
+using System.Buffers.Binary;
+using System.Buffers.Text;
+using System.Security.Cryptography;
+using System.Text;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Accounts;
+
+/// <summary>
+/// Tokens, which are stored nowhere: an HMAC under the cluster's key, then the end in Unix seconds, the stamp of the
+/// password, and the user's name. They say nothing of rights, so that no change of those ends one.
+/// </summary>
+internal sealed class Tokens(TimeProvider time)
+{
+    public const int KeyBytes = 32;
+    public static readonly TimeSpan Life = TimeSpan.FromHours(1);
+    private const int EndAt = HMACSHA256.HashSizeInBytes, StampAt = EndAt + 8, NameAt = StampAt + 8;
+
+    /// <summary>Another one each time that a password is set.</summary>
+    public static ulong StampOf(PasswordRecord password) => BinaryPrimitives.ReadUInt64LittleEndian(password.Salt.Span);
+
+    public string Make(string name, ulong stamp, UserTable users)
+    {
+        Span<byte> token = [.. new byte[NameAt], .. Encoding.UTF8.GetBytes(name)];
+        BinaryPrimitives.WriteInt64LittleEndian(token[EndAt..], (time.GetUtcNow() + Life).ToUnixTimeSeconds());
+        BinaryPrimitives.WriteUInt64LittleEndian(token[StampAt..], stamp);
+        HMACSHA256.HashData(users.State.TokenKey.Span, token[EndAt..], token[..EndAt]);
+        return Base64Url.EncodeToString(token);
+    }
+
+    /// <summary>Null: it has ended, or this cluster has not made it.</summary>
+    public (string Name, ulong Stamp)? Read(ReadOnlySpan<char> text, UserTable users)
+    {
+        Span<byte> token = stackalloc byte[NameAt + UserRules.NameLengthMax];
+        if (users.IsEmpty
+            || Base64Url.DecodeFromChars(text, token, out _, out var length) != System.Buffers.OperationStatus.Done
+            || length <= NameAt)
+            return null;
+        Span<byte> expected = stackalloc byte[EndAt];
+        HMACSHA256.HashData(users.State.TokenKey.Span, token[EndAt..length], expected);
+        if (!CryptographicOperations.FixedTimeEquals(expected, token[..EndAt])
+            || BinaryPrimitives.ReadInt64LittleEndian(token[EndAt..]) <= time.GetUtcNow().ToUnixTimeSeconds())
+            return null;
+        return (Encoding.UTF8.GetString(token[NameAt..length]),
+            BinaryPrimitives.ReadUInt64LittleEndian(token[StampAt..]));
+    }
+}

@@ -1,0 +1,101 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Calls;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Raft;
+using KvStore.Server.Access;
+using KvStore.Server.Configuration;
+using KvStore.Server.Services;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Server.Accounts;
+
+/// <summary>
+/// Makes a change of users, once: reads them, works it out, checks it, and proposes it for that revision; again when
+/// another change came between.
+/// </summary>
+internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time)
+{
+    private const string IdHeader = "kvstore-change-id";
+    private static readonly TimeSpan NodePatience = TimeSpan.FromSeconds(2);
+
+    /// <param name="scope">What the caller needs at the very revision that is changed.</param>
+    /// <exception cref="NodeException">Nothing has changed, or it says that it may have.</exception>
+    public async Task MakeAsync(ServerCallContext context, Scope scope, Func<UserEdits, ChangeUsers> edit)
+    {
+        var id = IdOf(context);
+        while (true)
+        {
+            var users = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
+            if (id != 0 && users.State.ChangeIds.Contains(id)) return;
+            // Else an administrator who was deposed a moment ago could take the right back for good.
+            if (!users.IsEmpty
+                && Verdicts.Refusal(users, Caller.Of(context), new Demand(context.Method, scope)) is { } refusal)
+                throw new NodeException(refusal);
+            var change = edit(new UserEdits(users));
+            (change.Revision, change.ChangeId) = (users.State.Revision, id);
+            UserRules.Check(users, change);
+            if (users.IsEmpty)
+            {
+                await RequireClosedClusterAsync(context).ConfigureAwait(false);
+                change.TokenKey = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(Tokens.KeyBytes));
+            }
+            if (await TryProposeAsync(change, context).ConfigureAwait(false)) return;
+        }
+    }
+
+    private static ulong IdOf(ServerCallContext context) =>
+        ulong.TryParse(context.RequestHeaders.GetValue(IdHeader) ?? "0", CultureInfo.InvariantCulture, out var id)
+            ? id : throw UserRules.Invalid($"{IdHeader}: is no decimal number below 2^64");
+
+    private Task<bool> TryProposeAsync(ChangeUsers change, ServerCallContext context)
+    {
+        var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = change }, CallTime.Deadline(context, time),
+            CallRetry.WhenRefused, (_, result, error) =>
+            {
+                if ((error ?? CommandResponses.ErrorOf(result)) is { } refusal)
+                    done.SetException(new NodeException(refusal));
+                else done.SetResult(result.Status == CommandStatus.Ok);
+            });
+        return done.Task;
+    }
+
+    /// <summary>Where a node takes plain text anybody can be a node, and users would guard nothing.</summary>
+    private async Task RequireClosedClusterAsync(ServerCallContext context)
+    {
+        var map = ranges.Map;
+        if (map.ClusterVersion < ClusterVersions.Users)
+            throw UserRules.Impossible($"users need cluster version {ClusterVersions.Users}: kvctl cluster upgrade");
+        if (tls != TlsMode.Required) throw TakesPlainText(node.Id);
+        await Task.WhenAll(map.Nodes.Where(other => other.Id != node.Id).Select(other => AskAsync(other.Id)))
+            .ConfigureAwait(false);
+
+        async Task AskAsync(NodeId other)
+        {
+            try
+            {
+                var status = await new Cluster.ClusterClient(router.ChannelTo(other) ?? throw Silent(other))
+                    .StatusAsync(new StatusRequest(), deadline: DateTime.UtcNow + NodePatience,
+                        cancellationToken: context.CancellationToken).ResponseAsync.ConfigureAwait(false);
+                if (!status.RequiresTls) throw TakesPlainText(other);
+            }
+            catch (RpcException)
+            {
+                throw Silent(other);
+            }
+        }
+    }
+
+    private static NodeException TakesPlainText(NodeId id) =>
+        UserRules.Impossible($"users need Tls = required on all nodes, and node {id} takes plain text");
+
+    private static NodeException Silent(NodeId id) => new(new NodeError(NodeErrorCode.Unavailable,
+        $"users need Tls = required on all nodes, and node {id} does not answer"));
+}

@@ -1,0 +1,101 @@
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Protos.State;
+using KvStore.StateMachine.Users;
+using static KvStore.Server.Accounts.UserRules;
+
+namespace KvStore.Server.Accounts;
+
+/// <summary>
+/// The change that a request means for the users of one revision. To give what is there changes nothing; to take what
+/// is not there is refused, or a slip would leave a right in place unnoticed.
+/// </summary>
+internal sealed class UserEdits(UserTable table)
+{
+    /// <summary>For all but the first change.</summary>
+    private UserTable Users =>
+        table.IsEmpty ? throw Impossible("the cluster has no users: begin with kvctl user init") : table;
+
+    public ChangeUsers Initialize(UserRecord user) => table.IsEmpty
+        ? Put(WithRoles(user, user.Roles.Append(UserTable.Admin.Name)))
+        : throw Impossible("the cluster has users already: kvctl user add makes more");
+
+    public ChangeUsers AddUser(UserRecord user) => Users.FindUser(user.Name) is null
+        ? Put(WithRoles(user, user.Roles)) : throw Impossible($"there is a user {user.Name} already");
+
+    public ChangeUsers DeleteUser(string name) => new() { DeletedUsers = { UserOf(Users, name).Name } };
+
+    public ChangeUsers SetPassword(string name, PasswordRecord? password) =>
+        Put(new UserRecord(UserOf(Users, name)) { Password = password });
+
+    public ChangeUsers GrantRole(string name, string role)
+    {
+        var user = UserOf(Users, name);
+        return Put(WithRoles(user, user.Roles.Append(role)));
+    }
+
+    public ChangeUsers RevokeRole(string name, string role)
+    {
+        var user = UserOf(Users, name);
+        return user.Roles.Contains(RoleOf(Users, role).Name)
+            ? Put(Without(user, role)) : throw Impossible($"user {name} does not have the role {role}");
+    }
+
+    public ChangeUsers AddRole(string name) => Users.FindRole(name) is null
+        ? Put(new RoleRecord { Name = name }) : throw Impossible($"there is a role {name} already");
+
+    public ChangeUsers DeleteRole(string name) => new()
+    {
+        DeletedRoles = { RoleOf(Users, name).Name },
+        Users = { Users.State.Users.Where(user => user.Roles.Contains(name)).Select(user => Without(user, name)) },
+    };
+
+    public ChangeUsers GrantRights(RoleRecord given)
+    {
+        var role = RoleOf(Users, given.Name).Clone();
+        role.Admin |= given.Admin;
+        foreach (var permission in given.Permissions)
+        {
+            if (OnSameKeys(role, permission) is { } there) there.Rights |= permission.Rights;
+            else role.Permissions.Add(permission.Clone());
+        }
+        return Put(role);
+    }
+
+    public ChangeUsers RevokeRights(RoleRecord taken)
+    {
+        var role = RoleOf(Users, taken.Name).Clone();
+        if (taken.Admin != 0 && (role.Admin & taken.Admin) == 0) throw NotGiven();
+        role.Admin &= ~taken.Admin;
+        foreach (var permission in taken.Permissions)
+        {
+            if (OnSameKeys(role, permission) is not { } there || (there.Rights & permission.Rights) == 0)
+                throw NotGiven();
+            there.Rights &= ~permission.Rights;
+            if (there.Rights == 0) role.Permissions.Remove(there);
+        }
+        return Put(role);
+
+        Exception NotGiven() => Impossible($"role {role.Name} was not granted that: kvctl role list shows what it has");
+    }
+
+    /// <summary>Who imports stays as before, and can go on.</summary>
+    public ChangeUsers Import(UsersState saved, uint importer) => new()
+    {
+        Users = { saved.Users.Where(user => table.FindUser(user.Name)?.Id != importer) }, Roles = { saved.Roles },
+    };
+
+    private static PermissionRecord? OnSameKeys(RoleRecord role, PermissionRecord wanted) =>
+        role.Permissions.FirstOrDefault(each =>
+            each.Keyspace == wanted.Keyspace && each.Start == wanted.Start && each.End == wanted.End);
+
+    private static UserRecord Without(UserRecord user, string role) => WithRoles(user, user.Roles.Except([role]));
+
+    private static UserRecord WithRoles(UserRecord user, IEnumerable<string> roles) => new()
+    {
+        Name = user.Name, Password = user.Password, Roles = { roles.Distinct().Order(StringComparer.Ordinal) },
+    };
+
+    private static ChangeUsers Put(UserRecord user) => new() { Users = { user } };
+
+    private static ChangeUsers Put(RoleRecord role) => new() { Roles = { role } };
+}

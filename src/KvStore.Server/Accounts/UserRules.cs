@@ -1,0 +1,74 @@
+using KvStore.Node;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Accounts;
+
+/// <summary>What holds of users and roles after every change.</summary>
+internal static class UserRules
+{
+    public const int NameLengthMax = 128;
+    /// <summary>All of them fit into one entry and one answer: some 10,000 users.</summary>
+    public const int TableBytesMax = 1 << 20;
+
+    /// <exception cref="NodeException">The change must not be made.</exception>
+    public static void Check(UserTable before, ChangeUsers change)
+    {
+        if (change.Roles.Select(role => role.Name).Concat(change.DeletedRoles).Contains(UserTable.Admin.Name))
+            throw Impossible($"the role {UserTable.Admin.Name} is built in, and cannot be changed");
+        var after = before.After(change);
+        foreach (var role in change.Roles) Check(role);
+        foreach (var user in change.Users)
+        {
+            CheckName(user.Name, "user");
+            if (user.Password is { } password && !Passwords.IsUsable(password))
+                throw Invalid($"user {user.Name}: the hash of the password cannot be used");
+            foreach (var role in user.Roles) RoleOf(after, role);
+        }
+        if (!after.State.Users.SelectMany(user => user.Roles)
+            .Any(role => ((AdminRights)RoleOf(after, role).Admin).HasFlag(AdminRights.Users)))
+            throw Impossible("that would take away the last administrator: first give another user admin on users");
+        if (after.State.Users.Sum(user => user.CalculateSize()) + after.State.Roles.Sum(role => role.CalculateSize())
+            > TableBytesMax)
+            throw Impossible($"users and roles together would take more than {TableBytesMax} bytes");
+    }
+
+    public static void Check(RoleRecord role)
+    {
+        CheckName(role.Name, "role");
+        if (role.Admin > (uint)AdminRights.All) throw Invalid($"admin: {role.Admin} is no sum of known rights");
+        foreach (var permission in role.Permissions)
+        {
+            if (permission.Rights is 0 or > (uint)KeyRights.ReadWrite)
+                throw Invalid("rights: they must be read, write or both");
+            if (Math.Max(permission.Start.Length, permission.End.Length) > CommandLimits.KeyBytesMax + 1)
+                throw Invalid($"start, end: keys have at most {CommandLimits.KeyBytesMax} bytes");
+            if (!permission.End.IsEmpty && permission.Start.Span.SequenceCompareTo(permission.End.Span) >= 0)
+                throw Invalid("end: does not lie behind start");
+        }
+    }
+
+    public static UserRecord UserOf(UserTable users, string name) =>
+        users.FindUser(name) ?? throw Missing("user", name);
+
+    public static RoleRecord RoleOf(UserTable users, string name) =>
+        users.FindRole(name) ?? throw Missing("role", name);
+
+    public static NodeException Missing(string kind, string name)
+    {
+        CheckName(name, kind);
+        return new NodeException(new NodeError(NodeErrorCode.NotFound, $"there is no {kind} {name}"));
+    }
+
+    public static NodeException Impossible(string why) => new(new NodeError(NodeErrorCode.FailedPrecondition, why));
+
+    public static NodeException Invalid(string why) => new(new NodeError(NodeErrorCode.InvalidArgument, why));
+
+    private static void CheckName(string name, string kind)
+    {
+        if (name.Length is 0 or > NameLengthMax
+            || !name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-' or '@'))
+            throw Invalid($"a {kind}'s name has 1 to {NameLengthMax} of letters, digits and . _ - @");
+    }
+}

@@ -1,0 +1,166 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Protocol.V1;
+using KvStore.Server.Access;
+using KvStore.Server.Services;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Protos.State;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Accounts;
+
+/// <summary>kvstore.v1.Users. No call is passed on: a password stays on the node that was called.</summary>
+internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges changes, Passwords passwords,
+    SignIns signIns, Tokens tokens) : Users.UsersBase
+{
+    public override Task<SignInResponse> SignIn(SignInRequest request, ServerCallContext context) =>
+        AnswerAsync(async () =>
+        {
+            var user = await signIns.CheckAsync(context.GetHttpContext(), Caller.Of(context), request.Name,
+                request.Password).ConfigureAwait(false);
+            return new SignInResponse
+            {
+                Token = tokens.Make(user.Name, user.Stamp, gate.LastUsers),
+                TtlMs = (ulong)Tokens.Life.TotalMilliseconds,
+            };
+        });
+
+    public override Task<WhoAmIResponse> WhoAmI(WhoAmIRequest request, ServerCallContext context) =>
+        ReadAsync(context, users => new WhoAmIResponse
+        {
+            User = Caller.Of(context) is { Kind: not CallerKind.Node } caller && users.FindUser(caller.Name) is { } user
+                ? ToProto(user) : null,
+        });
+
+    public override Task<ListUsersResponse> List(ListUsersRequest request, ServerCallContext context) =>
+        ReadAsync(context, users => new ListUsersResponse
+        {
+            Users = { users.State.Users.Select(ToProto) },
+            Roles = { users.State.Roles.Prepend(UserTable.Admin).Select(ToProto) },
+        });
+
+    public override Task<ExportedUsers> Export(ExportUsersRequest request, ServerCallContext context) =>
+        ReadAsync(context, users => new ExportedUsers
+        {
+            Content = new UsersState { Users = { users.State.Users }, Roles = { users.State.Roles } }.ToByteString(),
+        });
+
+    public override Task<UsersChanged> Import(ExportedUsers request, ServerCallContext context) =>
+        request.Content.IsEmpty ? Task.FromResult(new UsersChanged())
+            : ChangeAsync(context, edits => edits.Import(Saved(request), gate.UserIdOf(Caller.Of(context))));
+
+    public override async Task<UsersChanged> Initialize(AddUserRequest request, ServerCallContext context)
+    {
+        var user = await RecordAsync(request, context).ConfigureAwait(false);
+        return await ChangeAsync(context, edits => edits.Initialize(user)).ConfigureAwait(false);
+    }
+
+    public override async Task<UsersChanged> AddUser(AddUserRequest request, ServerCallContext context)
+    {
+        var user = await RecordAsync(request, context).ConfigureAwait(false);
+        return await ChangeAsync(context, edits => edits.AddUser(user)).ConfigureAwait(false);
+    }
+
+    public override async Task<UsersChanged> SetPassword(SetPasswordRequest request, ServerCallContext context)
+    {
+        var hash = request.HasPassword ? await HashAsync(request.Password, context).ConfigureAwait(false) : null;
+        return await ChangeAsync(context, edits => edits.SetPassword(request.Name, hash),
+            RequestDemands.ScopeOf(request, Caller.Of(context))).ConfigureAwait(false);
+    }
+
+    public override Task<UsersChanged> DeleteUser(NameRequest request, ServerCallContext context) =>
+        ChangeAsync(context, edits => edits.DeleteUser(request.Name));
+
+    public override Task<UsersChanged> GrantRole(UserRoleRequest request, ServerCallContext context) =>
+        ChangeAsync(context, edits => edits.GrantRole(request.User, request.Role));
+
+    public override Task<UsersChanged> RevokeRole(UserRoleRequest request, ServerCallContext context) =>
+        ChangeAsync(context, edits => edits.RevokeRole(request.User, request.Role));
+
+    public override Task<UsersChanged> AddRole(NameRequest request, ServerCallContext context) =>
+        ChangeAsync(context, edits => edits.AddRole(request.Name));
+
+    public override Task<UsersChanged> DeleteRole(NameRequest request, ServerCallContext context) =>
+        ChangeAsync(context, edits => edits.DeleteRole(request.Name));
+
+    public override Task<UsersChanged> GrantRights(Role request, ServerCallContext context) =>
+        ChangeAsync(context, edits => edits.GrantRights(RecordOf(request)));
+
+    public override Task<UsersChanged> RevokeRights(Role request, ServerCallContext context) =>
+        ChangeAsync(context, edits => edits.RevokeRights(RecordOf(request)));
+
+    private Task<UsersChanged> ChangeAsync(ServerCallContext context, Func<UserEdits, ChangeUsers> edit,
+        Scope scope = Scope.Users) => AnswerAsync(async () =>
+    {
+        await changes.MakeAsync(context, scope, edit).ConfigureAwait(false);
+        // This node goes by the change from the answer on.
+        await gate.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
+        return new UsersChanged();
+    });
+
+    private Task<T> ReadAsync<T>(ServerCallContext context, Func<UserTable, T> read) =>
+        AnswerAsync(async () => read(await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false)));
+
+    private Task<PasswordRecord> HashAsync(string password, ServerCallContext context) =>
+        AnswerAsync(() => passwords.HashAsync(password, context.CancellationToken));
+
+    private static async Task<T> AnswerAsync<T>(Func<Task<T>> answer)
+    {
+        try
+        {
+            return await answer().ConfigureAwait(false);
+        }
+        catch (NodeException e)
+        {
+            throw Errors.ToRpc(e.Error);
+        }
+    }
+
+    private async Task<UserRecord> RecordAsync(AddUserRequest request, ServerCallContext context) => new()
+    {
+        Name = request.Name, Roles = { request.Roles },
+        Password = request.HasPassword ? await HashAsync(request.Password, context).ConfigureAwait(false) : null,
+    };
+
+    private RoleRecord RecordOf(Role role)
+    {
+        if (role is { Admin: 0, Permissions.Count: 0 }) throw UserRules.Invalid("no right is named");
+        var record = new RoleRecord { Name = role.Name, Admin = role.Admin };
+        foreach (var each in role.Permissions)
+        {
+            var keyspace = RangeResolver.OrDefault(each.Keyspace);
+            if (keyspace != UserTable.AllKeyspaces && node.Map?.FindKeyspace(keyspace) is null)
+                throw UserRules.Missing("keyspace", keyspace);
+            record.Permissions.Add(
+                new PermissionRecord { Keyspace = keyspace, Start = each.Start, End = each.End, Rights = each.Rights });
+        }
+        UserRules.Check(record);
+        return record;
+    }
+
+    private static UsersState Saved(ExportedUsers exported)
+    {
+        try
+        {
+            return UsersState.Parser.WithDiscardUnknownFields(true).ParseFrom(exported.Content);
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            throw UserRules.Invalid("content: is not from an export of users");
+        }
+    }
+
+    private static User ToProto(UserRecord user) =>
+        new() { Name = user.Name, Roles = { user.Roles }, HasPassword = user.Password is not null };
+
+    private static Role ToProto(RoleRecord role) => new()
+    {
+        Name = role.Name, Admin = role.Admin,
+        Permissions =
+        {
+            role.Permissions.Select(each =>
+                new Permission { Keyspace = each.Keyspace, Start = each.Start, End = each.End, Rights = each.Rights }),
+        },
+    };
+}

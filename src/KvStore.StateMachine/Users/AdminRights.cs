@@ -1,0 +1,8 @@
+namespace KvStore.StateMachine.Users;
+
+/// <summary>What may be administered. Persisted numbers.</summary>
+[Flags]
+internal enum AdminRights : uint
+{
+    None = 0, Cluster = 1, Users = 2, Backups = 4, Metrics = 8, All = Cluster | Users | Backups | Metrics,
+}

@@ -1,0 +1,49 @@
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Users;
+
+/// <summary>What a user may by all roles together. Immutable.</summary>
+internal sealed class UserRights
+{
+    /// <summary>Each with what is given for all keyspaces.</summary>
+    private readonly Dictionary<string, (KeySet Read, KeySet Write)> _named = [];
+    private readonly (KeySet Read, KeySet Write) _others;
+
+    public UserRights(UserRecord user, IReadOnlyList<RoleRecord> roles)
+    {
+        User = user;
+        Admin = roles.Aggregate(AdminRights.None, (all, role) => all | (AdminRights)role.Admin);
+        var permissions = roles.SelectMany(role => role.Permissions).ToList();
+        // A backup holds all keys.
+        if (Admin.HasFlag(AdminRights.Backups))
+            permissions.Add(new PermissionRecord { Keyspace = UserTable.AllKeyspaces, Rights = (uint)KeyRights.Read });
+        HasKeys = permissions.Count > 0;
+        _others = SetsOf(UserTable.AllKeyspaces);
+        foreach (var keyspace in permissions.Select(each => each.Keyspace).Distinct())
+            _named[keyspace] = SetsOf(keyspace);
+
+        (KeySet, KeySet) SetsOf(string keyspace) => (SetOf(keyspace, KeyRights.Read), SetOf(keyspace, KeyRights.Write));
+
+        KeySet SetOf(string keyspace, KeyRights right) => new(permissions.Where(each =>
+            (each.Keyspace == keyspace || each.Keyspace == UserTable.AllKeyspaces)
+            && ((KeyRights)each.Rights).HasFlag(right)));
+    }
+
+    public UserRecord User { get; }
+
+    public AdminRights Admin { get; }
+
+    /// <summary>Some key may be read or written.</summary>
+    public bool HasKeys { get; }
+
+    /// <param name="end">Null: the one key; else all of [key, end), and empty: to the end of the keyspace.</param>
+    public bool May(KeyRights rights, string keyspace, ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? end)
+    {
+        var (read, write) = _named.TryGetValue(keyspace, out var named) ? named : _others;
+        return ((rights & KeyRights.Read) == 0 || Has(read, key, end))
+            && ((rights & KeyRights.Write) == 0 || Has(write, key, end));
+    }
+
+    private static bool Has(KeySet keys, ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? end) =>
+        end is { } border ? keys.Contains(key, border.Span) : keys.Contains(key);
+}

@@ -1,0 +1,65 @@
+using System.Collections.Concurrent;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Protos.State;
+
+namespace KvStore.StateMachine.Users;
+
+/// <summary>The users and roles of a cluster at one revision. Neither it nor its records are ever changed.</summary>
+internal sealed class UserTable(UsersState state)
+{
+    public const string AllKeyspaces = "*";
+    /// <summary>Frozen: it is state.</summary>
+    private const int ChangeIdsKept = 256;
+
+    /// <summary>The role that is built in, and gives everything.</summary>
+    public static readonly RoleRecord Admin = new()
+    {
+        Name = "admin", Admin = (uint)AdminRights.All,
+        Permissions = { new PermissionRecord { Keyspace = AllKeyspaces, Rights = (uint)KeyRights.ReadWrite } },
+    };
+
+    public static readonly UserTable Empty = new(new UsersState());
+
+    private readonly Dictionary<string, UserRecord> _users = state.Users.ToDictionary(user => user.Name);
+    private readonly Dictionary<string, RoleRecord> _roles = state.Roles.ToDictionary(role => role.Name);
+    /// <summary>Worked out by who asks first, not in apply.</summary>
+    private readonly ConcurrentDictionary<string, UserRights> _rights = [];
+
+    public UsersState State => state;
+
+    /// <summary>The cluster has never had a user. Once false, false at all later revisions.</summary>
+    public bool IsEmpty => state.Revision == 0;
+
+    public UserRecord? FindUser(string name) => _users.GetValueOrDefault(name);
+
+    public RoleRecord? FindRole(string name) => name == Admin.Name ? Admin : _roles.GetValueOrDefault(name);
+
+    /// <summary>Null: there is no such user.</summary>
+    public UserRights? RightsOf(string name)
+    {
+        if (_rights.TryGetValue(name, out var rights)) return rights;
+        if (FindUser(name) is not { } user) return null;
+        return _rights[name] = new UserRights(user, [.. user.Roles.Select(FindRole).OfType<RoleRecord>()]);
+    }
+
+    /// <summary>The next revision.</summary>
+    public UserTable After(ChangeUsers change)
+    {
+        var next = new UsersState
+        {
+            Revision = state.Revision + 1, LastUserId = state.LastUserId,
+            TokenKey = IsEmpty ? change.TokenKey : state.TokenKey,
+            ChangeIds = { state.ChangeIds.Append(change.ChangeId).TakeLast(ChangeIdsKept) },
+        };
+        var users = new SortedDictionary<string, UserRecord>(_users, StringComparer.Ordinal);
+        var roles = new SortedDictionary<string, RoleRecord>(_roles, StringComparer.Ordinal);
+        foreach (var name in change.DeletedUsers) users.Remove(name);
+        foreach (var name in change.DeletedRoles) roles.Remove(name);
+        foreach (var role in change.Roles) roles[role.Name] = role;
+        foreach (var user in change.Users)
+            users[user.Name] = new UserRecord(user) { Id = FindUser(user.Name)?.Id ?? ++next.LastUserId };
+        next.Users.AddRange(users.Values);
+        next.Roles.AddRange(roles.Values);
+        return new UserTable(next);
+    }
+}
