@@ -82,6 +82,7 @@ build_jepsen() {
 }
 
 planted=$root/artifacts/planted
+planted_simulation=$planted/tests/KvStore.Simulation/bin/Release/net10.0/KvStore.Simulation.dll
 
 # build_planted OUTPUT PROJECT: from a copy of the sources that has the planted bugs.
 build_planted() {
