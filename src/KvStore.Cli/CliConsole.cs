@@ -28,6 +28,20 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
         return buffer.ToArray();
     }
 
+    /// <summary>Whether somebody types what standard input gives.</summary>
+    private Func<bool> IsTerminal { get; init; } = static () => false;
+
+    /// <summary>Asks a person; false where there is none.</summary>
+    public async Task<bool> ConfirmsAsync(string question, CancellationToken cancellationToken)
+    {
+        if (input is null || !IsTerminal()) return false;
+        error.WriteLine($"{question} Type yes:");
+        using var reader = new StreamReader(input, leaveOpen: true);
+        var answer = await Task.Run(reader.ReadLine, cancellationToken).WaitAsync(cancellationToken)
+            .ConfigureAwait(false);
+        return answer?.Trim() == "yes";
+    }
+
     public string? Environment(string name) => environment(name);
 
     /// <summary>How the user calls kvctl.</summary>
@@ -42,6 +56,7 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
         System.Environment.GetEnvironmentVariable)
         {
             Program = ProgramName.Find(System.Environment.GetEnvironmentVariable),
+            IsTerminal = static () => !Console.IsInputRedirected,
         };
 
     public void WriteLine(string line) => Write(line + "\n");

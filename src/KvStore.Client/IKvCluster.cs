@@ -22,6 +22,10 @@ public interface IKvCluster
     /// <inheritdoc cref="KvCluster.TransferLeadershipAsync"/>
     Task TransferLeadershipAsync(ulong group, ulong targetNode, CancellationToken cancellationToken = default);
 
+    /// <inheritdoc cref="KvCluster.AddNodeAsync"/>
+    Task<ulong> AddNodeAsync(string clientAddress, string peerAddress,
+        CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
     /// <inheritdoc cref="KvCluster.DrainNodeAsync"/>
     Task DrainNodeAsync(ulong node, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException();

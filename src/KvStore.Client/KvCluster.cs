@@ -132,6 +132,21 @@ public sealed class KvCluster : IKvCluster
     }
 
     /// <summary>
+    /// Gives a node that is yet to start its id, which its certificate has to name. It holds nothing until a process
+    /// with these addresses joins.
+    /// </summary>
+    /// <param name="clientAddress">Where it will serve clients, as <c>host:port</c>.</param>
+    /// <param name="peerAddress">Where it will serve other nodes.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="KvPreconditionFailedException">An address is none, or that of another node.</exception>
+    public async Task<ulong> AddNodeAsync(string clientAddress, string peerAddress,
+        CancellationToken cancellationToken = default) =>
+        (await CallAsync("add_node", "add node",
+            (members, options) => members.AddNodeAsync(
+                new AddNodeRequest { ClientAddress = clientAddress, PeerAddress = peerAddress }, options),
+            cancellationToken).ConfigureAwait(false)).NodeId;
+
+    /// <summary>
     /// Has all replicas of a node moved to others, and lets it get no new ones until <see cref="UndrainNodeAsync"/>.
     /// Returns when that is decided; <see cref="MapAsync"/> shows how far it is.
     /// </summary>
@@ -211,7 +226,7 @@ public sealed class KvCluster : IKvCluster
     /// Lets a node go on in a group that has lost its quorum for good, without the nodes that are lost. What the node's
     /// replica holds is the truth from then on, so it has to be the one with the newest log (by
     /// <see cref="KvReplicaStatus.LastTerm"/>, then <see cref="KvReplicaStatus.LastIndex"/>) among those that are left.
-    /// <b>The lost nodes must never come back with their data.</b>
+    /// The meta group comes first, and all survivors have to know cluster version 2.
     /// </summary>
     /// <param name="endpoint">The node's client address.</param>
     /// <param name="group">The group's id.</param>

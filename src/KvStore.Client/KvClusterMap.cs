@@ -12,6 +12,9 @@ namespace KvStore.Client;
 public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterVersion, IReadOnlyList<KvNode> Nodes,
     IReadOnlyList<KvGroup> Groups, IReadOnlyList<KvRangePlace> Ranges)
 {
+    /// <summary>Each time that a quorum was lost for good, oldest first. Their number is the cluster's epoch.</summary>
+    public IReadOnlyList<KvRecovery> Recoveries { get; init; } = [];
+
     internal static KvClusterMap From(ClusterMap map) => new(
         map.ClusterId,
         map.Revision,
@@ -27,8 +30,17 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
             r => new KvRangePlace(r.RangeId, r.Epoch, r.Group, r.Keyspace,
                 new KvRange(new KvBytes(r.Start.Memory), new KvBytes(r.End.Memory))))
             .OrderBy(r => r.Keyspace, StringComparer.Ordinal).ThenBy(r => Convert.ToHexString(r.Keys.Start.Memory.Span),
-                StringComparer.Ordinal)]);
+                StringComparer.Ordinal)])
+    {
+        Recoveries = [.. map.Recoveries.Select(
+            r => new KvRecovery(DateTimeOffset.FromUnixTimeMilliseconds(r.UnixTimeMs), [.. r.LostNodes]))],
+    };
 }
+
+/// <summary>The cluster went on after it had lost a quorum: acknowledged writes may be missing.</summary>
+/// <param name="Time">By the clock of a survivor.</param>
+/// <param name="LostNodes">The nodes that were given up.</param>
+public sealed record KvRecovery(DateTimeOffset Time, IReadOnlyList<ulong> LostNodes);
 
 /// <summary>One server process.</summary>
 /// <param name="Id">Its id.</param>
@@ -50,6 +62,10 @@ public enum KvNodeState
     Draining,
     /// <summary>It is being taken out of the cluster.</summary>
     Leaving,
+    /// <summary>It was added, and its process has not joined yet.</summary>
+    Expected,
+    /// <summary>It was given up in a recovery, and nobody has its place.</summary>
+    Lost,
 }
 
 /// <summary>One Raft group.</summary>

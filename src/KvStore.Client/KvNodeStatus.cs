@@ -53,8 +53,18 @@ public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong T
     /// <summary>Of the entry at <see cref="LastIndex"/>; 0: the node runs an earlier release.</summary>
     public ulong LastTerm { get; init; }
 
+    /// <summary>So long ago it held all that its group had committed; null: not since the node's start.</summary>
+    public TimeSpan? WholeAgo { get; init; }
+
+    /// <summary>In the group's busiest second since the node's start.</summary>
+    public ulong WritesPerSecondMax { get; init; }
+
     internal static KvReplicaStatus From(ReplicaStatus r) =>
         new(r.GroupId, r.ReplicaId, r.Role, r.Term, r.LeaderNode, r.CommitIndex, r.AppliedIndex, r.LastIndex,
             r.FirstIndex, r.Keys, r.Sessions,
-            Convert.ToHexStringLower(r.StateHash.Span), r.StoppedReason) { LastTerm = r.LastTerm };
+            Convert.ToHexStringLower(r.StateHash.Span), r.StoppedReason)
+        {
+            LastTerm = r.LastTerm, WritesPerSecondMax = r.WritesPerSecondMax,
+            WholeAgo = r.HasWholeAgoMs ? TimeSpan.FromMilliseconds(r.WholeAgoMs) : null,
+        };
 }

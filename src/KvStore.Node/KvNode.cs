@@ -50,7 +50,6 @@ public sealed class KvNode : IDisposable
         _writes = new WritePath(options, replicas, failure, services.Time, () => Volatile.Read(ref _stopping) != 0);
         Locks = new NodeLocks(replicas, _reads);
         Users = new KnownUsers(replicas, _reads, services.Time);
-        peers.Map = () => replicas.View.Map;
         failure.Reported += _ => replicas.WakeAll();
     }
 
@@ -422,11 +421,11 @@ public sealed class KvNode : IDisposable
     /// Lets this node's replica go on without voters that are lost for good, a quorum with them. Returns why nothing
     /// has changed, or null.
     /// </summary>
-    public Task<string?> TakeOverAsync(GroupId group, IReadOnlyCollection<NodeId> lost)
+    public Task<string?> TakeOverAsync(GroupId group, RecoveryMark recovery)
     {
         if (_replicas.View.Find(group) is not { } replica)
             return Task.FromResult<string?>("this node has no replica of it");
-        var order = new TakeOver(lost);
+        var order = new TakeOver(group, recovery);
         replica.Loop.Post(LoopInput.TakeOver(replica, order));
         return order.Refusal;
     }

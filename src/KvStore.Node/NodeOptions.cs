@@ -29,6 +29,8 @@ public sealed record NodeOptions
     public TimeSpan ReplaceSilentAfter { get; init; } = TimeSpan.FromMinutes(30);
     /// <summary>No replica is waited for any longer on a node that went silent before it came.</summary>
     public TimeSpan MoveBackAfter { get; init; } = TimeSpan.FromSeconds(20);
+    /// <summary>What the node sends of RaftSnapshots, all together; 0: no limit.</summary>
+    public long CopyBytesPerSecondMax { get; init; }
     public int ReplicaLoops { get; init; } = 1;
     public int ApplyWorkers { get; init; } = 1;
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);

@@ -20,6 +20,12 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <summary>Of the entry at <see cref="Last"/>.</summary>
     public Term LastTerm { get; init; }
 
+    /// <inheritdoc cref="Completeness.WholeAt"/>
+    internal MonotonicTime? WholeAt { get; init; }
+
+    /// <inheritdoc cref="Completeness.WritesPerSecondMax"/>
+    internal long WritesPerSecondMax { get; init; }
+
     /// <summary>How often it has become the group's leader since the node's start.</summary>
     internal long TimesLed { get; init; }
 
@@ -36,6 +42,7 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
             replica.StoppedReason)
         {
             Alarm = statistics.Alarm, LastTerm = replica.LastTerm,
+            WholeAt = replica.Completeness.WholeAt, WritesPerSecondMax = replica.Completeness.WritesPerSecondMax,
             TimesLed = replica.TimesLed, Followers = view.IsLeader ? replica.Followers : [],
         };
     }

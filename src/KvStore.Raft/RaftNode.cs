@@ -144,10 +144,13 @@ public sealed class RaftNode
     /// Refused while it hears a leader. Whoever asks for it answers for it that the others never come back: they may
     /// have committed something else.
     /// </summary>
-    public bool TakeOver(IReadOnlyList<ReplicaId> survivors, MonotonicTime now)
+    /// <param name="survivors">The members that are left.</param>
+    /// <param name="first">An entry that is applied before anything that is proposed afterwards; empty: none.</param>
+    /// <param name="now">The time.</param>
+    public bool TakeOver(Configuration survivors, ReadOnlyMemory<byte> first, MonotonicTime now)
     {
         _replica.Advance(now);
-        return _replica.TakeOver(new Configuration(survivors));
+        return _replica.TakeOver(survivors, first);
     }
 
     /// <summary>

@@ -172,13 +172,14 @@ internal sealed class Replica
     }
 
     /// <summary>See <see cref="RaftNode.TakeOver"/>.</summary>
-    public bool TakeOver(Configuration survivors)
+    public bool TakeOver(Configuration survivors, ReadOnlyMemory<byte> first)
     {
         if (Leader != ReplicaId.None || IsRemoved || !survivors.IsVoter(Self)
             || !survivors.Voters.All(Configuration.IsVoter))
             return false;
         // Above every term that the lost voters may have reached: a message of theirs that is still on its way is old.
         BecomeFollower(new Term(Term.Value + TakeOverTerms), ReplicaId.None);
+        if (!first.IsEmpty) Append(new Entry(Term, Log.Last.Next, EntryKind.Normal, first));
         Append(new Entry(Term, Log.Last.Next, EntryKind.ConfigurationChange, survivors.Encode()));
         Role.Campaign();
         return true;

@@ -161,10 +161,10 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     {
         if (!LeaseId.HasRoomFor(command.LeaseNumber) || command.Number > long.MaxValue) return Refused;
         ranges.StartAbove(new Revision(command.Number));
-        leases.StartAbove(command.LeaseNumber);
+        leases.StartAbove(command.LeaseNumber, command.LeaseGap);
         locks.StartAbove(command.Number);
         SessionBase = Math.Max(SessionBase, command.Number);
-        hash.Change(EffectKind.StartedAbove, command.Number, command.LeaseNumber, 0);
+        hash.Change(EffectKind.StartedAbove, command.Number, command.LeaseNumber, command.LeaseGap);
         return Changed;
     }
 }

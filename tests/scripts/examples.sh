@@ -20,6 +20,7 @@ count=0
 pass() { count=$((count + 1)); }
 fail() { echo "$1"; cat "$directory/out" "$directory/err"; exit 1; }
 run() { bash -c "$1" </dev/null >"$directory/out" 2>"$directory/err" || fail "exit code $?: $1"; }
+anew() { run "kvctl local down --wipe && kvctl local up"; }
 # Sets pid.
 start() {
   : >"$directory/out"
@@ -56,8 +57,9 @@ while read -r example; do
     "kvctl cluster recover "*) run "kvctl local kill 2 && kvctl local kill 3"; run "$example"; run "kvctl local up" ;;
     "kvctl node drain 2") run "kvctl local add"; run "$example" ;;
     "kvctl node remove "*) run "kvctl node drain 2"; run "$example" ;;
-    "kvctl node replace "*) run "kvctl local kill 3 && rm -r .kvstore/node-3 && kvctl local restart 3"; run "$example" ;;
-    "kvctl replica "* | "kvctl transfer "*) run "kvctl local down --wipe && kvctl local up"; run "$example" ;;
+    "kvctl node add "*) run "${example%% 127*} 127.0.0.1:$((base_port + 3)) 127.0.0.1:$((base_port + 103))"; run "kvctl node remove 4"; anew ;;
+    "kvctl node replace "*) anew; run "kvctl local kill 2 && rm -r .kvstore/node-2 && kvctl local restart 2"; run "$example" ;;
+    "kvctl replica "* | "kvctl transfer "*) anew; run "$example" ;;
     "kvctl local "*) run "kvctl local up"; run "$example"; [ "$example" != "kvctl local pause 1" ] || run "kvctl local resume 1" ;;
     *) run "$example" ;;
   esac

@@ -35,6 +35,9 @@ internal static class ClusterCommand
                 ["node", "address", "state", "leads", "replicas", "keys", "wal_bytes", "uptime_s", "release",
                     "newest_cluster_version"],
                 states.Select(s => s.Row)));
+        foreach (var (index, recovery) in map.Recoveries.Index())
+            context.Console.Error.WriteLine($"kvctl: epoch {index + 1} began at {recovery.Time:u}, when a quorum was "
+                + $"lost with nodes {string.Join(", ", recovery.LostNodes)}");
         return states.All(s => s.Serves) ? ExitCode.Ok : ExitCode.Unavailable;
     }
 

@@ -24,7 +24,13 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
             {
                 case null:
                     return Say($"node {node} has left the cluster", ExitCode.Ok);
-                case { State: KvNodeState.Active }:
+                case { State: KvNodeState.Draining or KvNodeState.Leaving }:
+                    break;
+                case not null when told.Length == 0 && time.GetElapsedTime(begin) < TellInterval:
+                    // The node that gave the map has not applied the drain yet.
+                    await Task.Delay(LookInterval, cancellationToken).ConfigureAwait(false);
+                    continue;
+                default:
                     return Say($"node {node} is not drained any more: somebody took it back", ExitCode.Error);
             }
             var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);

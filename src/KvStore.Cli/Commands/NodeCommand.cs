@@ -18,14 +18,22 @@ internal static class NodeCommand
         A node that still holds replicas is not removed. Its id is never given again.
         """;
 
+    private const string DoesReplace = """
+        Gives the place of a node whose disk or machine is lost to a new one, and waits until that has its copies.
+
+        Start that first: with an empty data directory, and the lost node's configuration or --join and its NodeId.
+        Ctrl-C ends only the waiting.
+        """;
+
     public static Command Build(CommandBuilder builder)
     {
-        var command = CommandBuilder.New("node", "Looks at nodes, and lets them go.", "kvctl node list");
+        var command = CommandBuilder.New("node", "Looks at nodes, and lets them come and go.", "kvctl node list");
         command.Add(
             builder.Runs(
                 CommandBuilder.New("list",
                     "Shows the nodes of the cluster map: where they are, whether they are to stay, what they hold.",
                     "kvctl node list -o json"), (_, context, token) => ListAsync(context, token)));
+        command.Add(AddNodeCommand.Build(builder));
         command.Add(Waiting(builder, "drain", DoesDrain, DrainAsync));
         var undrain =
             CommandBuilder.New("undrain", "Lets a node that was drained get replicas again.",
@@ -34,7 +42,7 @@ internal static class NodeCommand
         command.Add(builder.Runs(undrain,
             (parsed, context, token) => UndrainAsync(parsed.GetValue(node), context, token)));
         command.Add(Waiting(builder, "remove", DoesRemove, RemoveAsync));
-        command.Add(ReplaceCommand.Build(builder));
+        command.Add(Waiting(builder, "replace", DoesReplace, ReplaceAsync));
         return command;
     }
 
@@ -94,6 +102,15 @@ internal static class NodeCommand
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         await client.Cluster.UndrainNodeAsync(node, cancellationToken).ConfigureAwait(false);
+        return ExitCode.Ok;
+    }
+
+    private static async Task<ExitCode> ReplaceAsync(ulong node, bool waits, CommandContext context,
+        CancellationToken cancellationToken)
+    {
+        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await client.Cluster.ReplaceNodeAsync(node, cancellationToken).ConfigureAwait(false);
+        if (waits) await Refill.WaitAsync(client, node, context.Console.Error, cancellationToken).ConfigureAwait(false);
         return ExitCode.Ok;
     }
 

@@ -53,7 +53,7 @@ internal static class NodeStates
         await Task.WhenAll(map.Nodes.Select(node => AskAsync(client, node, cancellationToken))).ConfigureAwait(false);
 
     /// <summary>One that does not answer in 2 s is a line too.</summary>
-    private static async Task<NodeState> AskAsync(KvClient client, KvNode node, CancellationToken cancellationToken)
+    public static async Task<NodeState> AskAsync(KvClient client, KvNode node, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(AskTimeout);

@@ -8,7 +8,6 @@ namespace KvStore.Cli.Commands;
 /// <summary>After the loss of a quorum: lets the survivors go on without the lost nodes.</summary>
 internal static class RecoverCommand
 {
-    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
@@ -21,7 +20,7 @@ internal static class RecoverCommand
             Description = "The nodes that never come back, such as 2,3", Required = true, HelpName = "NODE,...",
             AllowMultipleArgumentsPerToken = false, CustomParser = Nodes,
         };
-        var yes = new Option<bool>("--yes") { Description = "Does it; else it only says what it would do" };
+        var yes = new Option<bool>("--yes") { Description = "Does it without asking" };
         var command = CommandBuilder.New("recover",
             "Lets the nodes that are left go on when a quorum is lost for good.",
             "kvctl cluster recover --lost 2,3");
@@ -53,21 +52,18 @@ internal static class RecoverCommand
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         var survivors = await SurvivorsAsync(client, map, options.Lost, cancellationToken).ConfigureAwait(false);
         var plan = RecoveryPlan.Of(map, options.Lost, survivors);
-        context.Print(CommandResult.List(["group", "does", "keys", "committed", "log_end"],
-            plan.Steps.Select(step => new object?[]
-            {
-                step.Group, step.Does, step.Replica?.Keys, step.Replica?.CommitIndex, step.Replica?.LastIndex,
-            })));
-        var error = context.Console.Error;
         if (!plan.TakeOvers.Any())
+            throw new CommandException(ExitCode.Error,
+                "every group has a quorum: kvctl node replace or kvctl node drain loses nothing. Nothing has changed");
+        context.Print(plan.Describe(TimeProvider.System.GetUtcNow()));
+        var error = context.Console.Error;
+        Waiting.Silenced = true;
+        error.WriteLine("kvctl: writes that were acknowledged after whole_until may be lost: as many as lost_at_most, had "
+            + "the lost nodes gone on until now as in the group's busiest second");
+        if (!options.Yes && !await context.Console.ConfirmsAsync("Go on without them?", cancellationToken)
+            .ConfigureAwait(false))
         {
-            error.WriteLine("kvctl: every group has a quorum: there is nothing to recover");
-            return ExitCode.Ok;
-        }
-        if (!options.Yes)
-        {
-            error.WriteLine("kvctl: nothing has changed. With --yes these groups go on with what the table shows. Writes "
-                + "that only lost nodes had are gone then; the lost nodes must never start again with their data");
+            error.WriteLine("kvctl: nothing has changed; --yes does it without a question");
             return ExitCode.Ok;
         }
         var addresses = map.Nodes.ToDictionary(node => node.Id, node => node.ClientAddress);
@@ -92,11 +88,14 @@ internal static class RecoverCommand
         foreach (var node in lost)
             if (map.Nodes.All(known => known.Id != node))
                 throw new CommandException(ExitCode.NotFound, $"there is no node {node}");
-        var statuses = await Task.WhenAll(map.Nodes.Select(node => AskAsync(client, node, cancellationToken)))
-            .ConfigureAwait(false);
-        foreach (var (node, status) in map.Nodes.Zip(statuses))
+        var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
+        foreach (var (node, status) in states.Where(state => state.Node.State != KvNodeState.Expected))
         {
-            if (lost.Contains(node.Id) && status is not null)
+            if (status is { NewestClusterVersion: < 2 })
+                throw new CommandException(ExitCode.Error,
+                    $"node {node.Id} runs an earlier release: start this one there. Nothing has changed");
+            // One that was wiped may run, and wait for its place.
+            if (lost.Contains(node.Id) && status is { Replicas.Count: > 0 })
                 throw new CommandException(ExitCode.Error,
                     $"node {node.Id} is alive at {node.ClientAddress}: it is not lost. Nothing has changed");
             if (!lost.Contains(node.Id) && status is null)
@@ -104,22 +103,7 @@ internal static class RecoverCommand
                     $"node {node.Id} does not answer at {node.ClientAddress}: start it, or name it in --lost too. "
                     + "Nothing has changed");
         }
-        return [.. statuses.OfType<KvNodeStatus>()];
-    }
-
-    private static async Task<KvNodeStatus?> AskAsync(KvClient client, KvNode node, CancellationToken cancellationToken)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(AskTimeout);
-        try
-        {
-            return await client.Cluster.StatusAsync(node.ClientAddress, limit.Token).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is KvUnavailableException or KvTimeoutException
-            || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
-        {
-            return null;
-        }
+        return [.. states.Select(state => state.Status).OfType<KvNodeStatus>()];
     }
 
     private static async Task UntilAsync(KvClient client, string address, ulong group,

@@ -1,4 +1,5 @@
 using System.Globalization;
+using KvStore.Cli.Output;
 using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
@@ -15,6 +16,22 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
 
     /// <summary>The groups that change.</summary>
     public IEnumerable<Step> TakeOvers => Steps.Where(step => step.Node != 0);
+
+    /// <summary>No survivor knows what the others did after it last heard them: only how long that is ago.</summary>
+    public CommandResult Describe(DateTimeOffset now) => CommandResult.List(
+        ["group", "does", "keys", "committed", "log_end", "whole_until", "lost_at_most"],
+        Steps.Select(step => (object?[])
+        [
+            step.Group, step.Does, step.Replica?.Keys, step.Replica?.CommitIndex, step.Replica?.LastIndex,
+            .. step switch
+            {
+                { Node: 0 } => (object[])["-", 0],
+                { Replica: { WholeAgo: { } ago } replica } =>
+                    [(now - ago).ToString("u", CultureInfo.InvariantCulture),
+                        (long)Math.Ceiling(ago.TotalSeconds * replica.WritesPerSecondMax)],
+                _ => ["before the node's start", "unknown"],
+            },
+        ]));
 
     /// <param name="map">As a survivor knows it.</param>
     /// <param name="lost">The nodes that never come back.</param>

@@ -254,10 +254,11 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
                     throw new CommandException(ExitCode.Error,
                         $"node {node.NodeId} ended with exit code {process.ExitCode}: {LastLine(node)}");
                 reason = await NodeStates.AskAsync(client, node, cancellationToken).ConfigureAwait(false);
-                if (reason.Contains(NodeStates.AwaitedCommand, StringComparison.Ordinal))
+                if (reason == NodeStates.Removed
+                    || reason.StartsWith($"node {node.NodeId} was wiped", StringComparison.Ordinal))
                 {
                     waiting.Remove(node);
-                    _progress.WriteLine($"node {node.NodeId} runs and waits for its place: {reason}");
+                    _progress.WriteLine($"node {node.NodeId} runs and has no place: {reason}");
                     continue;
                 }
 
@@ -338,8 +339,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     private static class NodeStates
     {
         public const string Ready = "ready";
-        /// <summary>A node that was wiped names the command by which it gets its place again.</summary>
-        public const string AwaitedCommand = "kvctl node replace";
+        public const string Removed = "this node was removed from the cluster";
         private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(1);
 
         /// <summary>Ready, or why not.</summary>

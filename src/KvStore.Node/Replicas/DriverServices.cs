@@ -32,4 +32,7 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     public required ReplicaRemoval Removal { get; init; }
 
     public IReplicaObserver? Observer { get; init; }
+
+    /// <inheritdoc cref="Startup.FounderGreetings.CommonVersion"/>
+    public Func<uint?> FoundersVersion { get; init; } = static () => null;
 }

@@ -7,6 +7,14 @@ namespace KvStore.Node.Replicas;
 /// </summary>
 internal static class FullDisk
 {
+    /// <summary>What callers are told meanwhile.</summary>
+    public static NodeError Error(NodeId node) =>
+        new(NodeErrorCode.ResourceExhausted,
+            $"the disk of node {node} is nearly full: writes are refused until there is room, reads go on")
+        {
+            RetryAfter = TimeSpan.FromSeconds(1),
+        };
+
     /// <summary>
     /// The message without the entries that need room, which are sent again. The first entry of a leader's term stays,
     /// and what is here already: without them nothing is known to be committed after a restart, not even the cluster

@@ -43,7 +43,8 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
     private void Found(ProposalQueue proposals, MonotonicTime now)
     {
         var founding = services.Options.Founding;
-        var version = versions.CommonTo(founding.Founders.Select(founder => founder.Id));
+        var version =
+            services.FoundersVersion() ?? versions.CommonTo(founding.Founders.Select(founder => founder.Id));
         _foundersPatience ??= now + services.Options.ElectionTimeoutMax;
         if (version is null && now < _foundersPatience) return;
         _mapPatience = now + Patience;

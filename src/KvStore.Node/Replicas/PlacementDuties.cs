@@ -51,7 +51,8 @@ internal sealed class PlacementDuties(GroupReplica replica, DriverServices servi
     {
         var (id, incarnation) = change.ReplaceNode is { } replace ? (replace.NodeId, replace.Incarnation)
             : change.AddNode is { } add ? (add.NodeId, add.Incarnation) : default;
-        if (map.Find(new NodeId(id)) is not { } node || node.Incarnation.Span.SequenceEqual(incarnation.Span))
+        if (map.Find(new NodeId(id)) is not { IsExpected: false } node
+            || node.Incarnation.Span.SequenceEqual(incarnation.Span))
             return null;
         if (followers.LeadsFor(now) < services.Options.ElectionTimeoutMax)
             return new NodeError(NodeErrorCode.Unavailable,

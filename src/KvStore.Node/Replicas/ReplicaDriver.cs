@@ -155,6 +155,7 @@ internal sealed class ReplicaDriver
             NodeLog.ClockWrong(_services.Logger, Replica.Group, fault.Ours.TotalMilliseconds,
                 fault.Theirs.TotalMilliseconds, from);
         _times.Learn(message, decoded, now);
+        if (decoded.Term == _raft.Term) Replica.Completeness.Hear(message, now);
     }
 
     public void Tick(MonotonicTime now)
@@ -165,6 +166,7 @@ internal sealed class ReplicaDriver
         NoticeRemoval();
         CatchUp();
         _proposals.FailUndecided(now);
+        Replica.Completeness.Tick(Replica, now);
         if (Replica.View.Leader == NodeId.None) _services.Leaders.Leaderless(Replica, now);
     }
 
@@ -229,7 +231,7 @@ internal sealed class ReplicaDriver
     public void TakeOver(TakeOver order, MonotonicTime now)
     {
         if (_stopped) order.Refuse(Replica.StoppedError().Message);
-        else order.Run(_raft, NodeOf, now);
+        else order.Run(_raft, NodeOf, _clock.At(now), now);
     }
 
     /// <summary>
@@ -360,7 +362,7 @@ internal sealed class ReplicaDriver
             : NodeId.None;
         if (full == NodeId.None) return;
         _renewals.MoveTo(_proposals, now);
-        _proposals.RefuseWaiting(DiskFull(full));
+        _proposals.RefuseWaiting(FullDisk.Error(full));
     }
 
     private void CarryOut(Ready ready, LoopTurn turn)
@@ -426,6 +428,7 @@ internal sealed class ReplicaDriver
             var message = FrameCodec.Encode(Replica.Group, messages[i]);
             _times.Tell(message, messages[i].Kind, turn.Now);
             message.DiskNearlyFull = !_services.Wal.HasRoom;
+            if (messages[i].Kind == MessageKind.Heartbeat) message.LeaderCommit = _raft.Commit.Value;
             if (messages[i].Kind == MessageKind.HeartbeatResponse) message.GroupsLed = (uint)_services.Led.Count();
             if (messages[i].Kind == MessageKind.HeartbeatResponse && Replica.Group == GroupId.Meta)
                 message.ClusterVersion = ClusterVersions.Newest;
@@ -490,11 +493,4 @@ internal sealed class ReplicaDriver
         _proposals.FailAppended(error with { OutcomeUnknown = true });
         _reads.Fail(error);
     }
-
-    public static NodeError DiskFull(NodeId node) =>
-        new(NodeErrorCode.ResourceExhausted,
-            $"the disk of node {node} is nearly full: writes are refused until there is room, reads go on")
-        {
-            RetryAfter = TimeSpan.FromSeconds(1),
-        };
 }

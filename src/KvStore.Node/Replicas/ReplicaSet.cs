@@ -25,6 +25,7 @@ internal sealed class ReplicaSet
     private readonly NodeOptions _options;
     private readonly NodeServices _services;
     private readonly Startup.DataDirectory _directory;
+    private readonly Startup.PeerIdentities _peers;
     private readonly Wal _wal;
     private readonly ILogger _logger;
     private readonly SeededRandom _random;
@@ -52,12 +53,15 @@ internal sealed class ReplicaSet
     {
         (_options, _services, _directory, _wal, _failure, _random, _logger) = (options, services, directory, wal,
             failure, random, logger);
+        (_peers, peers.Map, peers.GivenUp) = (peers, () => View.Map, GivenUp);
         _background = new BackgroundWorker(services.Time, failure);
         _maintenance =
             new MaintenanceQueue(_background,
                 () => View.Replicas.Select(replica => View.FindApplier(replica.Group)).OfType<ReplicaApplier>());
         _greetings = new Startup.FounderGreetings(options, services.Transport, _background, peers, TakePlace);
-        _sender = new SnapshotSender(_background, services.Transport, services.Time, random, logger);
+        _sender = new SnapshotSender(
+            _background, services.Transport, services.Time, new CopyPace(options.CopyBytesPerSecondMax), random,
+            logger);
         _receiver = new SnapshotReceiver(
             _background, services.Transport, services.Time, _maintenance, BeginInstall, () => WalWriter!.HasRoom,
             logger)
@@ -87,6 +91,7 @@ internal sealed class ReplicaSet
         {
             IndexToForget = wal.IndexToForget, Map = () => View.Map, Observer = services.Observer, Calls = Calls,
             LeaseTrust = LeaseTrust, Leaders = leaders, Removal = _removal, Led = led,
+            FoundersVersion = () => _greetings.CommonVersion,
         })];
         _applyWorkers = [.. Enumerable.Range(0, options.ApplyWorkers).Select(i => new ApplyWorker(i, failure))];
         _applierServices = [
@@ -161,6 +166,15 @@ internal sealed class ReplicaSet
         _directory.TakePlace(joinedAfter);
         _greetings.End();
         _awaitsMeta = true;
+    });
+
+    /// <summary>With others that were lost these replicas could be a quorum, and serve a past of their own.</summary>
+    private void GivenUp(ReplicaId lost) => _background.Post(() =>
+    {
+        if (lost <= _directory.Identity.JoinedAfter.GetValueOrDefault() || !View.Replicas.Any()) return;
+        _failure.Report("peers", new NodeStartException(
+            $"the cluster has gone on without the data in {_directory.Path}: start this node with an empty data "
+            + $"directory, then kvctl node replace {_options.Id}"));
     });
 
     public void WakeAll()
@@ -403,6 +417,7 @@ internal sealed class ReplicaSet
     /// <summary>From the transport: takes each part of a frame to the worker that it is for.</summary>
     public void Received(NodeId from, Peer.PeerFrame frame)
     {
+        if (_peers.IsOutdated(from)) return;
         _greetings.Received(from, frame);
         if (_awaitsMeta) JoinMeta(frame);
         if (frame.Messages.Count > 0)

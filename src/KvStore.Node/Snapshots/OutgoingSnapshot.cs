@@ -62,6 +62,9 @@ internal sealed class OutgoingSnapshot : IDisposable
     /// </summary>
     public IReadOnlyList<RangeSnapshot> Ranges => _ranges;
 
+    /// <summary>Another chunk could be under way.</summary>
+    public bool HasMoreToSend => !_done && !WantsMore && _underWay.Count < ChunksUnderWayMax;
+
     /// <summary>The follower has everything and has switched to it.</summary>
     public bool IsAcknowledged => _done && _underWay.Count == 0;
 
@@ -76,12 +79,13 @@ internal sealed class OutgoingSnapshot : IDisposable
     }
 
     /// <exception cref="SnapshotEndedException">The pin on the ranges' history has ended.</exception>
-    public void SendMore(ITransport transport, MonotonicTime now)
+    public void SendMore(ITransport transport, CopyPace pace, MonotonicTime now)
     {
-        while (!_done && !WantsMore && _underWay.Count < ChunksUnderWayMax)
+        while (HasMoreToSend && pace.Allows(now))
         {
             var chunk = ReadChunk(now);
             _underWay.Enqueue(chunk);
+            pace.Sent(chunk.Records.Sum(record => record.Record.Length), now);
             Send(chunk, transport, now);
         }
     }

@@ -28,6 +28,7 @@ internal sealed class SnapshotSender
     private readonly BackgroundWorker _background;
     private readonly ITransport _transport;
     private readonly ITimeSource _time;
+    private readonly CopyPace _pace;
     private readonly SeededRandom _random;
     private readonly ILogger _logger;
     private readonly SortedDictionary<(GroupId, ReplicaId),
@@ -41,10 +42,10 @@ internal sealed class SnapshotSender
         public (GroupId, ReplicaId) Key => (Applier.Replica.Group, To);
     }
 
-    public SnapshotSender(BackgroundWorker background, ITransport transport, ITimeSource time, SeededRandom random,
-        ILogger logger)
+    public SnapshotSender(BackgroundWorker background, ITransport transport, ITimeSource time, CopyPace pace,
+        SeededRandom random, ILogger logger)
     {
-        (_background, _transport, _time, _random, _logger) = (background, transport, time, random, logger);
+        (_background, _transport, _time, _pace, _random, _logger) = (background, transport, time, pace, random, logger);
         background.AddTimer(Look);
     }
 
@@ -120,7 +121,7 @@ internal sealed class SnapshotSender
         found.Stream.FollowerTakesMore = acknowledgement.TakesMore;
         found.Stream.Acknowledge(acknowledgement.Number, _time.Now);
         if (found.Stream.IsAcknowledged) End(key, SnapshotOutcome.Sent, "installed");
-        else SendMore(key, found.Stream);
+        else if (!_pace.IsLimited) SendMore(key, found.Stream);
     }
 
     private void SendMore((GroupId, ReplicaId) key, OutgoingSnapshot stream)
@@ -128,7 +129,7 @@ internal sealed class SnapshotSender
         try
         {
             var wanted = stream.WantsMore;
-            stream.SendMore(_transport, _time.Now);
+            stream.SendMore(_transport, _pace, _time.Now);
             if (stream.WantsMore && !wanted) Continue(key, stream);
         }
         catch (SnapshotEndedException ended)
@@ -197,7 +198,16 @@ internal sealed class SnapshotSender
                 stream.SendAgain(_transport, now);
         }
         BeginWaiting(now);
+        if (_pace.IsLimited && SendInTurns()) return _pace.Next;
         return _streams.Count + _waiting.Count == 0 ? null : now + SendAgainAfter;
+    }
+
+    /// <summary>Under a limit the stream that has waited longest is next. True: one still waits.</summary>
+    private bool SendInTurns()
+    {
+        foreach (var (key, (stream, _)) in _streams.OrderBy(each => each.Value.Stream.LastSent.Nanoseconds).ToArray())
+            SendMore(key, stream);
+        return _streams.Values.Any(each => each.Stream.HasMoreToSend);
     }
 
     private void End((GroupId, ReplicaId) key, SnapshotOutcome outcome, string why)

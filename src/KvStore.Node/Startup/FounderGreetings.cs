@@ -2,6 +2,7 @@ using KvStore.Node.Peer;
 using KvStore.Node.Transport;
 using KvStore.Node.Workers;
 using KvStore.Raft;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Startup;
 
@@ -24,6 +25,8 @@ internal sealed class FounderGreetings
     private readonly SortedSet<NodeId> _silent = [];
     private Action? _found;
     private volatile string? _awaited;
+    private uint _lowestVersion = ClusterVersions.Newest;
+    private volatile bool _allAnswered;
 
     /// <param name="options">The node's.</param>
     /// <param name="transport">To the other founders.</param>
@@ -40,6 +43,9 @@ internal sealed class FounderGreetings
 
     /// <summary>Whom the node waits for; null: for nobody.</summary>
     public string? Awaited => _awaited;
+
+    /// <summary>The newest cluster version that all founders know; null unless all answered since the start.</summary>
+    public uint? CommonVersion => _allAnswered ? _lowestVersion : null;
 
     /// <param name="others">The other founders.</param>
     /// <param name="found">On the background worker, when all have answered.</param>
@@ -61,13 +67,17 @@ internal sealed class FounderGreetings
     public void Received(NodeId from, PeerFrame frame)
     {
         if (frame.Greeting == Greeting)
-            _transport.Send(
-                from, new PeerFrame { Greeting = Answer, LostReplicaId = _peers.LostReplicaOf(from).Value });
+            _transport.Send(from, new PeerFrame
+            {
+                Greeting = Answer, LostReplicaId = _peers.LostReplicaOf(from).Value,
+                ClusterVersion = ClusterVersions.Newest,
+            });
         if (frame.Greeting != Answer || _awaited is null) return;
         var lost = new ReplicaId(frame.LostReplicaId);
         if (lost > ReplicaId.None) _placed(lost);
         else _background.Post(() =>
         {
+            _lowestVersion = Math.Clamp(frame.ClusterVersion, ClusterVersions.First, _lowestVersion);
             if (_silent.Remove(from)) Look();
         });
     }
@@ -80,6 +90,7 @@ internal sealed class FounderGreetings
                 $"waits for the founders {string.Join(", ", _silent)}, who have to know this one before it votes";
             return;
         }
+        _allAnswered = true;
         var found = _found;
         End();
         found?.Invoke();

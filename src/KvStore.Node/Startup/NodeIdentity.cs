@@ -24,6 +24,9 @@ public sealed record NodeIdentity(ReadOnlyMemory<byte> ClusterId, NodeId Node, R
 
     internal bool AwaitsPlace => JoinedAfter == NoPlaceYet;
 
+    /// <summary>Orders the directories that have had one node's place: that of a later one is greater.</summary>
+    public ReplicaId Place => AwaitsPlace ? ReplicaId.None : JoinedAfter.GetValueOrDefault();
+
     internal const string FileName = "IDENTITY";
     private const string FirstLine = "kvstore-identity 1";
 

@@ -26,6 +26,9 @@ public sealed class PeerIdentities
     /// none.</summary>
     internal Func<ClusterMap?> Map { get; set; } = static () => null;
 
+    /// <summary>Called when a peer says that this node's own replicas up to that one are given up.</summary>
+    internal Action<ReplicaId> GivenUp { get; set; } = static _ => { };
+
     internal PeerIdentities(IFileSystem fileSystem, string directory, NodeIdentity self, ILogger logger)
     {
         (_fileSystem, _directory, _self, _logger) = (fileSystem, directory, self, logger);
@@ -49,8 +52,10 @@ public sealed class PeerIdentities
     /// Asked by the transport with what a peer's Hello says, before any frame of it is taken. Null: welcome; the
     /// incarnation is durable when this returns. Else why the connection must be refused, in one line with the remedy.
     /// </summary>
+    /// <param name="said">Its <see cref="NodeIdentity.Place"/>, which may be newer than this node's map.</param>
     /// <exception cref="IOException">The file could not be written.</exception>
-    public string? Refuse(NodeId peer, ReadOnlySpan<byte> clusterId, ReadOnlySpan<byte> incarnation)
+    public string? Refuse(NodeId peer, ReadOnlySpan<byte> clusterId, ReadOnlySpan<byte> incarnation,
+        ReplicaId said = default)
     {
         if (!clusterId.SequenceEqual(_self.ClusterId.Span))
             return $"node {peer} is of another cluster: compare 'token' and 'founders' of both configurations";
@@ -58,19 +63,21 @@ public sealed class PeerIdentities
         if (incarnation.Length != NodeIdentity.IncarnationBytes)
             return $"node {peer} sent an incarnation of {incarnation.Length} bytes instead of "
                 + $"{NodeIdentity.IncarnationBytes}";
-        var given = Map()?.Find(peer) is { Incarnation.IsEmpty: false } node ? node : null;
-        var isGiven = given is not null && incarnation.SequenceEqual(given.Incarnation.Span);
         lock (_lock)
         {
-            if (_known.TryGetValue(peer, out var known))
+            var place = PlaceOf(peer, incarnation, said);
+            if (_known.TryGetValue(peer, out var known) && incarnation.SequenceEqual(known.Incarnation))
             {
-                if (incarnation.SequenceEqual(known.Incarnation))
-                    return given is null || isGiven ? null
-                        : $"node {peer} was replaced by another machine: the directory of this one is of no use";
-                if (!isGiven) return $"node {peer} was wiped: kvctl node replace {peer}";
+                if (place < LostReplicaOf(peer))
+                    return $"the cluster has gone on without node {peer}: the directory of this one is of no use";
+                if (place == known.Lost) return null;
+            }
+            else if (place < LostReplicaOf(peer) || (_known.ContainsKey(peer) && place == known.Lost))
+            {
+                return $"node {peer} was wiped: kvctl node replace {peer}";
             }
 
-            _known[peer] = new Peer(incarnation.ToArray(), isGiven ? given!.LostReplica : ReplicaId.None);
+            _known[peer] = new Peer(incarnation.ToArray(), place);
             DurableFile.Write(_fileSystem, _directory, FileName,
                 ChecksummedText.Encode(FirstLine,
                     _known.Select(
@@ -88,6 +95,26 @@ public sealed class PeerIdentities
     {
         var lost = Map()?.Find(peer)?.LostReplica ?? ReplicaId.None;
         lock (_lock) return _known.TryGetValue(peer, out var known) && known.Lost > lost ? known.Lost : lost;
+    }
+
+    /// <summary>The peer was welcome when it connected, and has lost its place since.</summary>
+    internal bool IsOutdated(NodeId peer)
+    {
+        if (Map()?.Find(peer) is not { LostReplica.Value: > 0 } node) return false;
+        lock (_lock)
+            return !_known.TryGetValue(peer, out var known)
+                || PlaceOf(peer, known.Incarnation, ReplicaId.None) < node.LostReplica;
+    }
+
+    /// <summary>The most that the directory itself, the map or the file says: each of them may be behind.</summary>
+    private ReplicaId PlaceOf(NodeId peer, ReadOnlySpan<byte> incarnation, ReplicaId said)
+    {
+        var place = said.Value;
+        if (Map()?.Find(peer) is { } given && incarnation.SequenceEqual(given.Incarnation.Span))
+            place = Math.Max(place, given.LostReplica.Value);
+        if (_known.TryGetValue(peer, out var known) && incarnation.SequenceEqual(known.Incarnation))
+            place = Math.Max(place, known.Lost.Value);
+        return new ReplicaId(place);
     }
 
     private static ulong Number(string text) => ulong.Parse(text, CultureInfo.InvariantCulture);

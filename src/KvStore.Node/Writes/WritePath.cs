@@ -128,6 +128,6 @@ internal sealed class WritePath(NodeOptions options, ReplicaSet replicas, NodeFa
             };
         if (replica.StoppedReason is not null) return replica.StoppedError();
         if (!replica.View.IsLeader) return replica.NotLeaderError();
-        return replicas.WalWriter.HasRoom ? null : ReplicaDriver.DiskFull(options.Id);
+        return replicas.WalWriter.HasRoom ? null : FullDisk.Error(options.Id);
     }
 }

@@ -100,6 +100,9 @@ public sealed record KvStoreServerOptions
         + "node is silent too", Max = 10_000_000)]
     public int SilentNodeSecondsMax { get; init; } = 1800;
 
+    [Setting("what this node sends in a second to replicas that are copied from it; 0: no limit", Min = 0)]
+    public int CopyRateMebibytesMax { get; init; }
+
     [Setting("how often a leader is heard of", Max = 60_000)]
     public int HeartbeatMilliseconds { get; init; } = 100;
 
@@ -258,6 +261,7 @@ public sealed record KvStoreServerOptions
         DataGroups = DataGroups,
         ReplicasPerGroup = ReplicasPerGroup,
         ReplaceSilentAfter = TimeSpan.FromSeconds(SilentNodeSecondsMax),
+        CopyBytesPerSecondMax = (long)CopyRateMebibytesMax << 20,
         ReplicaLoops = ReplicaLoops,
         ApplyWorkers = ApplyWorkers,
         HeartbeatInterval = TimeSpan.FromMilliseconds(HeartbeatMilliseconds),

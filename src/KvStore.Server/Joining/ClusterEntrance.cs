@@ -106,7 +106,13 @@ internal sealed class ClusterEntrance(KvStoreServerOptions options, IFileSystem 
         for (var attempt = 0; node.AwaitsPlace && nodes.Count > 0; attempt++)
         {
             var url = nodes[attempt % nodes.Count];
-            var answer = await AskAsync(url, request, cancellationToken).ConfigureAwait(false);
+            // The place would be of no use to it.
+            var answer = await ClusterAtAsync(url, cancellationToken).ConfigureAwait(false) is { } there
+                && there != Convert.ToHexStringLower(node.ClusterId.Span)
+                ? new Answer(null, StatusCode.FailedPrecondition,
+                    $"the cluster at {url} was founded with another 'token' or other 'founders': correct them, or "
+                    + $"give --join {url} instead, and start with an empty data directory")
+                : await AskAsync(url, request, cancellationToken).ConfigureAwait(false);
             if (answer.Place is { } place && place.ClusterId.Span.SequenceEqual(node.ClusterId.Span))
                 node.TakePlace(new ReplicaId(place.LostReplicaId));
             else if (answer.Code is StatusCode.NotFound or StatusCode.FailedPrecondition)

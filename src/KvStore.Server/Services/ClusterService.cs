@@ -47,7 +47,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
         var answer = new V1.ClusterMap
         {
             ClusterId = Convert.ToHexStringLower(map.ClusterId.Span), Revision = map.Revision,
-            ClusterVersion = map.ClusterVersion,
+            ClusterVersion = map.ClusterVersion, Recoveries = { map.Recoveries.Select(ToProto) },
         };
         var authority = ClientAddresses.AuthorityOf(context);
         foreach (var n in map.Nodes)
@@ -55,7 +55,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 new V1.NodeDescriptor
                 {
                     NodeId = n.Id.Value, ClientAddress = ClientAddresses.Find(node, n, authority),
-                    PeerAddress = node.WithAddresses(n).PeerAddress, Zone = n.Zone, State = (V1.NodeState)n.State,
+                    PeerAddress = node.WithAddresses(n).PeerAddress, Zone = n.Zone, State = StateOf(n),
                 });
         foreach (var g in map.Groups)
         {
@@ -106,7 +106,9 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 StateHash = UnsafeByteOperations.UnsafeWrap(hash),
                 StoppedReason = r.StoppedReason ?? "",
                 Sessions = (ulong)r.Sessions,
+                WritesPerSecondMax = (ulong)r.WritesPerSecondMax,
             });
+            if (r.WholeAt is { } whole) answer.Replicas[^1].WholeAgoMs = (ulong)(time.Now - whole).TotalMilliseconds;
         }
 
         return Task.FromResult(answer);
@@ -145,6 +147,16 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
     {
         ReplicaId = replica.Id.Value, NodeId = replica.Node.Value,
         Learner = replica.Kind == StateMachine.Placement.ReplicaKind.Learner,
+    };
+
+    private static RecoveryDescriptor ToProto(StateMachine.Placement.RecoveryMark mark) =>
+        new() { LostNodes = { mark.LostNodes.Select(id => id.Value) }, UnixTimeMs = mark.UnixTimeMilliseconds };
+
+    private static V1.NodeState StateOf(StateMachine.Placement.NodeDescriptor node) => (V1.NodeState)node.State switch
+    {
+        V1.NodeState.Active when node.IsExpected => V1.NodeState.Expected,
+        V1.NodeState.Active when node.IsGivenUp => V1.NodeState.Lost,
+        var state => state,
     };
 
     private static string RoleName(RaftRole role) => role switch

@@ -29,7 +29,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
             var added = new NodeRecord
             {
                 ClientAddress = request.ClientAddress, PeerAddress = request.PeerAddress, Zone = request.Zone,
-                Incarnation = request.Incarnation, NodeId = request.NodeId,
+                Incarnation = request.Incarnation, NodeId = request.NodeId, Expected = request.Incarnation.IsEmpty,
             };
             CommandResult result;
             try

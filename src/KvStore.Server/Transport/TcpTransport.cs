@@ -37,7 +37,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     private volatile IFrameReceiver? _receiver;
     private Socket? _listener;
     private PeerIdentity? _self;
-    private Func<NodeId, ReadOnlyMemory<byte>, string?>? _refuseIncarnation;
+    private Func<NodeId, Hello, string?>? _refuseIncarnation;
+    private Action<Hello>? _tell;
     private volatile bool _stopping;
 
     /// <summary>How long a link waits after a failed dial, unless the other node dials meanwhile.</summary>
@@ -102,12 +103,13 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
 
     /// <summary>
     /// Starts to dial and to accept. <paramref name="refuseIncarnation"/> says why a node with that incarnation is
-    /// refused, or null.
+    /// refused, or null; <paramref name="tell"/> adds to each greeting what changes while the node runs.
     /// </summary>
-    public void Start(PeerIdentity self, Func<NodeId, ReadOnlyMemory<byte>, string?> refuseIncarnation)
+    public void Start(PeerIdentity self, Func<NodeId, Hello, string?> refuseIncarnation, Action<Hello>? tell = null)
     {
         _self = self;
         _refuseIncarnation = refuseIncarnation;
+        _tell = tell;
         _listener!.Listen();
         new Thread(Accept) { IsBackground = true, Name = "peer accept" }.Start();
         lock (_lock) UpdateLinks();
@@ -145,7 +147,14 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
 
     internal void ReportUnreachable(NodeId node) => _receiver?.Unreachable(node);
 
-    internal Hello HelloTo(NodeId node) => new()
+    internal Hello HelloTo(NodeId node)
+    {
+        var hello = FixedHelloTo(node);
+        _tell?.Invoke(hello);
+        return hello;
+    }
+
+    private Hello FixedHelloTo(NodeId node) => new()
     {
         ClusterId = UnsafeByteOperations.UnsafeWrap(_self!.ClusterId),
         NodeId = _self.Node.Value,
@@ -175,7 +184,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             return $"expected node {expected} at that address, found node {hello.NodeId}";
         if (hello.ToNodeId != _self.Node.Value)
             return $"node {hello.NodeId} looked for node {hello.ToNodeId}, this is node {_self.Node}";
-        return _refuseIncarnation!(new NodeId(hello.NodeId), hello.Incarnation.Memory);
+        return _refuseIncarnation!(new NodeId(hello.NodeId), hello)
+            ?? (hello.Refusal.Length > 0 ? hello.Refusal : null);
     }
 
     private bool IsTooOld(Hello hello) => Math.Max(hello.ClusterVersion, ClusterVersions.First) < ClusterVersion();
@@ -288,11 +298,11 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             if ((tls?.Refusal(Tls!, new NodeId(hello.NodeId)) ?? Refusal(hello, NodeId.None)) is { } refusal)
             {
                 PeerLog.Refused(logger, (socket.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "?", refusal);
-                if (!IsTooOld(hello)) return;
-                // All that earlier releases read of an answer is whether it fits: then the reason is in their log, too.
                 var other = HelloTo(new NodeId(hello.NodeId));
-                other.FormatVersion = ClusterVersion();
-                SendHello(socket, tls, other);
+                other.Refusal = refusal;
+                // All that earlier releases read of an answer is whether it fits: then the reason is in their log, too.
+                if (IsTooOld(hello)) other.FormatVersion = ClusterVersion();
+                if (IsTooOld(hello) || other.LostReplicaId > 0) SendHello(socket, tls, other);
                 return;
             }
 

@@ -18,7 +18,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
     private static readonly CommandResult Full = new(CommandStatus.ResourceExhausted, default);
     private static readonly CommandResult Refused = new(CommandStatus.InvalidArgument, default);
 
-    public void StartAbove(ulong number) => leases.StartAbove(number);
+    public void StartAbove(ulong number, ulong gap) => leases.StartAbove(number, gap);
 
     /// <summary>Null when it is no command about leases.</summary>
     public CommandResult? Apply(GroupCommand command) => command.CommandCase switch

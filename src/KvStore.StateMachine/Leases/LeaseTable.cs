@@ -85,7 +85,8 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
     }
 
     /// <summary>The next number that this group gives is greater.</summary>
-    public void StartAbove(ulong number) => _lastNumber = Math.Max(_lastNumber, number);
+    public void StartAbove(ulong number, ulong gap) =>
+        _lastNumber = Math.Max(LeaseId.HasRoomFor(_lastNumber + 2 * gap) ? _lastNumber + gap : _lastNumber, number);
 
     /// <param name="chosen">None: the next number of this group.</param>
     public Lease Grant(LeaseId chosen, ulong timeToLive, uint granter = 0)

@@ -40,7 +40,15 @@ public sealed class ClusterMap
         new(ClusterId, Revision + 1, clusterVersion ?? ClusterVersion, nodes ?? Nodes, groups ?? Groups, Ranges,
             Keyspaces, lastNode ?? LastNode, lastReplica ?? LastReplica)
         {
-            ReplicasPerGroup = replicasPerGroup ?? ReplicasPerGroup,
+            ReplicasPerGroup = replicasPerGroup ?? ReplicasPerGroup, Recoveries = Recoveries,
+        };
+
+    /// <summary>The first map of the next epoch. It skips revisions, which lost nodes may have shown clients.</summary>
+    internal ClusterMap After(RecoveryMark recovery, ulong revisionsSkipped) =>
+        new(ClusterId, Revision + revisionsSkipped, ClusterVersion, Nodes, Groups, Ranges, Keyspaces, LastNode,
+            LastReplica)
+        {
+            ReplicasPerGroup = ReplicasPerGroup, Recoveries = [.. Recoveries, recovery],
         };
 
     public ReadOnlyMemory<byte> ClusterId { get; }
@@ -54,6 +62,8 @@ public sealed class ClusterMap
     /// What groups with data are to have, however many nodes there are; 0 in a cluster whose members never changed.
     /// </summary>
     public int ReplicasPerGroup { get; init; }
+    /// <summary>Each time that a quorum was lost for good, oldest first. Their number is the cluster's epoch.</summary>
+    public IReadOnlyList<RecoveryMark> Recoveries { get; init; } = [];
     /// <summary>By node id.</summary>
     public IReadOnlyList<NodeDescriptor> Nodes { get; }
     /// <summary>By group id.</summary>
@@ -105,6 +115,12 @@ public sealed record NodeDescriptor(NodeId Id, string ClientAddress, string Peer
 
     /// <summary>Its replicas up to this one were lost with an earlier machine; none: it had none.</summary>
     public ReplicaId LostReplica { get; init; }
+
+    /// <summary>It was added before its process ran, and that has not asked for its place yet.</summary>
+    public bool IsExpected { get; init; }
+
+    /// <summary>It was lost with a quorum, and no directory has its place.</summary>
+    public bool IsGivenUp => Incarnation.IsEmpty && LostReplica > ReplicaId.None;
 
     internal bool SharesMachineWith(NodeDescriptor other) => MachineOf(PeerAddress) == MachineOf(other.PeerAddress);
 

@@ -31,6 +31,8 @@ internal static class ClusterMapChanges
             ChangeClusterMap.ChangeOneofCase.ReseedReplica => ReplicaChanges.Reseed(map, command.ReseedReplica),
             ChangeClusterMap.ChangeOneofCase.PickVoters => ReplicaChanges.PickVoters(map, command.PickVoters),
             ChangeClusterMap.ChangeOneofCase.ReplicasPerGroup => SetReplicas(map, command.ReplicasPerGroup),
+            ChangeClusterMap.ChangeOneofCase.GiveUpNodes =>
+                NodeChanges.GiveUp(map, ClusterMapRecords.FromRecord(command.GiveUpNodes)),
             _ => MapChange.Refused("the change is not known"),
         };
     }

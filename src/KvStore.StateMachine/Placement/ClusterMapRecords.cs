@@ -31,8 +31,14 @@ internal static class ClusterMapRecords
             record.Ranges.Select(RangeRecords.FromRecord).ToList(), record.Keyspaces.Select(Keyspace).ToList(),
                 new NodeId(record.LastNodeId), new ReplicaId(record.LastReplicaId))
         {
-            ReplicasPerGroup = (int)record.ReplicasPerGroup,
+            ReplicasPerGroup = (int)record.ReplicasPerGroup, Recoveries = [.. record.Recoveries.Select(FromRecord)],
         };
+
+    public static RecoveryMark FromRecord(RecoveryRecord record) =>
+        new([.. record.LostNodes.Select(id => new NodeId(id))], record.UnixTimeMs);
+
+    public static RecoveryRecord ToRecord(RecoveryMark mark) =>
+        new() { LostNodes = { mark.LostNodes.Select(id => id.Value) }, UnixTimeMs = mark.UnixTimeMilliseconds };
 
     public static ClusterMapRecord ToRecord(ClusterMap map) => new()
     {
@@ -46,12 +52,13 @@ internal static class ClusterMapRecords
         Groups = { map.Groups.Select(ToRecord) },
         Ranges = { map.Ranges.Select(RangeRecords.ToRecord) },
         Keyspaces = { map.Keyspaces.Select(ToRecord) },
+        Recoveries = { map.Recoveries.Select(ToRecord) },
     };
 
     public static NodeRecord ToRecord(NodeDescriptor node) =>
         new() { NodeId = node.Id.Value, ClientAddress = node.ClientAddress, PeerAddress = node.PeerAddress,
             Zone = node.Zone, State = (uint)node.State, Incarnation = ByteString.CopyFrom(node.Incarnation.Span),
-            LostReplicaId = node.LostReplica.Value };
+            LostReplicaId = node.LostReplica.Value, Expected = node.IsExpected };
 
     public static GroupRecord ToRecord(GroupDescriptor group) => new()
     {
@@ -70,7 +77,7 @@ internal static class ClusterMapRecords
         new(new NodeId(record.NodeId), record.ClientAddress, record.PeerAddress, record.Zone)
     {
         State = (NodeState)record.State, Incarnation = record.Incarnation.Memory,
-        LostReplica = new ReplicaId(record.LostReplicaId),
+        LostReplica = new ReplicaId(record.LostReplicaId), IsExpected = record.Expected,
     };
 
     private static GroupDescriptor Group(GroupRecord record) =>

@@ -18,7 +18,7 @@ internal static class MetaGroupChange
         if (meta.Wanted.Count > 0) return null;
         if (meta.Replicas.FirstOrDefault(map.IsLost) is { } lost)
             return Move(lost.Id, map.Find(lost.Node)?.Id ?? NodeId.None);
-        if (map.Nodes.FirstOrDefault(node => node.State != NodeState.Leaving
+        if (map.Nodes.FirstOrDefault(node => node is { State: not NodeState.Leaving, IsExpected: false }
             && meta.Replicas.All(replica => replica.Node != node.Id)) is { } without)
             return Move(ReplicaId.None, without.Id);
         return PickVoters(meta, silence) is { } voters

@@ -6,26 +6,47 @@ namespace KvStore.StateMachine.Placement;
 /// <summary>Nodes come, go, and change.</summary>
 internal static class NodeChanges
 {
+    /// <summary>More revisions of the map, and replica ids, than lost nodes gave out among themselves.</summary>
+    private const ulong LostChangesMax = 1_000_000;
+
     /// <summary>
     /// The next free id, which no node ever had. The incarnation tells a process that asks again from another one at
     /// its address.
     /// </summary>
     public static MapChange Add(ClusterMap map, NodeRecord record)
     {
-        if (record.Incarnation.IsEmpty) return MapChange.Refused("the node does not say which incarnation it is");
-        if (map.Nodes.FirstOrDefault(node => node.Incarnation.Span.SequenceEqual(record.Incarnation.Span)) is { } known)
+        if (record.Incarnation.IsEmpty != record.Expected)
+            return MapChange.Refused("the node does not say which incarnation it is");
+        if (!record.Expected && map.Nodes.FirstOrDefault(
+            node => node.Incarnation.Span.SequenceEqual(record.Incarnation.Span)) is { } known)
             return MapChange.None(known.Id.Value) with { Node = known };
+        if (map.Nodes.FirstOrDefault(node => node.IsExpected && (record.NodeId == 0 || record.NodeId == node.Id.Value)
+            && (node.ClientAddress, node.PeerAddress) == (record.ClientAddress, record.PeerAddress)) is { } expected)
+            return Arrive(map, expected, record);
         var (wanted, next) = (new NodeId(record.NodeId), new NodeId(map.LastNode.Value + 1));
         if (wanted != NodeId.None && wanted != next)
-            return MapChange.Refused(map.Find(wanted) is null
-                ? $"node ids are given in turn, and the next one is {next}: leave out {wanted}"
-                : $"there is a node {wanted} already");
+            return MapChange.Refused(map.Find(wanted) switch
+            {
+                null => $"node ids are given in turn, and the next one is {next}: leave out {wanted}",
+                { IsExpected: true } other =>
+                    $"node {wanted} is expected at {other.ClientAddress} and {other.PeerAddress}",
+                _ => $"there is a node {wanted} already",
+            });
         if (AddressProblem(map, NodeId.None, record.ClientAddress, record.PeerAddress) is { } problem)
             return MapChange.Refused(problem);
-        var added = new NodeDescriptor(
-            next, record.ClientAddress, record.PeerAddress, record.Zone) { Incarnation = record.Incarnation.Memory };
+        var added = new NodeDescriptor(next, record.ClientAddress, record.PeerAddress, record.Zone)
+        {
+            Incarnation = record.Incarnation.Memory, IsExpected = record.Expected,
+        };
         var changed = map.Next(nodes: [.. map.Nodes, added], lastNode: added.Id);
         return MapChange.To(changed, added.Id.Value) with { Node = added };
+    }
+
+    private static MapChange Arrive(ClusterMap map, NodeDescriptor expected, NodeRecord record)
+    {
+        if (record.Expected) return MapChange.None(expected.Id.Value) with { Node = expected };
+        var node = expected with { Incarnation = record.Incarnation.Memory, Zone = record.Zone, IsExpected = false };
+        return With(map, node) with { Node = node, Number = node.Id.Value };
     }
 
     /// <summary>Only a node that holds nothing goes: what it held was moved away before.</summary>
@@ -61,8 +82,23 @@ internal static class NodeChanges
                 return MapChange.Refused(problem);
             node = node with { ClientAddress = command.ClientAddress, PeerAddress = command.PeerAddress };
         }
-        node = node with { Incarnation = command.Incarnation.Memory, LostReplica = map.LastReplica };
-        return With(map, node) with { Node = node, Number = id.Value };
+        // It grows with each directory that has the place, so that of two the later one is known.
+        var lost = new ReplicaId(Math.Max(map.LastReplica.Value, node.LostReplica.Value + 1));
+        node = node with { Incarnation = command.Incarnation.Memory, LostReplica = lost };
+        return With(map, node, lost) with { Node = node, Number = id.Value };
+    }
+
+    /// <summary>Begins the next epoch: all replicas of these nodes are lost, and their places are empty.</summary>
+    public static MapChange GiveUp(ClusterMap map, RecoveryMark recovery)
+    {
+        if (!map.Nodes.Any(IsToGo)) return MapChange.None();
+        var lost = new ReplicaId(map.LastReplica.Value + LostChangesMax);
+        var nodes =
+            map.Nodes.Select(node => IsToGo(node) ? node with { Incarnation = default, LostReplica = lost } : node);
+        return MapChange.To(map.Next(nodes: [.. nodes], lastReplica: lost).After(recovery, LostChangesMax));
+
+        bool IsToGo(NodeDescriptor node) =>
+            recovery.LostNodes.Contains(node.Id) && node is { IsGivenUp: false, IsExpected: false };
     }
 
     public static MapChange SetAddresses(ClusterMap map, SetNodeAddresses command)
@@ -93,7 +129,8 @@ internal static class NodeChanges
     /// </summary>
     private static string? NoRoomElsewhere(ClusterMap map, NodeId id)
     {
-        var others = map.Nodes.Count(node => node.Id != id && node.State == NodeState.Active);
+        var others = map.Nodes.Count(node => node.Id != id
+            && node is { State: NodeState.Active, IsExpected: false });
         if (others == 0) return $"node {id} is the last one that may hold replicas: add a node first";
         foreach (var group in map.Groups)
         {
@@ -104,8 +141,8 @@ internal static class NodeChanges
         return null;
     }
 
-    private static MapChange With(ClusterMap map, NodeDescriptor node) =>
-        MapChange.To(map.Next(nodes: [.. map.Nodes.Where(other => other.Id != node.Id), node]));
+    private static MapChange With(ClusterMap map, NodeDescriptor node, ReplicaId? last = null) =>
+        MapChange.To(map.Next(nodes: [.. map.Nodes.Where(other => other.Id != node.Id), node], lastReplica: last));
 
     private static string? AddressProblem(ClusterMap map, NodeId self, string client, string peer)
     {

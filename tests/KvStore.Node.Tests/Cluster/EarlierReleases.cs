@@ -9,6 +9,7 @@ internal static class EarlierReleases
     /// <summary>All nodes are of the first release, and the cluster has version 1.</summary>
     public static bool SayNothingOfVersions(NodeId from, NodeId to, PeerFrame frame)
     {
+        frame.ClusterVersion = 0;
         foreach (var message in frame.Messages) message.ClusterVersion = 0;
         return true;
     }

@@ -107,6 +107,44 @@ public class JoinTests
         Assert.Equal("1", cluster.Get("k"));
     }
 
+    /// <summary>It may be the only one that could bring the map which says so.</summary>
+    [Fact]
+    public void A_node_that_was_away_takes_who_has_got_a_place_meanwhile_and_never_the_earlier_directory()
+    {
+        using var cluster = Started(6);
+        var (peers, old) = (cluster.Nodes[0].Node.Peers, cluster.Nodes[2].Node.Identity);
+        var later = new byte[NodeIdentity.IncarnationBytes];
+        Assert.NotNull(peers.Refuse(old.Node, old.ClusterId.Span, later));
+        Assert.Null(peers.Refuse(old.Node, old.ClusterId.Span, later, new ReplicaId(6)));
+        Assert.NotNull(peers.Refuse(old.Node, old.ClusterId.Span, old.Incarnation.Span));
+    }
+
+    [Theory]
+    [InlineData(0, 0, 3)]
+    [InlineData(1 << 20, 7, 11)]
+    public void Replicas_are_copied_as_fast_as_the_limit_says(long limit, int secondsMin, int secondsMax)
+    {
+        using var cluster = VirtualCluster.Started(
+            seed: 7, nodes: 1, options => options with { DataGroups = 2, CopyBytesPerSecondMax = limit });
+        for (var i = 0; i < 128; i++) cluster.Put($"{"bjpv"[i % 4]}{i}", new string('x', 64 << 10));
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        var (node, began) = (cluster.AddMachine(), cluster.Clock.Now);
+        Join(cluster, node);
+        node.Start();
+        cluster.RunUntil(() => node.Node.Status().Replicas.Sum(replica => replica.Keys) == 128, JoinTime);
+        Assert.InRange((cluster.Clock.Now - began).TotalSeconds, secondsMin, secondsMax);
+    }
+
+    [Fact]
+    public void Nodes_can_join_a_new_cluster_one_of_whose_founders_was_slow()
+    {
+        using var cluster = new VirtualCluster(8);
+        cluster.Network.Filter = (from, _, frame) => from.Value != 3 || frame.Messages.Count == 0;
+        foreach (var node in cluster.Nodes) node.Start();
+        cluster.RunUntil(() => cluster.Nodes[0].Node.Map is not null, JoinTime);
+        Assert.Equal(ClusterVersions.Newest, cluster.Nodes[0].Node.Map!.ClusterVersion);
+    }
+
     [Fact]
     public void A_node_that_moved_tells_the_map_its_new_addresses()
     {

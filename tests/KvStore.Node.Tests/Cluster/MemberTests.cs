@@ -39,13 +39,8 @@ public class MemberTests
     {
         using var cluster = new VirtualCluster(7);
         var isOld = true;
-        cluster.Network.Filter = (from, _, frame) =>
-        {
-            // It leaves out what it does not know.
-            if (isOld && from == new NodeId(3))
-                foreach (var message in frame.Messages) message.ClusterVersion = 0;
-            return true;
-        };
+        cluster.Network.Filter = (from, to, frame) =>
+            !isOld || from != new NodeId(3) || EarlierReleases.SayNothingOfVersions(from, to, frame);
         foreach (var node in cluster.Nodes) node.Start();
         cluster.WaitUntilReady();
         cluster.RunFor(TimeSpan.FromSeconds(1));

@@ -1,4 +1,7 @@
+using Google.Protobuf;
 using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Cluster;
 
@@ -6,7 +9,7 @@ namespace KvStore.Node.Tests.Cluster;
 public class TakeOverTests
 {
     private static readonly TimeSpan Enough = TimeSpan.FromSeconds(30);
-    private static readonly NodeId[] Lost = [new(2), new(3)];
+    private static readonly RecoveryMark Lost = new([new(2), new(3)], UnixTimeMilliseconds: 1_800_000_000_000);
 
     [Fact]
     public void One_of_three_nodes_goes_on_with_all_that_it_holds()
@@ -15,9 +18,7 @@ public class TakeOverTests
         for (var i = 0; i < 20; i++) cluster.Put($"k{i}", $"{i}");
         cluster.RunFor(TimeSpan.FromSeconds(1));
         Lose(cluster);
-        foreach (var group in cluster.Map.Groups.Select(group => group.Id).ToList())
-            Assert.Null(cluster.Run(cluster.Nodes[0].Node.TakeOverAsync(group, Lost)));
-        cluster.WaitUntilReady();
+        Recover(cluster);
 
         for (var i = 0; i < 20; i++) Assert.Equal($"{i}", cluster.Get($"k{i}"));
         cluster.Put("k", "after");
@@ -29,15 +30,99 @@ public class TakeOverTests
     {
         using var cluster = VirtualCluster.Started(seed: 2);
         var node = cluster.Nodes[0].Node;
-        Assert.Equal("a quorum of its voters is left", cluster.Run(node.TakeOverAsync(GroupId.Meta, [new NodeId(3)])));
+        Assert.Equal("a quorum of its voters is left",
+            cluster.Run(node.TakeOverAsync(GroupId.Meta, Lost with { LostNodes = [new NodeId(3)] })));
         Assert.Equal("it has a leader, or this replica does not vote",
             cluster.Run(node.TakeOverAsync(GroupId.Meta, Lost)));
         Assert.Equal("this node has no replica of it", cluster.Run(node.TakeOverAsync(new GroupId(99), Lost)));
     }
 
+    [Fact]
+    public void No_revision_or_client_session_of_lost_entries_is_given_out_again()
+    {
+        using var cluster = VirtualCluster.Started(seed: 3);
+        var group = cluster.RangeOf("k").Group;
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        cluster.Nodes[0].Crash();
+        for (var i = 0; i < 20; i++) cluster.PutUntilAcknowledged("k", "lost");
+        var (revision, session) = (cluster.Put("k", "lost").Revision, cluster.OpenSession(group));
+        foreach (var node in cluster.Up.ToList()) node.Crash();
+        cluster.Nodes[0].Start();
+        Assert.NotNull(cluster.Nodes[0].Node.Map);
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        Recover(cluster);
+
+        Assert.Null(cluster.Get("k"));
+        Assert.True(cluster.Put("k", "after").Revision > revision);
+        Assert.True(cluster.OpenSession(group) > session);
+    }
+
+    [Fact]
+    public void The_map_keeps_a_mark_and_only_empty_directories_get_the_lost_places()
+    {
+        using var cluster = VirtualCluster.Started(seed: 4);
+        cluster.Put("k", "1");
+        var (survivor, old) = (cluster.Nodes[0], cluster.Nodes[1].Node.Identity);
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        Lose(cluster);
+        Recover(cluster);
+        Assert.StartsWith("the cluster has gone on without node 2",
+            survivor.Node.Peers.Refuse(old.Node, old.ClusterId.Span, old.Incarnation.Span), StringComparison.Ordinal);
+
+        // Both are empty at once, and greet each other.
+        foreach (var node in cluster.Nodes.Skip(1))
+        {
+            node.Disk.DeleteDirectory($"/data/{node.Id}");
+            node.Start();
+        }
+        foreach (var node in cluster.Nodes.Skip(1))
+        {
+            cluster.RunFor(TimeSpan.FromSeconds(5));
+            Assert.True(node.Node.AwaitsPlace);
+            var incarnation = ByteString.CopyFrom(node.Node.Identity.Incarnation.Span);
+            MemberTests.Change(cluster,
+                new ChangeClusterMap { ReplaceNode = new() { NodeId = node.Id.Value, Incarnation = incarnation } });
+        }
+        cluster.RunUntil(
+            () => cluster.Map.Groups.All(group => group is { Replicas.Count: 3, Wanted.Count: 0 }), Enough);
+        foreach (var node in cluster.Nodes) node.Crash();
+        foreach (var node in cluster.Nodes) node.Start();
+        cluster.WaitUntilReady();
+        Assert.Equal("1", cluster.Get("k"));
+        var stored = ClusterMapRecords.FromRecord(ClusterMapRecords.ToRecord(cluster.Map));
+        Assert.Equal(Lost.LostNodes, Assert.Single(stored.Recoveries).LostNodes);
+    }
+
+    [Fact]
+    public void A_survivor_knows_until_when_it_held_everything()
+    {
+        using var cluster = VirtualCluster.Started(seed: 5);
+        var (survivor, group) = (cluster.Nodes[0], cluster.RangeOf("k").Group);
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        for (var i = 0; i < 20; i++) cluster.Put("k", $"{i}");
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        Assert.All(cluster.Nodes, node => Assert.InRange(SecondsSinceWhole(node), 0, 0.3));
+        Lose(cluster);
+        cluster.RunFor(TimeSpan.FromSeconds(10));
+        Assert.InRange(SecondsSinceWhole(survivor), 10, 12);
+        Assert.InRange(cluster.StatusOf(survivor, group).WritesPerSecondMax, 9, 20);
+
+        double SecondsSinceWhole(VirtualNode node) =>
+            (node.Clock.Now - cluster.StatusOf(node, group).WholeAt!.Value).TotalSeconds;
+    }
+
+    private static void Recover(VirtualCluster cluster)
+    {
+        var survivor = cluster.Nodes[0].Node;
+        foreach (var replica in survivor.Status().Replicas)
+            Assert.Null(cluster.Run(survivor.TakeOverAsync(replica.Group, Lost)));
+        cluster.WaitUntilReady();
+        cluster.RunUntil(() => cluster.Map.Recoveries.Count > 0, Enough);
+    }
+
     private static void Lose(VirtualCluster cluster)
     {
-        foreach (var node in cluster.Nodes.Where(node => Lost.Contains(node.Id))) node.Crash();
+        foreach (var node in cluster.Nodes.Where(node => Lost.LostNodes.Contains(node.Id))) node.Crash();
         cluster.RunUntil(() => cluster.Nodes[0].Node.Status().Replicas.All(replica => replica.Leader == NodeId.None),
             Enough);
     }

@@ -68,7 +68,9 @@ internal sealed class Scenario
                     ShowProposal(node.Propose(Encoding.UTF8.GetBytes(value), _now)); return true;
             case "change": ShowProposal(node.ProposeConfigurationChange(Change(a[1..]), _now)); return true;
             case "transfer": Show(node.TransferLeadership(Id(a[1]), _now) ? "started" : "refused"); return true;
-            case "take-over": Show(node.TakeOver([.. Ids(a)], _now) ? "taken" : "refused"); return true;
+            case "take-over":
+                Show(node.TakeOver(new Configuration([.. Ids(a)]), default, _now) ? "taken" : "refused");
+                return true;
             case "read": node.ReadIndex(ulong.Parse(a[1], CultureInfo.InvariantCulture), _now); return true;
             case "unreachable": node.ReportUnreachable(Id(a[1])); return true;
             case "compact": replica.Compact(new LogIndex(ulong.Parse(a[1], CultureInfo.InvariantCulture))); return true;

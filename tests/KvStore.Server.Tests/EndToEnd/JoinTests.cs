@@ -62,6 +62,43 @@ public sealed class JoinTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_node_that_was_added_beforehand_joins_under_its_id()
+    {
+        await using var client = await _first.ConnectAsync();
+        var (clients, peers) = (_second.Options.ClientAddress, _second.Options.PeerAddress);
+        Assert.Equal(2UL, await client.Cluster.AddNodeAsync(clients, peers));
+        Assert.Equal(2UL, await client.Cluster.AddNodeAsync(clients, peers));
+        await Patiently.UntilAsync(
+            async () => (await client.Cluster.MapAsync()).Nodes is [_, { State: KvNodeState.Expected }], "it is listed");
+        Assert.EndsWith($"node 2 is expected at {clients} and {peers}",
+            await RefusalAsync(Joining(_third.Options) with { NodeId = 2 }), StringComparison.Ordinal);
+
+        await using var second = await SingleNode.StartAsync(Joining(_second.Options));
+        Assert.Equal(2UL, (await client.Cluster.StatusAsync(clients)).NodeId);
+    }
+
+    [Fact]
+    public async Task An_empty_founder_whose_founders_were_edited_asks_for_no_place_and_says_why()
+    {
+        var (one, two) = (_first.Options, _second.Options);
+        var options = two with
+        {
+            NodeId = 2,
+            Founders =
+            [
+                new() { NodeId = 1, ClientAddress = one.ClientAddress, PeerAddress = one.PeerAddress },
+                new() { NodeId = 2, ClientAddress = two.ClientAddress, PeerAddress = two.PeerAddress },
+            ],
+        };
+        await using var server = new KvStoreServer(options, NullLoggerFactory.Instance);
+        await server.StartAsync(CancellationToken.None);
+        await Patiently.UntilAsync(() => server.NotReadyReason!.Contains("give --join", StringComparison.Ordinal),
+            "the node says what to do");
+        await using var client = await _first.ConnectAsync();
+        Assert.Single((await client.Cluster.MapAsync()).Nodes);
+    }
+
+    [Fact]
     public async Task An_address_of_another_node_is_refused()
     {
         var taken = Joining(_second.Options) with { PeerAddress = _first.Options.PeerAddress,

@@ -51,7 +51,7 @@ internal sealed class End : IFrameReceiver, IDisposable
 
     public IPEndPoint EndPoint { get; }
 
-    public Func<NodeId, ReadOnlyMemory<byte>, string?> Refuse { get; init; } = (_, _) => null;
+    public Func<NodeId, Hello, string?> Refuse { get; init; } = (_, _) => null;
 
     public void Start(End[] ends)
     {

@@ -71,7 +71,7 @@ public sealed class TcpTransportTests
     {
         using var a = new End(1, "cluster")
         {
-            Refuse = (_, incarnation) => incarnation.Span[0] == 2 ? "node 2 was wiped: kvctl node replace 2" : null,
+            Refuse = (_, hello) => hello.Incarnation.Span[0] == 2 ? "node 2 was wiped: kvctl node replace 2" : null,
         };
         using var b = new End(2, "cluster");
         Connect(a, b);

@@ -173,8 +173,8 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
         if (port.Life.HasEnded || other.Life.HasEnded || other.Life.Node.Identity is not { } identity) return false;
         try
         {
-            var refusal =
-                port.Life.Node.Node.Peers.Refuse(other.Node, identity.ClusterId.Span, identity.Incarnation.Span);
+            var refusal = port.Life.Node.Node.Peers.Refuse(
+                other.Node, identity.ClusterId.Span, identity.Incarnation.Span, identity.Place);
             if (refusal is not null) trace.Line(() => $"node {port.Node} refuses node {other.Node}: {refusal}");
             return refusal is null;
         }

@@ -49,7 +49,7 @@ for page in README.md $(find docs -name '*.md' ! -name recipes.md | sort) src/*/
     { echo "// $page"
       echo "internal static class Snippet$count { public static async Task RunAsync(string[] args) {"
       # There is one cluster here: it takes its own data.
-      grep -v '^using [A-Z][A-Za-z.]*;$' <<<"$snippet" | sed 's/:8101"/:7102"/'
+      grep -v '^using [A-Z][A-Za-z.]*;$' <<<"$snippet"
       echo "; await Task.CompletedTask; } }"; } >"$1/Snippet$count.cs"
     case $snippet in *WatchAsync*|*"Run()"*) ;; *) calls+="await Snippet$count.RunAsync(args);"$'\n' ;; esac
   done < <(sed -n '/^```csharp$/,/^```$/p' "$page" | sed '/^```csharp$/d; s/^```$/\x00/')

@@ -1,0 +1,37 @@
+using System.CommandLine;
+using KvStore.Cli.Output;
+
+namespace KvStore.Cli.Commands;
+
+internal static class AddNodeCommand
+{
+    private const string Does = """
+        Gives a node that is yet to start its id, and says how it is started.
+
+        A node that is started with --join needs this only where its certificate has to name the id.
+        """;
+
+    public static Command Build(CommandBuilder builder)
+    {
+        var clients = new Argument<string>("CLIENT_ADDRESS") { Description = "Where it will serve clients: host:port" };
+        var peers = new Argument<string>("PEER_ADDRESS") { Description = "Where it will serve other nodes" };
+        var command = CommandBuilder.New("add", Does, "kvctl node add 127.0.0.1:7109 127.0.0.1:7209");
+        command.Add(clients);
+        command.Add(peers);
+        return builder.Runs(command,
+            (parsed, context, token) => RunAsync(parsed.GetValue(clients)!, parsed.GetValue(peers)!, context, token));
+    }
+
+    private static async Task<ExitCode> RunAsync(string clients, string peers, CommandContext context,
+        CancellationToken cancellationToken)
+    {
+        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var node = await client.Cluster.AddNodeAsync(clients, peers, cancellationToken).ConfigureAwait(false);
+        context.Print(CommandResult.List(["node", "client_address", "peer_address"], [[node, clients, peers]]));
+        var others = string.Join(',', map.Nodes.Where(each => each.Id != node).Select(each => each.ClientAddress));
+        context.Console.Error.WriteLine($"kvctl: node {node} is expected: KvStore.Server --join {others} "
+            + $"--ClientAddress {clients} --PeerAddress {peers}");
+        return ExitCode.Ok;
+    }
+}

@@ -1,0 +1,43 @@
+using KvStore.Client;
+
+namespace KvStore.Cli.Commands;
+
+/// <summary>Waits until a node that has got the place of a lost one holds all that the lost one held.</summary>
+internal static class Refill
+{
+    private const ulong MetaGroup = 0;
+    private const int MetaVotersMax = 5;
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan TellInterval = TimeSpan.FromSeconds(5);
+
+    public static async Task WaitAsync(KvClient client, ulong node, TextWriter progress,
+        CancellationToken cancellationToken)
+    {
+        Waiting.Silenced = true;
+        var time = TimeProvider.System;
+        for (long? toldAt = null; ; await Task.Delay(LookInterval, cancellationToken).ConfigureAwait(false))
+        {
+            var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+            if (map.Nodes.FirstOrDefault(each => each.Id == node) is not { } known)
+                throw new CommandException(ExitCode.Error, $"node {node} has left the cluster");
+            var state = await NodeStates.AskAsync(client, known, cancellationToken).ConfigureAwait(false);
+            var left = map.Groups.Count(group => IsAwaited(group, state));
+            if (left == 0 && state.Serves) break;
+            if (toldAt is { } at && time.GetElapsedTime(at) < TellInterval) continue;
+            var detail = toldAt is null || state.Serves ? "" : $"; {state.Status?.NotReadyReason ?? "no answer"}";
+            progress.WriteLine($"kvctl: node {node} has its place, and gets copies of {left} groups{detail}");
+            toldAt = time.GetTimestamp();
+        }
+        progress.WriteLine($"kvctl: node {node} serves");
+    }
+
+    private static bool IsAwaited(KvGroup group, NodeState state)
+    {
+        var mayLearn = group.Id == MetaGroup
+            && group.Replicas.Count(replica => replica.Kind == KvReplicaKind.Voter) >= MetaVotersMax;
+        return group.Wanted.Any(wanted => wanted.Node == state.Node.Id)
+            || group.Replicas.Any(replica => replica.Node == state.Node.Id
+                && (state.Status?.Replicas.Any(held => held.Id == replica.Id) != true
+                    || (replica.Kind == KvReplicaKind.Learner && !mayLearn)));
+    }
+}
