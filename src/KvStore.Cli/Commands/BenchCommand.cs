@@ -35,7 +35,8 @@ internal static class BenchCommand
         var command =
             CommandBuilder.New("bench",
                 "Measures operations a second and their latency. Writes keys like bench0, jench1, pench2, vench3: one "
-                + "for each range of a new cluster.", "kvctl bench put --operations 10000 --callers 64");
+                + "for each range of a new cluster. Interrupted, it shows what it has measured.",
+                "kvctl bench put --operations 10000 --callers 64");
         command.Add(load);
         foreach (var option in (Option[])[operations, callers, keys, keyBytes, valueBytes, transport])
             command.Add(option);
@@ -54,7 +55,18 @@ internal static class BenchCommand
         var latencies = new long[options.Operations];
         var next = -1;
         var started = Stopwatch.GetTimestamp();
-        await Task.WhenAll(Enumerable.Range(0, options.Callers).Select(_ => CallAsync())).ConfigureAwait(false);
+        try
+        {
+            await Task.WhenAll(Enumerable.Range(0, options.Callers).Select(_ => CallAsync())).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            // No call has failed: that would have been thrown instead.
+            var elapsed = Stopwatch.GetElapsedTime(started);
+            if (latencies.Take(next + 1).Where(ticks => ticks > 0).ToArray() is { Length: > 0 } done)
+                context.Print(Describe(options, done, elapsed));
+            throw;
+        }
         context.Print(Describe(options, latencies, Stopwatch.GetElapsedTime(started)));
         return ExitCode.Ok;
 
