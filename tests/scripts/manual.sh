@@ -120,6 +120,7 @@ cd "$checkout"
 commands=0
 for page in ${*:-$(cd "$root" && ls README.md && find docs -name '*.md' | sort && ls jepsen/README.md tests/KvStore.Simulation/README.md src/*/README.md)}; do
   case $page in docs/operating/three-nodes.md) continue ;; esac # three-nodes.sh
+  case $#:$page in 0:docs/operating/s3.md) continue ;; esac # s3.sh, which has a store for it
   if grep -q '^```sh$' "$root/$page"; then
     # A page that begins with tools/up means a new cluster.
     case $(grep -A 1 -m 1 '^```sh$' "$root/$page" | tail -n 1) in tools/up*) tools/down --wipe >"$home/out" 2>"$home/err" ;; esac

@@ -3,6 +3,15 @@ namespace KvStore.Cli.Backups.Storage;
 /// <summary>Picks the storage for a place that a user names.</summary>
 internal static class BackupStorage
 {
-    /// <summary>Touches nothing yet.</summary>
-    public static IBackupStorage At(string place, CliConsole console) => new DirectoryStorage(place);
+    /// <summary>Touches nothing there yet.</summary>
+    /// <exception cref="CommandException">It names no place, or a setting for it is missing or wrong.</exception>
+    public static IBackupStorage At(string place, CliConsole console)
+    {
+        if (place.StartsWith(S3Settings.Scheme, StringComparison.Ordinal))
+            return new S3Storage(new S3Bucket(S3Settings.Read(place, console.Environment)), TimeProvider.System);
+        if (place == "" || place.Contains("://", StringComparison.Ordinal))
+            throw new CommandException(ExitCode.Usage,
+                $"'{place}' is no place for backups: give a directory or s3://BUCKET/FOLDER");
+        return new DirectoryStorage(place);
+    }
 }

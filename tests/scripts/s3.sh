@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# Backups in a real S3 store, SeaweedFS, in a network of its own: the manual's page, files of full size, and what the store refuses.
+set -euo pipefail
+. "$(dirname "$0")/../../tools/lib.sh"
+PATH=$PATH:$root/artifacts/monitoring/bin
+command -v weed >/dev/null || { echo "skipped s3: weed is missing (tests/scripts/monitoring/install-tools.sh)"; exit 0; }
+if [ -z "${KVSTORE_ALONE:-}" ]; then
+  unshare --map-root-user --net true 2>/dev/null || { echo "skipped s3: no network namespace can be made here"; exit 0; }
+  build_product
+  KVSTORE_ALONE=1 exec unshare --map-root-user --net bash "$0"
+fi
+unset KVSTORE_ALONE "${!AWS_@}" KVCTL_S3_MACHINE_ROLE
+ip link set lo up
+home=$(mktemp -d)
+export HOME=$home
+cd "$home"
+trap '"$kvctl" local down --wipe >down 2>&1 || true; { kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
+fail() { echo "$1"; tail -n 5 err weed.log; exit 1; }
+# refused CODE WORDS ARGUMENT…
+refused() {
+  local code=0
+  "$kvctl" "${@:3}" >out 2>err || code=$?
+  [ $code -eq "$1" ] && grep -q "$2" err || fail "exit code $code: ${*:3}"
+}
+# store METHOD PATH [OPTION OF curl…]
+store() {
+  curl -fsS -m 20 -X "$1" "http://127.0.0.1:8333/$2" --aws-sigv4 aws:amz:us-east-1:s3 -u example:example-secret \
+    -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "${@:3}" >out 2>err
+}
+# until_so COMMAND…: the limit is there for what does not work.
+until_so() {
+  local begin=$SECONDS
+  until "$@"; do
+    [ $((SECONDS - begin)) -lt 120 ] || fail "not within 120 s: $*"
+    read -rt 0.2 <> <(:) || true
+  done
+}
+
+mkdir store .aws
+echo '{"identities":[{"name":"example","credentials":[{"accessKey":"example","secretKey":"example-secret"}],"actions":["Admin"]}]}' >users.json
+weed server -dir=store -ip=127.0.0.1 -master.telemetry=false -master.peers=none -master.volumeSizeLimitMB=64 -volume.max=32 -volume.minFreeSpace=0 \
+  -filer.localSocket="$home/filer.sock" -s3 -s3.config=users.json -s3.localSocket="$home/s3.sock" -s3.port.iceberg=0 >weed.log 2>&1 &
+until_so store PUT backups
+until_so store PUT backups/ready -H 'Content-Type: text/plain' -d yes
+
+KVSTORE_ALONE=1 bash "$root/tests/scripts/manual.sh" docs/operating/s3.md
+
+printf '[default]\naws_access_key_id = example\naws_secret_access_key = example-secret\n' >.aws/credentials
+printf '[default]\nendpoint_url = http://127.0.0.1:8333\n' >.aws/config
+place="s3://backups/a b+ü/c"
+head -c 32 /dev/urandom | base64 >key
+export KVCTL_ENDPOINTS=http://127.0.0.1:7101
+"$kvctl" local up --nodes 1 >up
+head -c 15M /dev/urandom | base64 -w 20000 | awk '{ printf "{\"key\":\"k%04d\",\"value\":\"%s\"}\n", NR, $0 }' >lines
+"$kvctl" import <lines >out
+first=$("$kvctl" backup create "$place" --key-file key 2>err) || fail "the backup failed"
+"$kvctl" backup create "$place" --key-file key >out 2>err || fail "the second backup failed"
+[ "$place/$("$kvctl" backup prune "$place" --keep 1 2>err)" = "$first" ] || fail "$first was not pruned"
+refused 3 "there is no" backup verify "$first"
+"$kvctl" local down --wipe >down
+"$kvctl" local up --nodes 1 >up
+"$kvctl" restore "$place" --key-file key >out 2>err || fail "the restore failed"
+"$kvctl" export | cmp - lines || fail "what was restored is not what was saved"
+
+AWS_ACCESS_KEY_ID=example AWS_SECRET_ACCESS_KEY=mistyped refused 8 "check the keys" backup list "$place"
+refused 3 "there is no bucket 'none'" backup list s3://none/shop
+shop=$("$kvctl" backup verify s3://backups/shop 2>err)
+store PUT "${shop#s3://}/000001.jsonl.gz" -H 'Content-Type: text/plain' -d other
+refused 1 "$shop/000001.jsonl.gz is damaged" backup verify s3://backups/shop
