@@ -6,6 +6,9 @@ namespace KvStore.Client;
 /// </summary>
 public interface IKvCluster
 {
+    /// <inheritdoc cref="KvCluster.History"/>
+    History.IKvHistory History { get; }
+
     /// <inheritdoc cref="KvCluster.MapAsync"/>
     Task<KvClusterMap> MapAsync(CancellationToken cancellationToken = default);
 

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using KvStore.Client.History;
 using KvStore.Client.Internal;
 using KvStore.Protocol.V1;
 
@@ -16,7 +17,11 @@ public sealed class KvCluster : IKvCluster
         _dispatcher = dispatcher;
         _client = client;
         _calls = new RepeatedCalls(client);
+        History = new HistoryCalls(client);
     }
+
+    /// <summary>What a running backup is made of.</summary>
+    public IKvHistory History { get; }
 
     /// <summary>
     /// Fetches the cluster map: nodes, groups with their leaders as the answering node believes, and ranges.

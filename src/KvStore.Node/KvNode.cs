@@ -389,6 +389,8 @@ public sealed class KvNode : IDisposable
     /// </summary>
     internal bool HasSeenWrongClock => _options.LeaseReads && !_replicas.LeaseTrust.Holds;
 
+    internal long BackupHistoryBytesMax => _options.BackupHistoryBytesMax;
+
     /// <summary>Watches that are open on this node.</summary>
     public long Watches => _replicas.Watches.Count;
 

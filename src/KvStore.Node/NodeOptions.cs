@@ -68,6 +68,8 @@ public sealed record NodeOptions
     public long SessionBytesMax { get; init; } = 64L << 20;
     public TimeSpan HistoryKept { get; init; } = TimeSpan.FromHours(1);
     public ulong HistoryRevisionsKept { get; init; } = 1_000_000;
+    /// <summary>Beyond so much unsaved history of a range, compaction does not wait for a backup.</summary>
+    public long BackupHistoryBytesMax { get; init; } = 1L << 30;
     /// <summary>A watch whose consumer has left so many bytes untaken gets no more before it takes some.</summary>
     public int WatchQueueBytes { get; init; } = 256 << 10;
     /// <summary>What consumers of all watches may leave untaken together.</summary>

@@ -1,3 +1,4 @@
+using KvStore.Node.Backups;
 using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
@@ -32,6 +33,9 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <summary>The group's other members, as its leader sees them; none from who does not lead.</summary>
     internal IReadOnlyList<FollowerStatus> Followers { get; init; } = [];
 
+    /// <summary>The running backups, range by range.</summary>
+    internal IEnumerable<HoldStatus> Holds { get; init; } = [];
+
     internal static ReplicaStatus Of(GroupReplica replica)
     {
         var (view, statistics) = (replica.View, replica.Statistics);
@@ -44,6 +48,7 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
             Alarm = statistics.Alarm, LastTerm = replica.LastTerm,
             WholeAt = replica.Completeness.WholeAt, WritesPerSecondMax = replica.Completeness.WritesPerSecondMax,
             TimesLed = replica.TimesLed, Followers = view.IsLeader ? replica.Followers : [],
+            Holds = replica.Machine?.Owned.All.SelectMany(HoldStatus.Of).ToArray() ?? [],
         };
     }
 }

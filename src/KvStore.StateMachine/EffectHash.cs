@@ -47,6 +47,7 @@ internal enum EffectKind : byte
     LeaseGranter = 42,
     StartedAbove = 50,
     VersionGiven = 51,
+    HistoryHeld = 52,
 }
 
 /// <summary>

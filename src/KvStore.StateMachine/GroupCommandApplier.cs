@@ -2,6 +2,7 @@ using System.Text;
 using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Placement;
@@ -77,6 +78,10 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
                 return CompactRange(command.CompactRange);
             case GroupCommand.CommandOneofCase.StartAbove:
                 return StartAbove(command.StartAbove);
+            case GroupCommand.CommandOneofCase.HoldHistory:
+                return HoldCommands.Hold(ranges, command.HoldHistory, hash);
+            case GroupCommand.CommandOneofCase.ReleaseHistory:
+                return HoldCommands.Release(ranges, command.ReleaseHistory);
             case GroupCommand.CommandOneofCase.CompareHash:
                 _hashComparison = true;
                 return Unchanged;
@@ -151,8 +156,10 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (ranges.Find(route) is not { } range) return new CommandResult(CommandStatus.EpochNotMatch, default);
         var revision = new Revision(command.Revision);
         if (revision > range.Revision) return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
+        if (!command.BeyondHolds && range.Held.Floor is { } floor && floor < revision) revision = floor;
         if (revision <= range.Store.CompactRevision) return new CommandResult(CommandStatus.Ok, range.Revision);
         range.Store.Compact(revision);
+        ranges.Hold(range, range.Held.CompactedTo(revision));
         hash.Change(EffectKind.RangeCompacted, range.Store.Stay.Value, revision.Value, 0);
         return new CommandResult(CommandStatus.Ok, range.Revision, Flag: true);
     }

@@ -160,6 +160,7 @@ public sealed class GroupStateMachine
         _sessions.Expire(_groupTime);
         _leases.BeginEntry(_groupTime);
         _locks.ForgetEvents();
+        _ranges.Date(payload.UnixSecond);
         if (payload.RangeCommandsCount > 0)
         {
             _rangeCommands.Touch(payload);

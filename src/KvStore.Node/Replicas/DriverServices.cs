@@ -31,6 +31,9 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     /// <summary>Takes removed replicas off this node.</summary>
     public required ReplicaRemoval Removal { get; init; }
 
+    /// <inheritdoc cref="NodeServices.WallClock"/>
+    public required Func<DateTimeOffset> WallClock { get; init; }
+
     public IReplicaObserver? Observer { get; init; }
 
     /// <inheritdoc cref="Startup.FounderGreetings.CommonVersion"/>

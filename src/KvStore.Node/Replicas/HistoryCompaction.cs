@@ -1,5 +1,7 @@
+using KvStore.Node.Backups;
 using KvStore.Raft;
 using KvStore.StateMachine;
+using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
@@ -8,7 +10,8 @@ namespace KvStore.Node.Replicas;
 /// <summary>
 /// Decides, on a leader, up to which revision a range's history may go: older than
 /// <see cref="NodeOptions.HistoryKept"/>, or more than <see cref="NodeOptions.HistoryRevisionsKept"/> back. The age is
-/// that of samples taken by this leader, so a new leader keeps history longer, never shorter.
+/// that of samples taken by this leader, so a new leader keeps history longer, never shorter. What a backup has not
+/// saved stays, up to <see cref="NodeOptions.BackupHistoryBytesMax"/>.
 /// </summary>
 internal sealed class HistoryCompaction(NodeOptions options)
 {
@@ -25,7 +28,22 @@ internal sealed class HistoryCompaction(NodeOptions options)
     private TimeSpan SampleInterval => options.HistoryKept / SamplesMax;
 
     /// <summary>Null when there is nothing worth an entry.</summary>
-    public Revision? CompactTo(OwnedRange owned, MonotonicTime now)
+    public CompactRange? Next(OwnedRange owned, MonotonicTime now)
+    {
+        if (OldEnough(owned, now) is not { } revision) return null;
+        var command =
+            new CompactRange
+            {
+                RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch, Revision = revision.Value,
+            };
+        if (owned.Held.Floor is not { } floor || revision <= floor) return command;
+        // Just so far that the backup which is furthest behind loses its hold: others may be within the limit.
+        command.BeyondHolds = HoldStatus.BytesAfter(owned.Store, floor) > options.BackupHistoryBytesMax;
+        command.Revision = command.BeyondHolds ? floor.Next.Value : floor.Value;
+        return command.Revision > owned.Store.CompactRevision.Value ? command : null;
+    }
+
+    private Revision? OldEnough(OwnedRange owned, MonotonicTime now)
     {
         if (!_ranges.TryGetValue(owned.Descriptor.Id, out var samples))
             _ranges.Add(owned.Descriptor.Id, samples = new Samples());

@@ -3,7 +3,6 @@ using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
-using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Replicas;
 
@@ -33,8 +32,8 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
             Found(proposals, now);
         if (services.Map() is { } map) CreateRanges(map, machine.Owned, proposals, now);
         foreach (var owned in machine.Owned.All)
-            if (_history.CompactTo(owned, now) is { } revision)
-                Propose(proposals, Compact(owned.Descriptor, revision), now);
+            if (_history.Next(owned, now) is { } compaction)
+                Propose(proposals, new GroupCommand { CompactRange = compaction }, now);
     }
 
     /// <summary>
@@ -74,15 +73,6 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
     /// A range is created once, where the first map puts it; later epochs come from moves and splits.
     /// </summary>
     private const ulong FirstEpoch = 1;
-
-    private static GroupCommand Compact(RangeDescriptor range, Revision revision) =>
-        new()
-        {
-            CompactRange = new CompactRange
-            {
-                RangeId = range.Id.Value, Epoch = range.Epoch, Revision = revision.Value,
-            },
-        };
 
     /// <summary>Nobody waits for the outcome: what has not happened is proposed again.</summary>
     private static void Propose(ProposalQueue proposals, GroupCommand command, MonotonicTime now) =>

@@ -8,7 +8,8 @@ namespace KvStore.Node.Replicas;
 /// wait for their commit. Everything that waits is folded into one entry; while a few entries are in flight the next
 /// ones wait and grow.
 /// </summary>
-internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter writer, int entryBytesMax)
+internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter writer, int entryBytesMax,
+    Func<DateTimeOffset> wallClock)
 {
     /// <summary>
     /// Entries appended by this leader and not yet committed, beyond which proposals wait: enough to overlap
@@ -68,6 +69,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
         }
         FoldGroupCommands(commands, now);
         if (batches.Count == 0 && commands.Count == 0) return true;
+        if (replica.Machine is { Owned.IsHeld: true }) writer.Date((ulong)wallClock().ToUnixTimeSeconds());
 
         var result = raft.Propose(writer.Finish(), now);
         foreach (var batch in batches) replica.Unqueue(batch);

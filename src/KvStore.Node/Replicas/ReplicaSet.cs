@@ -90,7 +90,7 @@ internal sealed class ReplicaSet
                     logger)
         {
             IndexToForget = wal.IndexToForget, Map = () => View.Map, Observer = services.Observer, Calls = Calls,
-            LeaseTrust = LeaseTrust, Leaders = leaders, Removal = _removal, Led = led,
+            LeaseTrust = LeaseTrust, Leaders = leaders, Removal = _removal, Led = led, WallClock = services.WallClock,
             FoundersVersion = () => _greetings.CommonVersion,
         })];
         _applyWorkers = [.. Enumerable.Range(0, options.ApplyWorkers).Select(i => new ApplyWorker(i, failure))];

@@ -186,6 +186,11 @@ public sealed record KvStoreServerOptions
     [Setting("and at most so many revisions of a range back", Min = 100, Max = 1_000_000_000)]
     public int HistoryRevisionsKept { get; init; } = 1_000_000;
 
+    /// <summary>How much history of a range waits for a running backup that has not saved it.</summary>
+    [Setting("history of a range that is kept beyond that until `kvctl backup run` has saved it; with more, the backup "
+        + "gets a gap", Max = 1_048_576)]
+    public int BackupHistoryMebibytesMax { get; init; } = 1024;
+
     [Setting("how long a stopping node hands over leadership and finishes what is in flight", Max = 600)]
     public int ShutdownSecondsMax { get; init; } = 10;
 
@@ -278,6 +283,7 @@ public sealed record KvStoreServerOptions
         SessionBytesMax = (long)SessionMebibytesMax << 20,
         HistoryKept = TimeSpan.FromSeconds(HistorySecondsKept),
         HistoryRevisionsKept = (ulong)HistoryRevisionsKept,
+        BackupHistoryBytesMax = (long)BackupHistoryMebibytesMax << 20,
     };
 
     /// <summary>A node that is dialled by a name listens on all addresses: the name's may change.</summary>

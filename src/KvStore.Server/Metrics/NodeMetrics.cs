@@ -52,6 +52,7 @@ internal sealed class NodeMetrics : IDisposable
             "When the node's certificate ends, in Unix time; 0 without one. Bad: within a month.");
         DescribeReplicas();
         DescribeProcess();
+        BackupMetrics.Describe(_meter, node);
         Counters("kvstore_operation_errors_total",
             () => operations.Failures.Select(
                 failed => Of(failed.Count, ("operation", failed.Operation), ("code", NameOf(failed.Code)))),

@@ -1,11 +1,8 @@
 using Grpc.Core;
 using KvStore.Node;
-using KvStore.Node.Calls;
+using KvStore.Node.Backups;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
-using KvStore.Raft;
-using KvStore.StateMachine.Commands;
-using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
@@ -21,6 +18,8 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, ITimeSour
 
     /// <summary>Who takes nothing for so long does not make the node keep old versions any longer.</summary>
     private static readonly TimeSpan ReaderPatience = TimeSpan.FromSeconds(60);
+
+    private readonly NodeBackups _backups = new(node);
 
     public override async Task ReadRange(ReadRangeRequest request, IServerStreamWriter<ReadRangeResponse> responses,
         ServerCallContext context)
@@ -40,23 +39,53 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, ITimeSour
         }
     }
 
-    public override async Task<StartAboveResponse> StartAbove(StartAboveRequest request, ServerCallContext context)
+    public override Task<StartAboveResponse> StartAbove(StartAboveRequest request, ServerCallContext context) =>
+        AnswerAsync(async () =>
+    {
+        await _backups.StartAboveAsync(request.Number, request.LeaseNumber, CallTime.Deadline(context, time))
+            .ConfigureAwait(false);
+        return new StartAboveResponse();
+    });
+
+    public override Task<HoldHistoryResponse> HoldHistory(HoldHistoryRequest request, ServerCallContext context) =>
+        AnswerAsync(async () =>
+    {
+        var range = Find(request.Route);
+        var hold = new HoldHistory
+        {
+            Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, Name = request.Name, Log = request.Log,
+            Run = request.Run, Begin = request.Begin, SavedRevision = request.SavedRevision,
+            SavedSecond = request.SavedSecond,
+        };
+        var (revision, second) =
+            await _backups.HoldAsync(range.Group, hold, CallTime.Deadline(context, time)).ConfigureAwait(false);
+        return new HoldHistoryResponse { Revision = revision.Value, Second = second };
+    });
+
+    public override Task<ReadChangesResponse> ReadChanges(ReadChangesRequest request, ServerCallContext context) =>
+        AnswerAsync(async () =>
+    {
+        var range = Find(request.Route);
+        var page =
+            await _backups.ReadChangesAsync(new RangeRoute(range.Id, range.Epoch), new Revision(request.After),
+                request.Skip, new Revision(request.Through), context.CancellationToken).ConfigureAwait(false);
+        var response = new ReadChangesResponse { More = page.More };
+        foreach (var (write, second) in page.Changes)
+            response.Changes.Add(new Change { Kv = CommandResponses.ToProto(write), Second = second });
+        return response;
+    });
+
+    public override Task<ReleaseHistoryResponse> ReleaseHistory(ReleaseHistoryRequest request,
+        ServerCallContext context) => AnswerAsync(async () => new ReleaseHistoryResponse
+    {
+        Released = await _backups.ReleaseAsync(request.Name, CallTime.Deadline(context, time)).ConfigureAwait(false),
+    });
+
+    private static async Task<T> AnswerAsync<T>(Func<Task<T>> answer)
     {
         try
         {
-            var map = ranges.Map;
-            if (map.ClusterVersion < ClusterVersions.Restoring)
-                throw new NodeException(
-                    new NodeError(NodeErrorCode.FailedPrecondition,
-                        $"the cluster version is {map.ClusterVersion}: backups are restored from version "
-                        + $"{ClusterVersions.Restoring} on"));
-            var command = new GroupCommand
-            {
-                StartAbove = new StartAbove { Number = request.Number, LeaseNumber = request.LeaseNumber },
-            };
-            await Task.WhenAll(map.Groups.Select(group => ProposeAsync(group.Id, command, context)))
-                .ConfigureAwait(false);
-            return new StartAboveResponse();
+            return await answer().ConfigureAwait(false);
         }
         catch (NodeException e)
         {
@@ -64,30 +93,19 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, ITimeSour
         }
     }
 
-    private Task ProposeAsync(GroupId group, GroupCommand command, ServerCallContext context)
-    {
-        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Propose(group, command, CallTime.Deadline(context, time), CallRetry.UntilAnswered, (_, result, error) =>
-        {
-            if (error is null && result.Status != CommandStatus.Ok)
-                error = new NodeError(NodeErrorCode.InvalidArgument, "number, lease_number: there is no room above it");
-            if (error is null) done.SetResult();
-            else done.SetException(new NodeException(error));
-        });
-        return done.Task;
-    }
+    private StateMachine.Placement.RangeDescriptor Find(V1.Route? route) => route is null
+        ? throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, "route: is missing"))
+        : ranges.Find(route.RangeId, route.Epoch);
 
     private async Task ReadAsync(ReadRangeRequest request, IServerStreamWriter<ReadRangeResponse> responses,
         CancellationToken cancellationToken)
     {
-        if (request.Route is not { } asked)
-            throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, "route: is missing"));
-        var range = ranges.Find(asked.RangeId, asked.Epoch);
+        var range = Find(request.Route);
         using var held =
             await node.HoldAsync(new RangeRoute(range.Id, range.Epoch),
                 request.Revision == 0 ? null : new Revision(request.Revision), cancellationToken).ConfigureAwait(false);
         var header =
-            new ResponseHeader { RangeId = asked.RangeId, Epoch = asked.Epoch, Revision = held.Revision.Value };
+            new ResponseHeader { RangeId = range.Id.Value, Epoch = range.Epoch, Revision = held.Revision.Value };
         await SendAsync(
             new ReadRangeResponse
             {

@@ -8,10 +8,13 @@ internal ref struct EntryPayloadView
     public const uint GroupTimeTag = (1 << 3) | WireReader.Varint;
     public const uint RangeCommandsTag = (2 << 3) | WireReader.LengthDelimited;
     public const uint GroupCommandTag = (3 << 3) | WireReader.LengthDelimited;
+    public const uint UnixSecondTag = (50 << 3) | WireReader.Varint;
 
     private ReadOnlySpan<byte> _bytes;
 
     public ulong GroupTime { get; private set; }
+    /// <summary>0: the entry names none.</summary>
+    public ulong UnixSecond { get; private set; }
     public int RangeCommandsCount { get; private set; }
     public int GroupCommandsCount { get; private set; }
     public bool Malformed { get; private set; }
@@ -29,7 +32,8 @@ internal ref struct EntryPayloadView
             }
             if (tag == RangeCommandsTag) view.RangeCommandsCount++;
             if (tag == GroupCommandTag) view.GroupCommandsCount++;
-            reader.Skip(tag);
+            if (tag == UnixSecondTag) view.UnixSecond = reader.ReadVarint();
+            else reader.Skip(tag);
         }
         view.Malformed = reader.Malformed;
         return view;

@@ -27,6 +27,13 @@ public sealed class EntryPayloadWriter
         WriteVarint(groupTimeMicroseconds);
     }
 
+    /// <summary>Tells backups when the entry was proposed.</summary>
+    public void Date(ulong unixSecond)
+    {
+        WriteVarint(EntryPayloadView.UnixSecondTag);
+        WriteVarint(unixSecond);
+    }
+
     /// <param name="rangeCommands">Serialized <c>RangeCommands</c>, validated.</param>
     public void Add(ReadOnlySpan<byte> rangeCommands)
     {

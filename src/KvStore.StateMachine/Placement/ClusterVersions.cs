@@ -18,6 +18,9 @@ public static class ClusterVersions
     /// <summary>There are users and roles, and leases and client sessions are theirs.</summary>
     public const uint Users = 2;
 
+    /// <summary>A running backup holds history, and entries name their second for it.</summary>
+    public const uint HoldingHistory = 2;
+
     /// <summary>The newest that this code knows.</summary>
     public const uint Newest = ChangingMap;
 

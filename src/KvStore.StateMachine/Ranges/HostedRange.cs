@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
@@ -16,6 +17,9 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
     public RangeStore Store { get; } = store;
     /// <summary>+1 for each command that changed something; never goes back.</summary>
     public Revision Revision { get; private set; } = revision;
+
+    /// <summary>Set by <see cref="RangeTable"/> alone, which shows it to readers.</summary>
+    public HeldHistory Held { get; set; } = HeldHistory.None;
 
     /// <summary>Its keys that are attached to leases.</summary>
     public IEnumerable<(LeaseId Lease, AttachedKey Key)> Attached()

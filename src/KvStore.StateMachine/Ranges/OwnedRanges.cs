@@ -1,3 +1,4 @@
+using KvStore.StateMachine.History;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
 
@@ -8,6 +9,12 @@ public sealed class OwnedRanges(IReadOnlyDictionary<RangeId, OwnedRange> ranges)
 {
     public OwnedRange? Find(RangeId id) => ranges.TryGetValue(id, out var owned) ? owned : null;
     public IEnumerable<OwnedRange> All => ranges.Values.OrderBy(r => r.Descriptor.Id);
+
+    /// <summary>Whether a backup holds history of any of them.</summary>
+    internal bool IsHeld { get; } = ranges.Values.Any(range => range.Held.Floor is not null);
 }
 
-public sealed record OwnedRange(RangeDescriptor Descriptor, RangeReader Store);
+public sealed record OwnedRange(RangeDescriptor Descriptor, RangeReader Store)
+{
+    internal HeldHistory Held { get; init; } = HeldHistory.None;
+}

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
@@ -26,6 +27,8 @@ internal sealed class RangeTable
 
     /// <summary>Immutable; any thread.</summary>
     public OwnedRanges Owned => Volatile.Read(ref _owned);
+
+    public IEnumerable<HostedRange> All => _ranges.Values.OrderBy(range => range.Descriptor.Id);
 
     /// <summary>Null when the group does not own the range at that epoch.</summary>
     public HostedRange? Find(RangeRoute route) =>
@@ -60,14 +63,32 @@ internal sealed class RangeTable
     /// <summary>Lets the revisions of all ranges go on above one, with no history before it.</summary>
     public void StartAbove(Revision revision)
     {
-        foreach (var range in _ranges.Values.OrderBy(range => range.Descriptor.Id)) range.StartAbove(revision);
+        foreach (var range in All)
+        {
+            range.StartAbove(revision);
+            Hold(range, range.Held.CompactedTo(range.Store.CompactRevision));
+        }
+    }
+
+    public void Hold(HostedRange range, HeldHistory held)
+    {
+        if (ReferenceEquals(range.Held, held)) return;
+        range.Held = held;
+        PublishOwned();
+    }
+
+    /// <summary>Before an entry's writes, so that a reader who sees a write sees its second.</summary>
+    public void Date(ulong unixSecond)
+    {
+        if (!_owned.IsHeld) return;
+        foreach (var range in _ranges.Values) Hold(range, range.Held.Dated(unixSecond, range.Revision));
     }
 
     public IEnumerable<RangeState> Capture() =>
         _ranges.Values.OrderBy(r => r.Descriptor.Id).Select(r => new RangeState
         {
             Range = r.Descriptor.ToRecord(), Stay = r.Store.Stay.Value, Revision = r.Revision.Value,
-            CompactRevision = r.Store.CompactRevision.Value,
+            CompactRevision = r.Store.CompactRevision.Value, Held = r.Held.Capture(),
         });
 
     private void Restore(RangeState state)
@@ -80,12 +101,13 @@ internal sealed class RangeTable
         if (data.Revision < revision) data.Publish(revision);
         if (data.CompactRevision.Value < state.CompactRevision) data.Compact(new Revision(state.CompactRevision));
         var range = RangeRecords.FromRecord(state.Range);
-        _ranges.Add(range.Id, new HostedRange(range, data, revision));
+        _ranges.Add(range.Id, new HostedRange(range, data, revision) { Held = HeldHistory.From(state.Held) });
     }
 
     private void PublishOwned() =>
         Volatile.Write(ref _owned,
-            new OwnedRanges(_ranges.ToDictionary(r => r.Key, r => new OwnedRange(r.Value.Descriptor, r.Value.Store))));
+            new OwnedRanges(_ranges.ToDictionary(r => r.Key,
+                r => new OwnedRange(r.Value.Descriptor, r.Value.Store) { Held = r.Value.Held })));
 
     private static bool Overlap(RangeDescriptor a, RangeDescriptor b) =>
         a.Keyspace == b.Keyspace

@@ -48,6 +48,8 @@ public abstract class RangeReader
     public long Bytes => Index.LiveBytes;
     /// <summary>Bytes of all records that can be read, older versions and tombstones included.</summary>
     public long RecordBytes => Index.RecordBytes;
+    /// <summary>Bytes of older versions and tombstones alone: what compaction could drop.</summary>
+    public long HistoryBytes => Math.Max(0, RecordBytes - Bytes - Keys * StoredRecord.HeaderBytes);
     /// <summary>What a RaftSnapshot's receiver needs to create the same range.</summary>
     public RangeDescription Description => _description with { Revision = Revision, CompactRevision = CompactRevision };
 

@@ -57,6 +57,8 @@ internal sealed class VirtualCluster : IDisposable
     public ulong Seed { get; }
     public VirtualRandom Random { get; }
     public VirtualClock Clock { get; } = new();
+    public DateTimeOffset WallClock =>
+        DateTimeOffset.UnixEpoch.AddYears(50).AddTicks(Clock.Now.Nanoseconds / TimeSpan.NanosecondsPerTick);
     public TraceLog Trace { get; }
     public VirtualNetwork Network { get; }
     public IReadOnlyList<VirtualNode> Nodes => _nodes;

@@ -65,7 +65,7 @@ internal sealed class VirtualNode
             new NodeServices(disk, RecordStores(new MemoryRecordStoreFactory(disk)), Life, _cluster.Network.Join(Life),
                 Workers, _cluster.LoggersOf(Id), _cluster.Seed * 1000 + Id.Value * 100 + (ulong)_starts++)
         {
-            Observer = _cluster.Observe(this),
+            Observer = _cluster.Observe(this), WallClock = () => _cluster.WallClock,
         };
         _node = KvNode.Open(options, services);
         _node.Start();

@@ -1,0 +1,75 @@
+using System.Runtime.CompilerServices;
+using Grpc.Core;
+using KvStore.Client.History;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Internal;
+
+/// <inheritdoc/>
+internal sealed class HistoryCalls(KvClient client) : IKvHistory
+{
+    private readonly RepeatedCalls _calls = new(client);
+
+    public Task<KvHistoryMark> BeginAsync(KvRangePlace range, KvHistoryHold hold,
+        CancellationToken cancellationToken = default)
+    {
+        var now = (ulong)client.Options.TimeProvider.GetUtcNow().ToUnixTimeSeconds();
+        return HoldAsync(range, hold, new HoldHistoryRequest { Begin = true, SavedSecond = now }, cancellationToken);
+    }
+
+    public Task<KvHistoryMark> AdvanceAsync(KvRangePlace range, KvHistoryHold hold, KvHistoryMark saved,
+        CancellationToken cancellationToken = default) =>
+        HoldAsync(range, hold,
+            new HoldHistoryRequest { SavedRevision = saved.Revision, SavedSecond = (ulong)saved.Second },
+            cancellationToken);
+
+    public async IAsyncEnumerable<KvChange> ReadAsync(KvRangePlace range, ulong after, ulong through,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        var request = new ReadChangesRequest { Route = RouteOf(range), After = after, Through = through };
+        for (var more = after < through; more;)
+        {
+            var page =
+                await CallAsync("read", $"read changes of range {range.Id}", range.Group,
+                    (node, options) => node.ReadChangesAsync(request, options), cancellationToken)
+                    .ConfigureAwait(false);
+            foreach (var change in page.Changes)
+            {
+                var kv = change.Kv;
+                if (kv.ModRevision - 1 != request.After) (request.After, request.Skip) = (kv.ModRevision - 1, 0);
+                request.Skip++;
+                yield return new KvChange(
+                    new KvEntry(new KvBytes(kv.Key.Memory), new KvBytes(kv.Value.Memory), kv.CreateRevision,
+                        kv.ModRevision, kv.Version, new KvLeaseId(kv.Lease)), (long)change.Second);
+            }
+            more = page.More;
+        }
+    }
+
+    public async Task<bool> ReleaseAsync(string name, CancellationToken cancellationToken = default) =>
+        (await CallAsync("release", "release history", group: 0,
+            (node, options) => node.ReleaseHistoryAsync(new ReleaseHistoryRequest { Name = name }, options),
+            cancellationToken).ConfigureAwait(false)).Released;
+
+    private async Task<KvHistoryMark> HoldAsync(KvRangePlace range, KvHistoryHold hold, HoldHistoryRequest request,
+        CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(hold);
+        (request.Route, request.Name, request.Log, request.Run) = (RouteOf(range), hold.Name, hold.Log, hold.Run);
+        var answer =
+            await CallAsync("hold", $"hold history of range {range.Id}", range.Group,
+                (node, options) => node.HoldHistoryAsync(request, options), cancellationToken).ConfigureAwait(false);
+        return new KvHistoryMark(answer.Revision, (long)answer.Second);
+    }
+
+    private static Route RouteOf(KvRangePlace range)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        return new Route { RangeId = range.Id, Epoch = range.Epoch };
+    }
+
+    private Task<T> CallAsync<T>(string operation, string what, ulong group,
+        Func<Backup.BackupClient, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken) =>
+        _calls.CallAsync($"history.{operation}", what, group, client.Options.Timeout,
+            (node, options) => send(new Backup.BackupClient(node), options).ResponseAsync, cancellationToken);
+}

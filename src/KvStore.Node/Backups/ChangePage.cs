@@ -1,0 +1,55 @@
+using KvStore.StateMachine.History;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Backups;
+
+/// <summary>Writes of a range that a backup holds, in order, each with the second in which it was proposed.</summary>
+/// <param name="Changes">May end within a revision.</param>
+/// <param name="More">Whether there may be more of what was asked for.</param>
+internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, bool More)
+{
+    private const int BytesMax = 1 << 20;
+    private const int OverheadBytes = 64;
+
+    /// <summary>Few, since each may be as large as a page.</summary>
+    private const int ReadTogether = 16;
+
+    /// <summary>The first writes after one revision and up to another, but for the first so many.</summary>
+    /// <exception cref="NodeException">They are not held, or not dated yet.</exception>
+    public static ChangePage Read(OwnedRange owned, Revision after, ulong skip, Revision through)
+    {
+        if (owned.Held.Floor is not { } floor || after < floor)
+            throw new NodeException(
+                new NodeError(NodeErrorCode.Compacted, $"no backup holds the history after revision {after}"));
+        if (through <= after) return new ChangePage([], More: false);
+        if (through > owned.Store.Revision || owned.Held.SecondOf(through) == HeldHistory.Undated)
+            throw new NodeException(
+                new NodeError(NodeErrorCode.FutureRevision, $"through: no hold was answered with revision {through}"));
+        using var cursor = owned.Store.ReadWrites(after);
+        var (changes, bytes) = (new List<(KeyValue, ulong)>(), 0L);
+        foreach (var write in Writes(cursor, skip, through))
+        {
+            bytes += OverheadBytes + write.Key.Length + write.Value.Length;
+            if (bytes > BytesMax && changes.Count > 0) return new ChangePage(changes, More: true);
+            changes.Add((write, owned.Held.SecondOf(write.Modified)));
+        }
+        return new ChangePage(changes, More: false);
+    }
+
+    private static IEnumerable<KeyValue> Writes(WriteCursor cursor, ulong skip, Revision through)
+    {
+        var values = new KeyValue[ReadTogether];
+        for (var more = true; more;)
+        {
+            more = cursor.ReadPage(through);
+            var skipped = (int)Math.Min(skip, (ulong)cursor.Count);
+            skip -= (ulong)skipped;
+            foreach (var places in Enumerable.Range(skipped, cursor.Count - skipped).Chunk(ReadTogether))
+            {
+                cursor.Read(places, values);
+                for (var i = 0; i < places.Length; i++) yield return values[i];
+            }
+        }
+    }
+}

@@ -1,0 +1,102 @@
+using KvStore.Node.Calls;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.History;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Backups;
+
+/// <summary>What backups and restores ask of a node. Each call throws <see cref="NodeException"/>.</summary>
+internal sealed class NodeBackups(KvNode node)
+{
+    private const int NameLengthMax = 64;
+
+    /// <summary>
+    /// Through the group's log, so that no deposed leader answers. Every write that is dated before the second is at or
+    /// before the revision; the second is 0 when nothing can be said yet.
+    /// </summary>
+    public async Task<(Revision Revision, ulong Second)> HoldAsync(GroupId group, HoldHistory hold,
+        MonotonicTime deadline)
+    {
+        RequireName(hold.Name);
+        MapOf(ClusterVersions.HoldingHistory, "backups run");
+        var result = await ProposeAsync(group, new GroupCommand { HoldHistory = hold }, deadline);
+        return result.Status switch
+        {
+            CommandStatus.Ok => (result.Revision, (ulong)result.Number),
+            CommandStatus.FailedPrecondition => throw Refusal((HoldRefusal)result.Number, hold.Name),
+            CommandStatus.EpochNotMatch => throw Error(NodeErrorCode.Unavailable, "the range is not in its group yet"),
+            _ => throw Error(NodeErrorCode.FutureRevision, $"saved_revision: the range is at {result.Revision}"),
+        };
+    }
+
+    /// <returns>Whether anything was held under that name.</returns>
+    public async Task<bool> ReleaseAsync(string name, MonotonicTime deadline)
+    {
+        RequireName(name);
+        var command = new GroupCommand { ReleaseHistory = new ReleaseHistory { Name = name } };
+        var results = await ProposeToAllAsync(MapOf(ClusterVersions.HoldingHistory, "backups run"), command, deadline);
+        return results.Any(result => result.Flag);
+    }
+
+    /// <inheritdoc cref="ChangePage.Read"/>
+    public ValueTask<ChangePage> ReadChangesAsync(RangeRoute route, Revision after, ulong skip, Revision through,
+        CancellationToken cancellationToken) =>
+        node.ReadAsync(route, ReadConsistency.Follower, TimeSpan.Zero, (after, skip, through),
+            static (owned, asked) =>
+                ValueTask.FromResult(ChangePage.Read(owned, asked.after, asked.skip, asked.through)),
+            cancellationToken);
+
+    public async Task StartAboveAsync(ulong number, ulong leaseNumber, MonotonicTime deadline)
+    {
+        var map = MapOf(ClusterVersions.Restoring, "backups are restored");
+        var command = new GroupCommand { StartAbove = new StartAbove { Number = number, LeaseNumber = leaseNumber } };
+        if ((await ProposeToAllAsync(map, command, deadline)).Any(result => result.Status != CommandStatus.Ok))
+            throw Error(NodeErrorCode.InvalidArgument, "number, lease_number: there is no room above it");
+    }
+
+    private ClusterMap MapOf(uint version, string what) =>
+        node.Map is not { } map ? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet")
+        : map.ClusterVersion >= version ? map
+        : throw Error(NodeErrorCode.FailedPrecondition,
+            $"the cluster version is {map.ClusterVersion}; {what} from version {version} on: kvctl cluster upgrade");
+
+    private async Task<List<CommandResult>> ProposeToAllAsync(ClusterMap map, GroupCommand command,
+        MonotonicTime deadline)
+    {
+        var results = new List<CommandResult>();
+        foreach (var group in map.Groups) results.Add(await ProposeAsync(group.Id, command, deadline));
+        return results;
+    }
+
+    private Task<CommandResult> ProposeAsync(GroupId group, GroupCommand command, MonotonicTime deadline)
+    {
+        var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.Propose(group, command, deadline, CallRetry.UntilAnswered, (_, result, error) =>
+        {
+            if (error is null) done.SetResult(result);
+            else done.SetException(new NodeException(error));
+        });
+        return done.Task;
+    }
+
+    private static void RequireName(string name)
+    {
+        if (name.Length is 0 or > NameLengthMax || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
+            throw Error(NodeErrorCode.InvalidArgument, $"name: takes 1 to {NameLengthMax} letters, digits, - and _");
+    }
+
+    private static NodeException Refusal(HoldRefusal why, string name) => why switch
+    {
+        HoldRefusal.Unknown => Error(NodeErrorCode.NotFound, $"backup '{name}' was stopped, or runs to another place"),
+        HoldRefusal.Lost => Error(NodeErrorCode.Compacted, $"history is gone that backup '{name}' had not saved"),
+        HoldRefusal.Replaced =>
+            Error(NodeErrorCode.FailedPrecondition, $"a backup that was started later has taken the name '{name}'"),
+        _ => Error(NodeErrorCode.FailedPrecondition, $"{HeldHistory.HoldsMax} backups run already: stop one"),
+    };
+
+    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
+}

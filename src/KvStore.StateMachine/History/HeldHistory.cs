@@ -1,0 +1,116 @@
+using System.Collections.Immutable;
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.State;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.History;
+
+/// <summary>
+/// The backups that hold a range's history, and the second of each write that one of them has not saved. Immutable.
+/// </summary>
+internal sealed record HeldHistory
+{
+    public const int HoldsMax = 8;
+
+    /// <summary>Seconds with writes that may wait to be saved: more than a day. They are in each checkpoint.</summary>
+    public const int MarksMax = 100_000;
+
+    public const ulong Undated = 0;
+
+    public static readonly HeldHistory None = new();
+
+    private static readonly Comparer<Mark> ByRevision = Comparer<Mark>.Create((a, b) => a.After.CompareTo(b.After));
+
+    /// <summary>Writes after a revision, up to that of the next mark, are of one second.</summary>
+    private readonly record struct Mark(Revision After, ulong Second);
+
+    public ImmutableList<HistoryHold> Holds { get; private init; } = [];
+
+    /// <summary>History after this is needed; null: none is.</summary>
+    public Revision? Floor { get; private init; }
+
+    /// <summary>The newest that an entry has named. Never goes back, whatever the next leader's clock says.</summary>
+    private ulong Second { get; init; }
+
+    /// <summary>
+    /// In order, the first at or before <see cref="Floor"/>. Only the last may be undated: its writes get the next
+    /// second that an entry names, so that no write passes for older than it is.
+    /// </summary>
+    private ImmutableList<Mark> Marks { get; init; } = [];
+
+    /// <summary>The second of what is written now; <see cref="Undated"/> while that is not known.</summary>
+    public ulong Present => Marks[^1].Second;
+
+    public HistoryHold? Find(string name) => Holds.Find(hold => hold.Name == name);
+
+    /// <summary>When a revision after <see cref="Floor"/> was proposed, or <see cref="Undated"/>.</summary>
+    public ulong SecondOf(Revision revision)
+    {
+        Invariant.That(revision > Floor, "only what is held is dated");
+        return Marks[MarkAtOrBefore(Marks, new Revision(revision.Value - 1))].Second;
+    }
+
+    /// <summary>An entry begins, which names a second or none.</summary>
+    public HeldHistory Dated(ulong named, Revision newest)
+    {
+        var second = named == Undated ? Undated : Math.Max(named, Second);
+        if (Floor is not { } floor || second == Present) return this;
+        var last = Marks[^1];
+        var dated = this with
+        {
+            Second = Math.Max(second, Second),
+            Marks = last.Second == Undated || last.After == newest
+                ? Marks.SetItem(Marks.Count - 1, last with { Second = second }) : Marks.Add(new Mark(newest, second)),
+        };
+        return dated.Marks.Count > MarksMax ? dated.CompactedTo(floor.Next) : dated;
+    }
+
+    /// <summary>With a hold in the place of the one of its name.</summary>
+    public HeldHistory With(HistoryHold hold) =>
+        With(Find(hold.Name) is { } before ? Holds.Replace(before, hold) : Holds.Add(hold));
+
+    public HeldHistory Without(string name) => With(Holds.RemoveAll(hold => hold.Name == name));
+
+    /// <summary>Holds below the revision are lost.</summary>
+    public HeldHistory CompactedTo(Revision revision) =>
+        Floor < revision
+            ? With(Holds.ConvertAll(hold => hold.Saved < revision ? hold with { IsLost = true } : hold)) : this;
+
+    public HeldHistoryState? Capture() => Holds.IsEmpty ? null : new HeldHistoryState
+    {
+        Holds =
+        {
+            Holds.Select(hold => new HistoryHoldState
+            {
+                Name = hold.Name, Log = hold.Log, Run = hold.Run, SavedRevision = hold.Saved.Value,
+                SavedSecond = hold.SavedSecond, Lost = hold.IsLost,
+            }),
+        },
+        Second = Second,
+        MarkRevisions = { Marks.Select(mark => mark.After.Value) },
+        MarkSeconds = { Marks.Select(mark => mark.Second) },
+    };
+
+    public static HeldHistory From(HeldHistoryState? state)
+    {
+        if (state is null) return None;
+        var marks = state.MarkRevisions.Zip(state.MarkSeconds, (after, at) => new Mark(new Revision(after), at));
+        return new HeldHistory { Second = state.Second, Marks = [.. marks] }.With([.. state.Holds.Select(hold =>
+            new HistoryHold(hold.Name, hold.Log, hold.Run, new Revision(hold.SavedRevision), hold.SavedSecond,
+                hold.Lost))]);
+    }
+
+    private HeldHistory With(ImmutableList<HistoryHold> holds)
+    {
+        if (holds.Where(hold => !hold.IsLost).MinBy(hold => hold.Saved.Value) is not { Saved: var floor })
+            return None with { Holds = holds };
+        var marks = Marks.IsEmpty ? [new Mark(floor, Undated)] : Marks.RemoveRange(0, MarkAtOrBefore(Marks, floor));
+        return this with { Holds = holds, Floor = floor, Marks = marks };
+    }
+
+    private static int MarkAtOrBefore(ImmutableList<Mark> marks, Revision revision)
+    {
+        var found = marks.BinarySearch(new Mark(revision, Undated), ByRevision);
+        return found >= 0 ? found : ~found - 1;
+    }
+}

@@ -1,0 +1,50 @@
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.History;
+
+/// <summary>Applies what running backups say. Each command may come twice, and late.</summary>
+internal static class HoldCommands
+{
+    public static CommandResult Hold(RangeTable ranges, HoldHistory command, EffectHash hash)
+    {
+        if (command.Route is not { } route
+            || ranges.Find(new RangeRoute(new RangeId(route.RangeId), route.Epoch)) is not { } range)
+            return new CommandResult(CommandStatus.EpochNotMatch, default);
+        var hold = range.Held.Find(command.Name);
+        if (hold?.Run > command.Run) return Refused(HoldRefusal.Replaced);
+        if (hold is null || hold.Log != command.Log)
+        {
+            if (!command.Begin) return Refused(HoldRefusal.Unknown);
+            if (hold is null && range.Held.Holds.Count == HeldHistory.HoldsMax) return Refused(HoldRefusal.TooMany);
+            // One that begins again and again has saved nothing newer by that.
+            hold = new HistoryHold(command.Name, command.Log, command.Run, range.Revision,
+                hold?.SavedSecond ?? command.SavedSecond, IsLost: false);
+        }
+        if (hold.IsLost) return Refused(HoldRefusal.Lost);
+        if (command.SavedRevision > range.Revision.Value)
+            return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
+        hold = hold with
+        {
+            Run = command.Run, Saved = new Revision(Math.Max(hold.Saved.Value, command.SavedRevision)),
+            SavedSecond = command.Begin ? hold.SavedSecond : Math.Max(hold.SavedSecond, command.SavedSecond),
+        };
+        ranges.Hold(range, range.Held.With(hold));
+        hash.Change(EffectKind.HistoryHeld, range.Store.Stay.Value, hold.Log, hold.Saved.Value);
+        var second = range.Held.Present;
+        return new CommandResult(CommandStatus.Ok, second == HeldHistory.Undated ? hold.Saved : range.Revision,
+            Flag: true, Number: (long)second);
+    }
+
+    public static CommandResult Release(RangeTable ranges, ReleaseHistory command)
+    {
+        var held = ranges.All.Where(range => range.Held.Find(command.Name) is not null).ToList();
+        foreach (var range in held) ranges.Hold(range, range.Held.Without(command.Name));
+        return new CommandResult(CommandStatus.Ok, default, Flag: held.Count > 0);
+    }
+
+    private static CommandResult Refused(HoldRefusal why) =>
+        new(CommandStatus.FailedPrecondition, default, Number: (long)why);
+}
