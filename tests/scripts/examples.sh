@@ -52,7 +52,7 @@ while read -r example; do
   case $example in
     "kvctl watch "*) written "$example" ;;
     "kvctl elect leader "*) interrupted "kvctl elect scheduler somebody" run "$example" ;;
-    "kvctl elect "*) interrupted "$example" true ;;
+    "kvctl elect "* | "kvctl backup run "*) interrupted "$example" true ;;
     "kvctl cert create ca"*) run "rm -rf certs"; run "$example" ;;
     "kvctl cluster recover "*) run "kvctl local kill 2 && kvctl local kill 3"; run "$example"; run "kvctl local up" ;;
     "kvctl node drain 2") run "kvctl local add"; run "$example" ;;

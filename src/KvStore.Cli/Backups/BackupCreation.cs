@@ -10,7 +10,7 @@ namespace KvStore.Cli.Backups;
 /// backup that was stopped goes on there: at the same moment of the range if the cluster still has that, else with the
 /// range from its beginning.
 /// </summary>
-internal sealed class BackupCreation(KvClient client, BackupFolder folder, BackupManifest begun, BackupKey? key,
+internal sealed class BackupCreation(IBackupCluster cluster, BackupFolder folder, BackupManifest begun, BackupKey? key,
     TimeProvider time)
 {
     /// <summary>What is lost at most when a backup is stopped, and what a file takes of memory.</summary>
@@ -25,7 +25,7 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
     public async Task<BackupManifest> RunAsync(long bytesPerSecondMax, Action<string> tell,
         CancellationToken cancellationToken)
     {
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         var places = map.Ranges.ToDictionary(place => place.Id);
         var total = 0L;
         foreach (var range in _manifest.Ranges.Where(range => !range.Complete))
@@ -36,6 +36,7 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
                 await ReadRangeAsync(i, places[_manifest.Ranges[i].Range], pace, cancellationToken)
                     .ConfigureAwait(false);
         await WriteLeasesAsync(cancellationToken).ConfigureAwait(false);
+        if (_manifest.Ranges.Count == map.Ranges.Count) await WriteUsersAsync(cancellationToken).ConfigureAwait(false);
         var leaseNumber = await FindLeaseNumberAsync(map, cancellationToken).ConfigureAwait(false);
         _manifest = _manifest with { Finished = time.GetUtcNow(), LeaseNumber = leaseNumber };
         await folder.FinishAsync(_manifest, key, cancellationToken).ConfigureAwait(false);
@@ -45,8 +46,7 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
     /// <summary>The bytes that a range holds.</summary>
     private async Task<long> MeasureAsync(KvRangePlace place, CancellationToken cancellationToken)
     {
-        await foreach (var part in client.Cluster.ReadRangeAsync(place, cancellationToken: cancellationToken)
-            .ConfigureAwait(false))
+        await foreach (var part in cluster.ReadRangeAsync(place, 0, default, cancellationToken).ConfigureAwait(false))
             return part.RangeBytes;
         return 0;
     }
@@ -64,7 +64,8 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
             var given = _manifest.Files.Where(file => file.Range == range.Range).ToList();
             _manifest.Files.RemoveAll(given.Contains);
             await NoteAsync(index, range with { Revision = 0 }, cancellationToken).ConfigureAwait(false);
-            foreach (var file in given) await folder.DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);
+            foreach (var file in given)
+                await folder.DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -73,7 +74,7 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
     {
         var start = await EndOfFilesAsync(range, cancellationToken).ConfigureAwait(false);
         var parts =
-            client.Cluster.ReadRangeAsync(place, range.Revision, start, cancellationToken).GetAsyncEnumerator(
+            cluster.ReadRangeAsync(place, range.Revision, start, cancellationToken).GetAsyncEnumerator(
                 cancellationToken);
         await using var _ = parts.ConfigureAwait(false);
         for (var more = true; more;)
@@ -116,12 +117,12 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
     private async Task WriteLeasesAsync(CancellationToken cancellationToken)
     {
         const int AskedTogether = 64;
-        using var writer = new BackupFileWriter(folder, "leases.jsonl.gz", key);
+        using var writer = new BackupFileWriter(folder, BackupManifest.LeasesName, key);
         var count = 0L;
-        await foreach (var leases in client.Leases.ListAsync(cancellationToken).Chunk(AskedTogether)
+        await foreach (var leases in cluster.ListLeasesAsync(cancellationToken).Chunk(AskedTogether)
             .WithCancellation(cancellationToken).ConfigureAwait(false))
         {
-            foreach (var lease in await Task.WhenAll(leases.Select(id => FindAsync(id, cancellationToken)))
+            foreach (var lease in await Task.WhenAll(leases.Select(id => cluster.FindLeaseAsync(id, cancellationToken)))
                 .ConfigureAwait(false))
             {
                 if (lease is null) continue;
@@ -140,32 +141,21 @@ internal sealed class BackupCreation(KvClient client, BackupFolder folder, Backu
         var newest = 0UL;
         foreach (var place in map.Ranges.DistinctBy(place => place.Group))
         {
-            var near =
-                new KvLeaseOptions
-                {
-                    Keyspace = place.Keyspace, NearKey = place.Keys.Start.Length > 0 ? place.Keys.Start : "\0",
-                };
+            var near = place.Keys.Start.Length > 0 ? place.Keys.Start : "\0";
             var lease =
-                await client.Leases.GrantUnattendedAsync(KvLeases.TimeToLiveMin, near, cancellationToken)
+                await cluster.GrantAsync(KvLeases.TimeToLiveMin, place.Keyspace, near, cancellationToken)
                     .ConfigureAwait(false);
             newest = Math.Max(newest, LeaseNumbers.Of(lease));
         }
         return newest;
     }
 
-    private async Task<BackupLease?> FindAsync(KvLeaseId id, CancellationToken cancellationToken)
+    private async Task WriteUsersAsync(CancellationToken cancellationToken)
     {
-        try
-        {
-            var status =
-                await client.Leases.TimeToLiveAsync(id, cancellationToken: cancellationToken).ConfigureAwait(false);
-            return new BackupLease(id.ToString(), (long)status.TimeToLive.TotalMilliseconds,
-                (long)status.Remaining.TotalMilliseconds);
-        }
-        catch (KvLeaseNotFoundException)
-        {
-            return null;
-        }
+        var users = await cluster.ExportUsersAsync(cancellationToken).ConfigureAwait(false);
+        using var writer = new BackupFileWriter(folder, BackupManifest.UsersName, key);
+        writer.Lines.Write(users);
+        await KeepAsync(writer, 0, users.Length > 0 ? 1 : 0, cancellationToken).ConfigureAwait(false);
     }
 
     private async Task KeepAsync(BackupFileWriter writer, ulong range, long count, CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using KvStore.Cli.Backups.Storage;
 
 namespace KvStore.Cli.Backups;
@@ -49,8 +50,13 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
         throw new CommandException(ExitCode.NotFound, $"there is no finished backup in {named.Path}");
     }
 
-    public static BackupFolder New(IBackupStorage storage, DateTimeOffset now) =>
-        new(storage, now.UtcDateTime.ToString(NameFormat, CultureInfo.InvariantCulture));
+    public static string NameAt(DateTimeOffset now) =>
+        now.UtcDateTime.ToString(NameFormat, CultureInfo.InvariantCulture);
+
+    /// <summary>When a folder of that name was begun; null: kvctl gives no such name.</summary>
+    public static DateTimeOffset? TimeOf(string name) =>
+        DateTimeOffset.TryParseExact(name, NameFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal,
+            out var time) ? time : null;
 
     public async Task<bool> IsWholeAsync(CancellationToken cancellationToken) =>
         await FindFileAsync(ManifestName, cancellationToken).ConfigureAwait(false) is not null;
@@ -100,7 +106,7 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
 
     /// <summary>The key of the backup's files; null: they are not encrypted.</summary>
     /// <exception cref="CommandException">No key is given, or another one.</exception>
-    public BackupKey? Open(BackupManifest manifest, byte[]? given)
+    public BackupKey? Open(IManifest manifest, byte[]? given)
     {
         if (manifest.Key is null) return null;
         if (given is null) throw new CommandException(ExitCode.Usage, $"{Path} is encrypted: give --key-file");
@@ -118,18 +124,26 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
 
     private string NameOf(string file) => folder == "" ? file : $"{folder}/{file}";
 
-    private Task<StoredFile?> FindFileAsync(string file, CancellationToken cancellationToken) =>
+    public Task<StoredFile?> FindFileAsync(string file, CancellationToken cancellationToken) =>
         storage.FindAsync(NameOf(file), cancellationToken);
 
-    private static byte[] Seal(BackupManifest manifest, BackupKey? key)
+    private static byte[] Seal(BackupManifest manifest, BackupKey? key) =>
+        Seal(manifest, BackupJson.Default.BackupManifest, key);
+
+    public static byte[] Seal<T>(T manifest, JsonTypeInfo<T> type, BackupKey? key)
     {
-        var text = JsonSerializer.SerializeToUtf8Bytes(manifest, BackupJson.Default.BackupManifest);
+        var text = JsonSerializer.SerializeToUtf8Bytes(manifest, type);
         var seal = $",\"sha256\":\"{Convert.ToHexStringLower(SHA256.HashData(text))}\""
             + (key is null ? "}" : $",\"hmac\":\"{key.Sign(text)}\"}}");
         return [.. "{\"manifest\":"u8, .. text, .. Encoding.ASCII.GetBytes(seal)];
     }
 
-    private async Task<BackupManifest> ReadAsync(string name, byte[]? given, CancellationToken cancellationToken)
+    private Task<BackupManifest> ReadAsync(string name, byte[]? given, CancellationToken cancellationToken) =>
+        ReadSealedAsync(name, BackupJson.Default.BackupManifest, given, cancellationToken);
+
+    /// <exception cref="CommandException">It is damaged, of a newer format, or the key is another one.</exception>
+    public async Task<T> ReadSealedAsync<T>(string name, JsonTypeInfo<T> type, byte[]? given,
+        CancellationToken cancellationToken) where T : IManifest
     {
         var content = await ReadFileAsync(name, cancellationToken).ConfigureAwait(false);
         try
@@ -138,11 +152,13 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
             var text = Encoding.UTF8.GetBytes(json.RootElement.GetProperty("manifest").GetRawText());
             if (json.RootElement.GetProperty("sha256").GetString() != Convert.ToHexStringLower(SHA256.HashData(text)))
                 throw Damaged(name);
-            var manifest = JsonSerializer.Deserialize(text, BackupJson.Default.BackupManifest) ?? throw Damaged(name);
-            if (manifest.Format > BackupManifest.CurrentFormat)
+            // First, since a newer format may have other fields.
+            var format = json.RootElement.GetProperty("manifest").GetProperty("format").GetInt32();
+            if (format > BackupManifest.CurrentFormat)
                 throw new CommandException(ExitCode.Error,
-                    $"{PathOf(name)} has format {manifest.Format}; this kvctl knows {BackupManifest.CurrentFormat}: "
+                    $"{PathOf(name)} has format {format}; this kvctl knows {BackupManifest.CurrentFormat}: "
                     + "take a newer one");
+            var manifest = JsonSerializer.Deserialize(text, type) ?? throw Damaged(name);
             if (given is not null && Open(manifest, given) is { } key
                 && json.RootElement.GetProperty("hmac").GetString() != key.Sign(text))
                 throw Damaged(name);

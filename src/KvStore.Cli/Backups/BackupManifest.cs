@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using KvStore.Cli.Backups.Logs;
 
 namespace KvStore.Cli.Backups;
 
@@ -12,9 +13,11 @@ namespace KvStore.Cli.Backups;
 /// <param name="Ranges">In the order in which they are read.</param>
 /// <param name="Files">All but the manifest.</param>
 internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffset Started, DateTimeOffset? Finished,
-    string? Key, ulong LeaseNumber, List<BackupRange> Ranges, List<BackupFile> Files)
+    string? Key, ulong LeaseNumber, List<BackupRange> Ranges, List<BackupFile> Files) : IManifest
 {
     public const int CurrentFormat = 1;
+    public const string LeasesName = "leases.jsonl.gz";
+    public const string UsersName = "users.gz";
 
     [JsonIgnore]
     public long Keys => Files.Where(file => file.Range != 0).Sum(file => file.Keys);
@@ -36,17 +39,29 @@ internal sealed record BackupRange(ulong Range, string Keyspace, ulong Revision,
 
 /// <summary>A file of the backup.</summary>
 /// <param name="Name">Within the backup's folder.</param>
-/// <param name="Range">Whose keys it has; 0: it has leases.</param>
+/// <param name="Range">Whose keys it has; 0: it has leases, users, or writes of all ranges.</param>
 /// <param name="Keys">How many, or how many leases.</param>
 /// <param name="Bytes">Its length.</param>
 /// <param name="Sha256">Of its bytes, hexadecimal.</param>
 internal sealed record BackupFile(string Name, ulong Range, long Keys, long Bytes, string Sha256);
 
-/// <summary>A lease and what was left of it.</summary>
-internal sealed record BackupLease(string Lease, long TtlMs, long RemainingMs);
+/// <summary>A lease and what was left of it when it was asked for.</summary>
+internal sealed record BackupLease(string Lease, long TtlMs, long RemainingMs, DateTimeOffset At)
+{
+    /// <summary>What was left at a moment at which it lived. One that outlived its time was kept alive.</summary>
+    public TimeSpan LeftAt(DateTimeOffset moment)
+    {
+        var left = RemainingMs + (long)(At - moment).TotalMilliseconds;
+        return TimeSpan.FromMilliseconds(left < -LateMs ? TtlMs : Math.Clamp(left, 0, TtlMs));
+    }
+
+    /// <summary>So late a lease may end that nobody keeps alive: an election, and clocks that differ.</summary>
+    private const long LateMs = 2000;
+}
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(BackupManifest))]
 [JsonSerializable(typeof(BackupLease))]
+[JsonSerializable(typeof(LogSegment))]
 internal sealed partial class BackupJson : JsonSerializerContext;

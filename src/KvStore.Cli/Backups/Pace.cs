@@ -20,7 +20,7 @@ internal sealed class Pace(TimeProvider time, long bytesTotal, long bytesPerSeco
     {
         _bytes += bytes;
         var elapsed = time.GetElapsedTime(_started);
-        if (elapsed - _told >= TellEvery)
+        if (elapsed - _told >= TellEvery && _bytes > 0)
         {
             _told = elapsed;
             tell(Describe(elapsed));

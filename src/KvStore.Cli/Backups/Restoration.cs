@@ -6,157 +6,141 @@ using KvStore.Client.Leases;
 namespace KvStore.Cli.Backups;
 
 /// <summary>
-/// Puts the keys of a backup into a cluster. Where it puts them has to be empty, unless the same restore was begun
-/// there before: a key in the keyspace "system" says so while it goes on.
+/// Puts the keys of a backup into a cluster. It reads from the newest segment back to the full backup and takes the
+/// first word on each key: so each is written once, nobody sees an older value, and a second run does no harm.
 /// </summary>
-internal sealed class Restoration(KvClient client, BackupFolder folder, BackupManifest manifest, BackupKey? key,
-    RestoreTarget target, TimeProvider time)
+internal sealed class Restoration
 {
-    /// <summary>
-    /// Revisions that the old cluster may have given out since the backup, if the clock says nothing better.
-    /// </summary>
-    private const ulong RevisionGap = 1UL << 32;
+    /// <summary>For a lease that lived at the moment, and had ended before the backup could ask for it.</summary>
+    private static readonly TimeSpan UnknownLeaseTime = TimeSpan.FromMinutes(1);
 
-    private readonly BackupFileReader _files = new(folder, key);
+    private readonly IBackupCluster _cluster;
+    private readonly RestoreTarget _target;
+    private readonly TimeProvider _time;
+    private readonly RestorePlace _place;
+    private readonly EntryWriter _writer;
+    /// <summary>Keys of the target that a segment has written or deleted.</summary>
+    private readonly HashSet<(string Keyspace, KvBytes Key)> _decided = [];
     private readonly Dictionary<string, BackupLease> _leases = [];
     private readonly Dictionary<string, KvLeaseId> _granted = [];
+    /// <summary>Null: that of a full backup alone, which is another one for each range.</summary>
+    private DateTimeOffset? _moment;
 
-    private IKvOperations Marks => client.Keyspace("system");
-
-    /// <summary>The key that says that a restore into this place goes on.</summary>
-    private string Mark => target.IsWhole ? "restore" : $"restore/{target.Into}/{Convert.ToHexStringLower(target.As.Span)}";
+    public Restoration(IBackupCluster cluster, RestoreTarget target, TimeProvider time)
+    {
+        (_cluster, _target, _time) = (cluster, target, time);
+        _place = new RestorePlace(cluster, target, time);
+        _writer = new EntryWriter(PutAsync);
+    }
 
     /// <returns>How many keys were restored.</returns>
-    /// <exception cref="CommandException">A file is damaged, or there are keys where the backup's are to go: nothing was
-    /// changed.</exception>
-    public async Task<long> RunAsync(Action<string> tell, CancellationToken cancellationToken)
+    /// <exception cref="CommandException">There are keys where the backup's are to go: nothing was changed.</exception>
+    public async Task<long> RunAsync(RestoreSource source, Action<string> tell, CancellationToken cancellationToken)
     {
-        foreach (var file in manifest.Files) await _files.CheckAsync(file, cancellationToken).ConfigureAwait(false);
-        await BeginAsync(tell, cancellationToken).ConfigureAwait(false);
-        await ReadLeasesAsync(cancellationToken).ConfigureAwait(false);
-        var writer = new EntryWriter(client, OptionsOf);
-        var ranges = manifest.Ranges.ToDictionary(range => range.Range, range => range.Keyspace);
-        var files =
-            manifest.Files.Where(file => file.Range != 0
-                && (target.IsWhole || ranges[file.Range] == target.Keyspace)).ToList();
-        var pace = new Pace(time, files.Sum(file => file.Bytes), bytesPerSecondMax: 0, tell);
+        source = await _place.BeginAsync(source, tell, cancellationToken).ConfigureAwait(false);
+        _moment = source.At is { } at
+            ? DateTimeOffset.FromUnixTimeSeconds(at) : source.Segments.LastOrDefault()?.Written;
+        if (source is { At: null, Segments: [.., var last] })
+            tell($"restoring all that is saved: every write before {Moments.Show(last.Until)}");
+        var isDone = false;
+        try
+        {
+            await RestoreAsync(source, tell, cancellationToken).ConfigureAwait(false);
+            await _place.EndAsync(cancellationToken).ConfigureAwait(false);
+            isDone = true;
+            return _writer.Written;
+        }
+        finally
+        {
+            if (!isDone) tell($"the restore is not finished after {_writer.Written} keys; the same command goes on");
+        }
+    }
+
+    private async Task RestoreAsync(RestoreSource source, Action<string> tell, CancellationToken cancellationToken)
+    {
+        var keyspaces = source.Full.Ranges.ToDictionary(range => range.Range, range => range.Keyspace);
+        var files = source.Full.Files.FindAll(file => file.Range != 0 && _target.Takes(keyspaces[file.Range]));
+        var bytes = files.Sum(file => file.Bytes) + source.Segments.Sum(segment => segment.File.Bytes);
+        var pace = new Pace(_time, bytes, bytesPerSecondMax: 0, tell);
+        var reader = new BackupFileReader(source.Folder, source.Key);
+        if (source.Full.Files.Find(file => file.Name == BackupManifest.LeasesName) is { } leases)
+            ReadLeases(await reader.OpenAsync(leases, cancellationToken).ConfigureAwait(false));
+        foreach (var segment in Enumerable.Reverse(source.Segments))
+        {
+            var lines = await source.ReadAsync(segment, cancellationToken).ConfigureAwait(false);
+            lines.Leases.ForEach(Learn);
+            var writes =
+                lines.Writes.Where(write => _target.Takes(write.Key.Keyspace)
+                    && _target.NameOf(write.Key.Key) is not null && _decided.Add(write.Key) && write.Value.Version > 0);
+            await WriteAsync(writes.Select(write => write.Value).ToAsyncEnumerable(),
+                source.Log!.Files.PathOf(segment.File.Name), cancellationToken).ConfigureAwait(false);
+            await pace.DoneAsync(segment.File.Bytes, cancellationToken).ConfigureAwait(false);
+        }
         foreach (var file in files)
         {
-            var keyspace = target.Into ?? ranges[file.Range];
-            try
-            {
-                await RestoreAsync(file, keyspace, writer, cancellationToken).ConfigureAwait(false);
-            }
-            catch (CommandException e)
-            {
-                throw new CommandException(e.Code, $"{folder.PathOf(file.Name)}: {e.Message}");
-            }
+            var keyspace = keyspaces[file.Range];
+            await using var text = await reader.OpenAsync(file, cancellationToken).ConfigureAwait(false);
+            var entries = new EntryReader(text, KeyEncoding.Utf8).ReadAsync(cancellationToken)
+                .Where(entry => !_decided.Contains((keyspace, entry.Key)))
+                // Its lease ended while the backup was taken, and so did the key. A log says that itself.
+                .Where(entry => entry.Lease is null || _moment is not null || _leases.ContainsKey(entry.Lease))
+                .Select(entry => entry with { Keyspace = keyspace });
+            await WriteAsync(entries, source.Folder.PathOf(file.Name), cancellationToken).ConfigureAwait(false);
             await pace.DoneAsync(file.Bytes, cancellationToken).ConfigureAwait(false);
         }
-        await Marks.DeleteAsync(Mark, cancellationToken).ConfigureAwait(false);
-        return writer.Written;
     }
 
-    private async Task BeginAsync(Action<string> tell, CancellationToken cancellationToken)
+    private void ReadLeases(Stream content)
     {
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        RequirePlace(map);
-        var what = $"{manifest.ClusterId} {folder.Name} {target.Keyspace} {Convert.ToHexStringLower(target.Prefix.Span)}";
-        if (await Marks.GetStringAsync(Mark, cancellationToken).ConfigureAwait(false) is { } begun)
-        {
-            if (begun != what)
-                throw new CommandException(ExitCode.Error,
-                    $"the restore of another backup was begun here and not finished ({begun}): run that again, or "
-                    + $"delete its keys and then kvctl del --keyspace system {Mark}");
-            tell("going on with a restore that was begun before");
-            return;
-        }
-        await RequireEmptyAsync(map, cancellationToken).ConfigureAwait(false);
-        if (target.IsWhole)
-        {
-            var now = (ulong)(time.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMicroseconds;
-            var number = Math.Max(now, manifest.Ranges.Max(range => range.Revision) + RevisionGap);
-            await client.Cluster.StartAboveAsync(number, LeaseNumbers.After(manifest.LeaseNumber), cancellationToken)
-                .ConfigureAwait(false);
-        }
-        await Marks.PutAsync(Mark, what, cancellationToken).ConfigureAwait(false);
+        using var text = new StreamReader(content);
+        while (text.ReadLine() is { } line)
+            Learn(JsonSerializer.Deserialize(line, BackupJson.Default.BackupLease)!);
     }
 
-    private void RequirePlace(KvClusterMap map)
+    private void Learn(BackupLease lease)
     {
-        const int Restoring = 2;
-        if (map.ClusterVersion < Restoring)
-            throw new CommandException(ExitCode.Error,
-                $"the cluster has version {map.ClusterVersion}; backups are restored from version {Restoring} on: "
-                + "kvctl cluster upgrade");
-        if (target.IsWhole && map.ClusterId == manifest.ClusterId)
-            throw new CommandException(ExitCode.Error,
-                "the backup is of this very cluster, or of one with the same id, whose nodes could join this one: found "
-                + "the new cluster with another Token; or restore a part beside what is there, with --prefix");
-        var needed = target.IsWhole ? manifest.Keyspaces : [target.Into!];
-        if (needed.FirstOrDefault(name => map.Ranges.All(place => place.Keyspace != name)) is { } missing)
-            throw new CommandException(ExitCode.NotFound, $"there is no keyspace '{missing}'");
-        if (!target.IsWhole && !manifest.Keyspaces.Contains(target.Keyspace))
-            throw new CommandException(ExitCode.NotFound, $"{folder.Path} has no keyspace '{target.Keyspace}'");
+        if (!_leases.TryGetValue(lease.Lease, out var known) || known.At < lease.At) _leases[lease.Lease] = lease;
     }
 
-    private async Task RequireEmptyAsync(KvClusterMap map, CancellationToken cancellationToken)
+    private async Task WriteAsync(IAsyncEnumerable<EntryLine> entries, string path, CancellationToken cancellationToken)
     {
-        var place = KvRange.Prefix(target.As);
-        foreach (var name in target.IsWhole ? map.Ranges.Select(range => range.Keyspace).Distinct() : [target.Into!])
+        try
         {
-            var there = await client.Keyspace(name).CountAsync(place, cancellationToken).ConfigureAwait(false);
-            if (there == 0) continue;
-            throw new CommandException(ExitCode.Error,
-                target.IsWhole
-                    ? $"the cluster is not empty: keyspace '{name}' has {there} keys; --prefix restores a part beside them"
-                    : $"keyspace '{name}' has {there} keys that begin with '{target.As}': take another --as");
-        }
-    }
-
-    private async Task ReadLeasesAsync(CancellationToken cancellationToken)
-    {
-        foreach (var file in manifest.Files.Where(file => file.Range == 0))
-        {
-            using var text = new StreamReader(await _files.OpenAsync(file, cancellationToken).ConfigureAwait(false));
-            while (await text.ReadLineAsync(cancellationToken).ConfigureAwait(false) is { } line)
+            await foreach (var entry in entries.ConfigureAwait(false))
             {
-                var lease = JsonSerializer.Deserialize(line, BackupJson.Default.BackupLease)!;
-                _leases[lease.Lease] = lease;
+                var keyspace = _target.Into ?? entry.Keyspace!;
+                if (_target.NameOf(entry.Key) is not { } name || _place.IsMark(keyspace, name)) continue;
+                if (entry.Lease is { } lease && !_granted.ContainsKey(lease))
+                    _granted[lease] = await _cluster.GrantAsync(TimeLeft(lease), keyspace, name, cancellationToken)
+                        .ConfigureAwait(false);
+                await _writer.AddAsync(entry with { Keyspace = keyspace, Key = name }, cancellationToken)
+                    .ConfigureAwait(false);
             }
+            await _writer.FlushAsync(cancellationToken).ConfigureAwait(false);
         }
-    }
-
-    private async Task RestoreAsync(BackupFile file, string keyspace, EntryWriter writer,
-        CancellationToken cancellationToken)
-    {
-        await using var text = await _files.OpenAsync(file, cancellationToken).ConfigureAwait(false);
-        await foreach (var entry in new EntryReader(text, KeyEncoding.Utf8).ReadAsync(cancellationToken)
-            .ConfigureAwait(false))
+        catch (CommandException e)
         {
-            if (target.NameOf(entry.Key) is not { } name) continue;
-            // Its lease ended while the backup was taken, and so did the key.
-            if (entry.Lease is { } lease && !_leases.ContainsKey(lease)) continue;
-            if (entry.Lease is not null)
-                await GrantAsync(entry.Lease, keyspace, name, cancellationToken).ConfigureAwait(false);
-            await writer.AddAsync(entry with { Keyspace = keyspace, Key = name }, cancellationToken)
-                .ConfigureAwait(false);
+            throw new CommandException(e.Code, $"{path}: {e.Message}");
         }
-        await writer.FlushAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Gives a lease of the backup a new one in its place, for the time that was left of it.</summary>
-    private async Task GrantAsync(string lease, string keyspace, KvBytes near, CancellationToken cancellationToken)
+    private TimeSpan TimeLeft(string lease)
     {
-        if (_granted.ContainsKey(lease)) return;
-        var left = TimeSpan.FromMilliseconds(_leases[lease].RemainingMs);
-        _granted[lease] =
-            await client.Leases.GrantUnattendedAsync(left > KvLeases.TimeToLiveMin ? left : KvLeases.TimeToLiveMin,
-                new KvLeaseOptions { Keyspace = keyspace, NearKey = near }, cancellationToken).ConfigureAwait(false);
+        var left = _leases.TryGetValue(lease, out var known) ? known.LeftAt(_moment ?? known.At) : UnknownLeaseTime;
+        return left > KvLeases.TimeToLiveMin ? left : KvLeases.TimeToLiveMin;
     }
 
-    private KvWriteOptions OptionsOf(EntryLine entry) => new()
+    private async Task PutAsync(EntryLine entry, CancellationToken cancellationToken)
     {
-        Version = entry.Version, Lease = entry.Lease is null ? KvLeaseId.None : _granted[entry.Lease],
-    };
+        var lease = entry.Lease is null ? KvLeaseId.None : _granted[entry.Lease];
+        try
+        {
+            await _cluster.PutAsync(entry.Keyspace!, entry.Key, entry.Value,
+                new KvWriteOptions { Version = entry.Version, Lease = lease }, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvLeaseNotFoundException)
+        {
+            // What was left of its lease has passed during the restore: the key has ended with it.
+        }
+    }
 }

@@ -14,6 +14,8 @@ internal sealed record RestoreTarget(string? Keyspace, KvBytes Prefix, string? I
 
     public bool IsWhole => Keyspace is null;
 
+    public bool Takes(string keyspace) => IsWhole || keyspace == Keyspace;
+
     /// <summary>The key's new name; null: it is left out.</summary>
     public KvBytes? NameOf(KvBytes key)
     {

@@ -1,7 +1,7 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text;
 using KvStore.Cli.Backups;
+using KvStore.Cli.Backups.Logs;
 using KvStore.Cli.Backups.Storage;
 using KvStore.Cli.Output;
 
@@ -15,12 +15,17 @@ internal static class BackupCommand
     {
         var command = CommandBuilder.New("backup", "Takes and looks at backups.", "kvctl backup list .");
         command.Add(Create(builder));
+        command.Add(BackupRunCommand.Run(builder));
+        command.Add(BackupRunCommand.Stop(builder));
         command.Add(List(builder));
         command.Add(
-            OnOne(builder, "show", "Shows what a backup holds: each range, and the moment that it is of.", ShowAsync));
+            OnOne(builder, "show",
+                "Shows the moments that `backup run` has covered; of one backup, each range and the moment it is of.",
+                ShowAsync));
         command.Add(
-            OnOne(builder, "verify", "Reads all files of a backup and tells the first that is not what was written.",
-                VerifyAsync));
+            OnOne(builder, "verify",
+                "Reads all files of a backup, and all that `backup run` has saved, and tells the first that is not "
+                + "what was written.", VerifyAsync));
         command.Add(Prune(builder));
         return command;
     }
@@ -36,33 +41,47 @@ internal static class BackupCommand
     internal static byte[]? ReadKey(ParseResult parsed, Option<string?> keyFile) =>
         parsed.GetValue(keyFile) is { } path ? BackupKey.ReadFile(path) : null;
 
+    internal static Option<string?> Keyspaces() => new("--keyspaces")
+    {
+        Description = "Only these, separated by commas; default: all", HelpName = "NAMES",
+    };
+
+    internal static string[]? ReadKeyspaces(ParseResult parsed, Option<string?> keyspaces) =>
+        parsed.GetValue(keyspaces)?.Split(',', StringSplitOptions.TrimEntries);
+
+    internal static Option<int> Rate() => new("--rate")
+    {
+        Description = "Read a full backup with at most N MiB a second; 0: as fast as it goes", HelpName = "N",
+    };
+
+    internal static long ReadRate(ParseResult parsed, Option<int> rate) => parsed.GetValue(rate) is >= 0 and var most
+        ? (long)most << 20 : throw new CommandException(ExitCode.Usage, "--rate must not be negative");
+
+    internal static TimeSpan? ReadAge(ParseResult parsed, Option<string?> option) =>
+        parsed.GetValue(option) is { } text ? Durations.Parse(text, option.Name, TimeSpan.FromDays(36_500)) : null;
+
+    /// <summary>Takes lines for the user, from any thread.</summary>
+    internal static Action<string> Teller(CommandContext context)
+    {
+        var error = TextWriter.Synchronized(context.Console.Error);
+        return line => error.WriteLine($"kvctl: {line}");
+    }
+
     private static Command Create(CommandBuilder builder)
     {
         var directory = Directory("Where backups are kept: it gets a folder of its own there");
-        var keyspaces = new Option<string?>("--keyspaces")
-        {
-            Description = "Only these, separated by commas; default: all", HelpName = "NAMES",
-        };
-        var rate = new Option<int>("--rate")
-        {
-            Description = "Read at most N MiB a second; 0: as fast as it goes", HelpName = "N",
-        };
+        var (keyspaces, rate) = (Keyspaces(), Rate());
         var keyFile = KeyFile();
         var command =
             CommandBuilder.New("create",
-                "Saves all keys, and leases with their remaining time, while the cluster works, and prints the "
+                "Saves all keys, leases with their remaining time, and users while the cluster works, and prints the "
                 + "backup's name. Each range is as it was at one moment. A backup that was stopped less than an hour "
                 + "ago is gone on with.", "kvctl backup create backups");
         command.Add(directory);
         foreach (var option in (Option[])[keyspaces, rate, keyFile]) command.Add(option);
-        command.Validators.Add(result =>
-        {
-            if (result.GetValue(rate) < 0) result.AddError("--rate must not be negative");
-        });
         return builder.Runs(command, (parsed, context, token) => CreateAsync(
-            new CreateOptions(parsed.GetValue(directory)!,
-                parsed.GetValue(keyspaces)?.Split(',', StringSplitOptions.TrimEntries),
-                (long)parsed.GetValue(rate) << 20, ReadKey(parsed, keyFile)), context, token));
+            new CreateOptions(parsed.GetValue(directory)!, ReadKeyspaces(parsed, keyspaces), ReadRate(parsed, rate),
+                ReadKey(parsed, keyFile)), context, token));
     }
 
     private static Command List(CommandBuilder builder)
@@ -79,26 +98,27 @@ internal static class BackupCommand
     private static Command Prune(CommandBuilder builder)
     {
         var directory = Directory("Where backups are kept");
-        var keep = new Option<int>("--keep")
+        var keep = new Option<int?>("--keep")
         {
-            Description = "How many whole backups stay: the newest", HelpName = "N", Required = true,
+            Description = "How many whole backups stay at least: the newest", HelpName = "N",
+        };
+        var keepFor = new Option<string?>("--keep-for")
+        {
+            Description = "What is needed to go back so far stays, like 7d", HelpName = "TIME",
         };
         var command =
             CommandBuilder.New("prune",
-                "Removes the oldest backups, and what was begun before them and never finished. Prints their names.",
-                "kvctl backup create backups && kvctl backup prune backups --keep 7");
+                "Removes the oldest backups, and the log that only they needed, but no moment that `backup run` has "
+                + "promised. Prints their names.", "kvctl backup create backups && kvctl backup prune backups --keep 7");
         command.Add(directory);
         command.Add(keep);
-        command.Validators.Add(result =>
-        {
-            if (result.GetValue(keep) < 1) result.AddError("--keep must be at least 1");
-        });
+        command.Add(keepFor);
         return builder.Runs(command, (parsed, context, token) =>
-            PruneAsync(parsed.GetValue(directory)!, parsed.GetValue(keep), context, token));
+            PruneAsync(parsed.GetValue(directory)!, parsed.GetValue(keep), ReadAge(parsed, keepFor), context, token));
     }
 
     private static Command OnOne(CommandBuilder builder, string name, string does,
-        Func<BackupFolder, byte[]?, CommandContext, CancellationToken, Task<ExitCode>> run)
+        Func<IBackupStorage, byte[]?, CommandContext, CancellationToken, Task<ExitCode>> run)
     {
         var directory = Directory("A backup's own folder, or where backups are kept: then the newest one");
         var keyFile = KeyFile();
@@ -108,8 +128,7 @@ internal static class BackupCommand
         return builder.Runs(command, async (parsed, context, token) =>
         {
             using var storage = BackupStorage.At(parsed.GetValue(directory)!, context.Console);
-            var folder = await BackupFolder.FindAsync(storage, token).ConfigureAwait(false);
-            return await run(folder, ReadKey(parsed, keyFile), context, token).ConfigureAwait(false);
+            return await run(storage, ReadKey(parsed, keyFile), context, token).ConfigureAwait(false);
         });
     }
 
@@ -122,16 +141,16 @@ internal static class BackupCommand
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         await using var start =
             await BackupStart.InAsync(storage, map, options.Keyspaces, options.Key, DateTimeOffset.UtcNow,
-                cancellationToken).ConfigureAwait(false);
+                notBefore: default, cancellationToken).ConfigureAwait(false);
         var folder = start.Folder;
         if (start.Manifest.Files.Count > 0) context.Console.Error.WriteLine($"kvctl: going on with {folder.Path}");
         BackupManifest? done = null;
         try
         {
             done =
-                await new BackupCreation(client, folder, start.Manifest, start.Key, TimeProvider.System).RunAsync(
-                    options.BytesPerSecondMax, line => context.Console.Error.WriteLine($"kvctl: {line}"),
-                    cancellationToken).ConfigureAwait(false);
+                await new BackupCreation(new ConnectedCluster(client), folder, start.Manifest, start.Key,
+                    TimeProvider.System).RunAsync(options.BytesPerSecondMax, Teller(context), cancellationToken)
+                    .ConfigureAwait(false);
             context.Print(Describe(folder, done));
             return ExitCode.Ok;
         }
@@ -156,34 +175,44 @@ internal static class BackupCommand
         return ExitCode.Ok;
     }
 
-    internal static async Task<ExitCode> PruneAsync(string place, int keep, CommandContext context,
+    private static async Task<ExitCode> PruneAsync(string place, int? keep, TimeSpan? keepFor, CommandContext context,
         CancellationToken cancellationToken)
     {
+        if (keep < 1) throw new CommandException(ExitCode.Usage, "--keep must be at least 1");
+        if (keep is null && keepFor is null)
+            throw new CommandException(ExitCode.Usage, "say what stays: --keep, --keep-for, or both");
         using var storage = BackupStorage.At(place, context.Console);
-        var backups = await BackupFolder.InAsync(storage, cancellationToken).ConfigureAwait(false);
-        var whole = new List<BackupFolder>();
-        foreach (var folder in backups)
-            if (await folder.IsWholeAsync(cancellationToken).ConfigureAwait(false)) whole.Add(folder);
-        var first = whole.SkipLast(keep - 1).LastOrDefault();
-        var old = backups.TakeWhile(folder => folder != first && first is not null).ToList();
-        foreach (var folder in old) await folder.DeleteAsync(cancellationToken).ConfigureAwait(false);
+        var removed =
+            await new Pruning(storage, DateTimeOffset.UtcNow, Teller(context))
+                .RunAsync(keep ?? 1, keepFor ?? TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
         context.Print(
             new CommandResult
             {
-                Columns = ["removed"], Rows = [.. old.Select(folder => new object?[] { folder.Name })], IsList = true,
-                Text = Encoding.UTF8.GetBytes(string.Concat(old.Select(folder => folder.Name + "\n"))),
+                Columns = ["removed"], Rows = [.. removed.Select(name => new object?[] { name })], IsList = true,
+                Text = Encoding.UTF8.GetBytes(string.Concat(removed.Select(name => name + "\n"))),
             });
         return ExitCode.Ok;
     }
 
-    internal static async Task<ExitCode> ShowAsync(BackupFolder folder, byte[]? key, CommandContext context,
+    private static async Task<ExitCode> ShowAsync(IBackupStorage storage, byte[]? key, CommandContext context,
         CancellationToken cancellationToken)
     {
+        var folder = await BackupFolder.FindAsync(storage, cancellationToken).ConfigureAwait(false);
         var manifest = await folder.ReadManifestAsync(key, cancellationToken).ConfigureAwait(false);
+        if (await CoveredSpan.InAsync(storage, cancellationToken).ConfigureAwait(false) is { Count: > 0 } spans)
+        {
+            context.Print(CommandResult.List(["from", "until", "keyspaces", "name"],
+                CoveredSpan.Longest(spans).Select(span => new object?[]
+            {
+                Moments.Show(span.From), Moments.Show(span.Until), string.Join(',', span.Full.Keyspaces),
+                span.Last.Name,
+            })));
+            return ExitCode.Ok;
+        }
         context.Print(CommandResult.List(["keyspace", "range", "at", "revision", "keys", "bytes"],
             manifest.Ranges.Select(range => new object?[]
         {
-            range.Keyspace, range.Range, Show(range.At), range.Revision, Sum(range, file => file.Keys),
+            range.Keyspace, range.Range, Moments.Show(range.At), range.Revision, Sum(range, file => file.Keys),
             Sum(range, file => file.Bytes),
         })));
         return ExitCode.Ok;
@@ -192,12 +221,10 @@ internal static class BackupCommand
             manifest.Files.Where(file => file.Range == range.Range).Sum(count);
     }
 
-    internal static async Task<ExitCode> VerifyAsync(BackupFolder folder, byte[]? key, CommandContext context,
+    private static async Task<ExitCode> VerifyAsync(IBackupStorage storage, byte[]? key, CommandContext context,
         CancellationToken cancellationToken)
     {
-        var manifest = await folder.ReadManifestAsync(key, cancellationToken).ConfigureAwait(false);
-        var files = new BackupFileReader(folder, null);
-        foreach (var file in manifest.Files) await files.CheckAsync(file, cancellationToken).ConfigureAwait(false);
+        var (folder, manifest) = await Verification.RunAsync(storage, key, cancellationToken).ConfigureAwait(false);
         context.Print(Describe(folder, manifest));
         return ExitCode.Ok;
     }
@@ -211,10 +238,7 @@ internal static class BackupCommand
     private static object?[] Row(BackupFolder folder, BackupManifest manifest) =>
     [
         folder.Name, manifest.Finished is null ? "unfinished" : manifest.Key is null ? "whole" : "whole, encrypted",
-        Show(manifest.Started), manifest.Finished is { } at ? Show(at) : "-", manifest.Keys, manifest.Bytes,
-        string.Join(',', manifest.Keyspaces),
+        Moments.Show(manifest.Started), manifest.Finished is { } at ? Moments.Show(at) : "-", manifest.Keys,
+        manifest.Bytes, string.Join(',', manifest.Keyspaces),
     ];
-
-    private static string Show(DateTimeOffset time) =>
-        time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 }

@@ -23,7 +23,11 @@ internal static class ImportCommand
         var reader = new EntryReader(context.Console.Input, context.Keys);
         await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Session)
             .ConfigureAwait(false);
-        var writer = new EntryWriter(client, _ => null);
+        var writer = new EntryWriter(async (entry, token) =>
+        {
+            IKvOperations keys = entry.Keyspace is { } name ? client.Keyspace(name) : client;
+            await keys.PutAsync(entry.Key, entry.Value, null, token).ConfigureAwait(false);
+        });
         try
         {
             try

@@ -1,5 +1,3 @@
-using System.Buffers;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using KvStore.Cli.Output;
 using KvStore.Client;
@@ -10,38 +8,28 @@ namespace KvStore.Cli.Exchange;
 /// Writes keys for <see cref="EntryLine"/> to read. Bytes that are no UTF-8 become base64 under the field's name with
 /// `_base64`.
 /// </summary>
-internal sealed class EntryLineWriter : IDisposable
+internal sealed class EntryLineWriter(Stream output, KeyEncoding keys) : IDisposable
 {
-    /// <summary>A JSON writer flushes its stream with each line, which would end a compressed block there.</summary>
-    private readonly ArrayBufferWriter<byte> _line = new();
-    private readonly Utf8JsonWriter _json;
-    private readonly Stream _output;
-    private readonly KeyEncoding _keys;
-
-    public EntryLineWriter(Stream output, KeyEncoding keys)
-    {
-        (_output, _keys) = (output, keys);
-        _json = new(_line, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
-    }
+    private readonly JsonLines _lines = new(output);
 
     /// <param name="keyspace">Null: it is not named.</param>
     /// <param name="entry">The key.</param>
     /// <param name="version">How often it was written; 0: not told.</param>
     public void Write(string? keyspace, KvEntry entry, ulong version = 0)
     {
-        _json.WriteStartObject();
-        if (keyspace is not null) _json.WriteString("keyspace", keyspace);
-        JsonPrinter.WriteBytes(_json, "key", _keys.Write(entry.Key).Span);
-        JsonPrinter.WriteBytes(_json, "value", entry.Value.Span);
-        if (version != 0) _json.WriteNumber("version", version);
-        if (!entry.Lease.IsNone) _json.WriteString("lease", entry.Lease.ToString());
-        _json.WriteEndObject();
-        _json.Flush();
-        _json.Reset();
-        _line.Write("\n"u8);
-        _output.Write(_line.WrittenSpan);
-        _line.ResetWrittenCount();
+        var json = _lines.Begin();
+        if (keyspace is not null) json.WriteString("keyspace", keyspace);
+        WriteFields(json, entry with { Key = keys.Write(entry.Key), Version = version });
+        _lines.End();
     }
 
-    public void Dispose() => _json.Dispose();
+    public static void WriteFields(Utf8JsonWriter json, KvEntry entry)
+    {
+        JsonPrinter.WriteBytes(json, "key", entry.Key.Span);
+        JsonPrinter.WriteBytes(json, "value", entry.Value.Span);
+        if (entry.Version != 0) json.WriteNumber("version", entry.Version);
+        if (!entry.Lease.IsNone) json.WriteString("lease", entry.Lease.ToString());
+    }
+
+    public void Dispose() => _lines.Dispose();
 }

@@ -3,9 +3,8 @@ using KvStore.Client;
 namespace KvStore.Cli.Exchange;
 
 /// <summary>Puts keys, many at once. Of two lines with the same key the later one counts.</summary>
-/// <param name="client">Whom they are put to.</param>
-/// <param name="options">How a key is put.</param>
-internal sealed class EntryWriter(IKvClient client, Func<EntryLine, KvWriteOptions?> options)
+/// <param name="putOne">Puts one.</param>
+internal sealed class EntryWriter(Func<EntryLine, CancellationToken, Task> putOne)
 {
     private const int TogetherMax = 4096;
     private const long BytesTogetherMax = 8 << 20;
@@ -42,10 +41,9 @@ internal sealed class EntryWriter(IKvClient client, Func<EntryLine, KvWriteOptio
 
     private async Task PutAsync(EntryLine entry, CancellationToken cancellationToken)
     {
-        IKvOperations keys = entry.Keyspace is { } name ? client.Keyspace(name) : client;
         try
         {
-            await keys.PutAsync(entry.Key, entry.Value, options(entry), cancellationToken).ConfigureAwait(false);
+            await putOne(entry, cancellationToken).ConfigureAwait(false);
         }
         catch (KvException e)
         {

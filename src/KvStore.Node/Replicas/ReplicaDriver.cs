@@ -49,8 +49,7 @@ internal sealed class ReplicaDriver
         _clock = clock;
         _times = new GroupTimes(raft, clock);
         _services = services;
-        _proposals = new ProposalQueue(replica, services.PayloadWriter, services.Options.EntryBytesMax,
-            services.WallClock);
+        _proposals = new(replica, services.PayloadWriter, services.Options.EntryBytesMax, services.WallClock);
         _reads = new ReadRounds(replica, services.Random.Next(), services.Options);
         _versions = new KnownVersions(services.Options.Id);
         _duties = new LeaderDuties(replica, services, _versions);

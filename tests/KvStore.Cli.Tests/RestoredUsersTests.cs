@@ -1,0 +1,100 @@
+using KvStore.Cli.Backups;
+using KvStore.Cli.Backups.Logs;
+using KvStore.Cli.Backups.Storage;
+using KvStore.Client;
+using KvStore.Client.Users;
+using KvStore.Server.Configuration;
+using KvStore.Server.Tests.EndToEnd;
+using KvStore.Server.Tests.Tls;
+
+namespace KvStore.Cli.Tests;
+
+/// <summary>A cluster with users, saved by one who may do nothing else.</summary>
+public sealed class RestoredUsersTests(SingleNode plain) : IClassFixture<SingleNode>, IAsyncLifetime, IDisposable
+{
+    private readonly string _backups = Directory.CreateTempSubdirectory("kvstore-users-").FullName;
+    private readonly TestAuthority _authority = new();
+    private readonly SingleNode _old = new(), _new = new();
+
+    public async Task InitializeAsync()
+    {
+        foreach (var node in (SingleNode[])[_old, _new])
+        {
+            node.Options = _authority.Secure(node.Options, TlsMode.Required);
+            await node.InitializeAsync();
+        }
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _old.DisposeAsync();
+        await _new.DisposeAsync();
+    }
+
+    public void Dispose()
+    {
+        _authority.Dispose();
+        Directory.Delete(_backups, recursive: true);
+    }
+
+    [Fact]
+    public async Task They_come_back_with_their_rights_or_it_is_said_why_not()
+    {
+        var (root, late) = (_authority.MakeClient("root"), _authority.MakeClient("late"));
+        await SaveAsync(root);
+        var file = Directory.GetFiles(_backups, BackupManifest.UsersName, SearchOption.AllDirectories).Single();
+        var bytes = await File.ReadAllBytesAsync(file);
+        foreach (var damaged in (byte[][])[bytes[..^1], [.. bytes[..^1], (byte)(bytes[^1] ^ 1)]])
+        {
+            await File.WriteAllBytesAsync(file, damaged);
+            Assert.StartsWith($"kvctl: {file} is damaged", (await RunAsync(_new, root, "restore", _backups)).Error,
+                StringComparison.Ordinal);
+        }
+        await File.WriteAllBytesAsync(file, bytes);
+
+        // The full backup alone, and then the user whom only the log has.
+        Assert.Equal("1\n", (await RunAsync(_new, root, "restore", Path.GetDirectoryName(file)!)).Output);
+        Assert.Equal(8, (await RunAsync(_new, late, "get", "app/1")).ExitCode);
+        Assert.Equal(0, (await RunAsync(_new, root, "restore", _backups, "--users", "only")).ExitCode);
+        Assert.Equal("1\n", (await RunAsync(_new, late, "get", "app/1")).Output);
+        Assert.Equal(8, (await RunAsync(_new, late, "get", "other")).ExitCode);
+        Assert.Equal(8, (await RunAsync(_old, late, "backup", "stop", _backups)).ExitCode);
+
+        var open = await CliRun.OfAsync(["restore", _backups], plain.Endpoint);
+        Assert.Contains("all keys are restored, but not the users", open.Error, StringComparison.Ordinal);
+        Assert.Equal(1, open.ExitCode);
+    }
+
+    private async Task SaveAsync(string administrator)
+    {
+        await using var root = Connect(administrator);
+        await root.Users.InitializeAsync("root");
+        await root.Roles.AddAsync("saver");
+        await root.Roles.GrantAsync("saver", KvAdmin.Backups);
+        await root.Users.AddAsync("saver", roles: ["saver"]);
+        var certificate = _authority.MakeClient("saver");
+        await using var saver = Connect(certificate);
+        using var storage = new DirectoryStorage(_backups);
+        var (cluster, options) = (new ConnectedCluster(saver), new RunOptions(null, null, default, default, null, 0));
+        var start = await LogStart.InAsync(storage, cluster, options, TimeProvider.System, Assert.Fail, default);
+        var lease = await root.Leases.GrantUnattendedAsync(TimeSpan.FromHours(1));
+        await root.PutAsync("app/1", "1", new KvWriteOptions { Lease = lease });
+        var created = await RunAsync(_old, certificate, "backup", "create", _backups);
+        Assert.True(created.ExitCode == 0, created.Error);
+        await root.Roles.AddAsync("app");
+        await root.Roles.GrantAsync("app", new KvPermission(KvAccess.ReadWrite, KvRange.Prefix("app/")));
+        await root.Users.AddAsync("late", roles: ["app"]);
+        await new LogWriter(cluster, start, null, TimeProvider.System, Assert.Fail).SaveAsync(default);
+    }
+
+    private KvClient Connect(string certificate)
+    {
+        var options = _authority.ClientOptions(certificate);
+        options.Timeout = options.ConnectTimeout = Patiently.Limit;
+        return new KvClient(_old.Options.ClientAddress, options);
+    }
+
+    private Task<CliRun> RunAsync(SingleNode node, string certificate, params string[] arguments) => CliRun.OfAsync(
+        [.. arguments, "--timeout", "60s", "--ca", _authority.File, "--cert", certificate, "--key",
+            TestAuthority.KeyOf(certificate)], node.Options.ClientAddress);
+}

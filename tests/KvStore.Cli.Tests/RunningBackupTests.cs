@@ -1,0 +1,157 @@
+using System.Security.Cryptography;
+using System.Text;
+using KvStore.Cli.Backups;
+using KvStore.Cli.Backups.Logs;
+using KvStore.Cli.Backups.Storage;
+using KvStore.Client;
+using KvStore.Server.Tests.EndToEnd;
+
+namespace KvStore.Cli.Tests;
+
+/// <summary>A running backup of a real node into a real folder: its files, its metrics, and bad input.</summary>
+public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
+{
+    private readonly string _home = Directory.CreateTempSubdirectory("kvstore-run-").FullName;
+
+    private string Backups => Path.Combine(_home, "backups");
+
+    public void Dispose() => Directory.Delete(_home, recursive: true);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_flipped_or_cut_byte_in_any_file_is_named_before_anything_is_changed(bool encrypted)
+    {
+        string[] key = encrypted ? ["--key-file", NewKey()] : [];
+        await using var client = await node.ConnectAsync();
+        var lease = await client.Leases.GrantUnattendedAsync(TimeSpan.FromHours(1));
+        await client.PutAsync("kind/1", "1", new KvWriteOptions { Lease = lease });
+        await SaveAsync(client, key, async () => await client.PutAsync("kind/2", "2"));
+        string[] restore = ["restore", Backups, "--prefix", "kind/", "--as", $"{encrypted}/", .. key];
+        var files = Directory.GetFiles(Backups, "*", SearchOption.AllDirectories);
+        Assert.Superset(
+            new HashSet<string?> { "manifest.json", "leases.jsonl.gz", "000001.jsonl.gz", "0000000001.json" },
+            files.Select(Path.GetFileName).ToHashSet());
+        foreach (var file in files)
+        {
+            var bytes = await File.ReadAllBytesAsync(file);
+            foreach (var damaged in (byte[][])[Flipped(bytes, 0), Flipped(bytes, bytes.Length / 2),
+                Flipped(bytes, bytes.Length - 3), bytes[..^1], []])
+            {
+                await File.WriteAllBytesAsync(file, damaged);
+                await RefusedAsync(1, $"{file} is damaged", restore);
+                await RefusedAsync(1, $"{file} is damaged", ["backup", "verify", Backups, .. key]);
+            }
+            await File.WriteAllBytesAsync(file, bytes);
+        }
+        Assert.Equal(0, await client.CountAsync($"{encrypted}/"));
+        Assert.Equal("2\n", (await RunAsync(restore)).Output);
+    }
+
+    [Fact]
+    public async Task A_revision_of_several_pages_is_saved_whole()
+    {
+        await using var client = await node.ConnectAsync();
+        var lease = await client.Leases.GrantUnattendedAsync(TimeSpan.FromHours(1), new() { NearKey = "page/" });
+        await Task.WhenAll(Enumerable.Range(0, 700).Select(async i =>
+            await client.PutAsync($"page/{i,4000}", "", new KvWriteOptions { Lease = lease })));
+        var segment = await SaveAsync(client, [], async () =>
+        {
+            await client.Leases.RevokeAsync(lease);
+            await client.PutAsync("page/", new byte[] { 0xFF });
+        });
+        Assert.Equal(701, segment.File.Keys);
+        Assert.Equal("1\n", (await RunAsync("restore", Backups, "--prefix", "page/", "--as", "was/")).Output);
+        Assert.Equal([0xFF], (await client.GetAsync("was/"))!.Value.Value.Span.ToArray());
+    }
+
+    [Fact]
+    public async Task The_nodes_tell_of_it_until_it_is_stopped()
+    {
+        await using var client = await node.ConnectAsync();
+        var segment = await SaveAsync(client, [], () => Task.CompletedTask);
+        using var http = new HttpClient();
+        var metrics = new Uri($"http://{node.Options.HttpAddress}/metrics");
+        Assert.Contains($"kvstore_backup_history_lost{{backup=\"{segment.Name}\",range=\"1\"}} 0",
+            await http.GetStringAsync(metrics), StringComparison.Ordinal);
+        Assert.Equal(0, (await RunAsync("backup", "stop", Backups)).ExitCode);
+        Assert.DoesNotContain(segment.Name, await http.GetStringAsync(metrics), StringComparison.Ordinal);
+        await RefusedAsync(3, "the cluster keeps nothing for", "backup", "stop", "--name", segment.Name);
+    }
+
+    [Fact]
+    public async Task What_does_not_fit_the_log_is_refused()
+    {
+        await using var client = await node.ConnectAsync();
+        string[] key = ["--key-file", NewKey()];
+        await SaveAsync(client, key, () => Task.CompletedTask);
+        string[] run = ["backup", "run", Backups];
+        foreach (var command in (string[][])[run, ["restore", Backups]])
+        {
+            await RefusedAsync(2, "is encrypted: give --key-file", command);
+            await RefusedAsync(2, "is encrypted with another key", [.. command, "--key-file", NewKey()]);
+        }
+        await RefusedAsync(2, "is of the keyspaces default,etcd,system", [.. run, .. key, "--keyspaces", "etcd"]);
+        await RefusedAsync(3, "there is no keyspace 'none'", [.. run, .. key, "--keyspaces", "none"]);
+        await RefusedAsync(3, "not cover 2001-01-01T00:00:00Z", "restore", Backups, "--at", "2001-01-01T01:00:00+01:00");
+        await RefusedAsync(3, "has no users", ["restore", Backups, .. key, "--users", "only"]);
+        using (var storage = new DirectoryStorage(Backups))
+        await using (await storage.ClaimAsync(LogFolder.Parent, default))
+            await RefusedAsync(1, "another kvctl is at", [.. run, .. key]);
+
+        const string Newer = """{"format":2}""";
+        var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Newer)));
+        foreach (var name in (string[])["manifest.json", "0000000001.json"])
+        {
+            var file = Directory.GetFiles(Backups, name, SearchOption.AllDirectories).Single();
+            await File.WriteAllTextAsync(file, $$"""{"manifest":{{Newer}},"sha256":"{{hash}}"}""");
+            await RefusedAsync(1, $"{file} has format 2; this kvctl knows 1", ["restore", Backups, .. key]);
+        }
+    }
+
+    [Theory]
+    [InlineData("restore b --at 2026-12-20T14:05:00", "is no moment")]
+    [InlineData("restore b --prefix a --users only", "restores no users")]
+    [InlineData("backup run b --every 0s", "--every: '0s' is no time")]
+    [InlineData("backup run b --keep-for 7", "--keep-for: '7' is no time")]
+    [InlineData("backup run b --rate -1", "must not be negative")]
+    [InlineData("backup stop", "either DIR or --name")]
+    [InlineData("backup stop --name a/b", "letters, digits")]
+    [InlineData("backup prune b", "say what stays")]
+    public Task Wrong_usage_is_explained(string command, string error) => RefusedAsync(2, error, command.Split(' '));
+
+    private static byte[] Flipped(byte[] bytes, int place) =>
+        [.. bytes[..place], (byte)(bytes[place] ^ 1), .. bytes[(place + 1)..]];
+
+    /// <summary>Begins a log, takes a full backup, and saves what is written after that in one segment.</summary>
+    private async Task<LogSegment> SaveAsync(KvClient client, string[] key, Func<Task> write)
+    {
+        using var storage = new DirectoryStorage(Backups);
+        var cluster = new ConnectedCluster(client);
+        var options = new RunOptions(null, key is [_, var file] ? BackupKey.ReadFile(file) : null, default, default,
+            null, 0);
+        var start = await LogStart.InAsync(storage, cluster, options, TimeProvider.System, Assert.Fail, default);
+        Assert.Equal(0, (await RunAsync(["backup", "create", Backups, .. key])).ExitCode);
+        await write();
+        var log = new LogWriter(cluster, start, null, TimeProvider.System, Assert.Fail);
+        await log.SaveAsync(default);
+        return log.Last;
+    }
+
+    private string NewKey()
+    {
+        var file = Path.Combine(_home, Path.GetRandomFileName());
+        File.WriteAllText(file, Convert.ToBase64String(RandomNumberGenerator.GetBytes(BackupKey.Bytes)));
+        return file;
+    }
+
+    private async Task RefusedAsync(int code, string error, params string[] arguments)
+    {
+        var run = await RunAsync(arguments);
+        Assert.True(run.Error.Contains(error, StringComparison.Ordinal), $"'{error}' is not in: {run.Error}");
+        Assert.Equal((code, ""), (run.ExitCode, run.Output));
+    }
+
+    private Task<CliRun> RunAsync(params string[] arguments) =>
+        CliRun.OfAsync([.. arguments, "--timeout", "60s"], node.Endpoint);
+}

@@ -1,0 +1,119 @@
+using System.Globalization;
+using KvStore.Cli.Backups;
+using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
+
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+/// <summary>
+/// kvctl's own code on virtual clusters: whatever fails, what is restored is what was acknowledged.
+/// KVSTORE_BACKUP_SEEDS=N runs more seeds.
+/// </summary>
+public sealed class BackupFaultTests
+{
+    private static readonly InvalidOperationException Killed = new("kvctl was killed");
+
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1,
+        int.Parse(Environment.GetEnvironmentVariable("KVSTORE_BACKUP_SEEDS") ?? "2", CultureInfo.InvariantCulture))];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Twenty_moments_come_back_though_nodes_and_kvctl_die_and_replicas_move(int seed) =>
+        Disturbed((ulong)seed, BackupBug.None);
+
+    [Fact]
+    public void A_backup_is_killed_after_each_of_its_steps() => FailAtEachStep(Killed, BackupBug.None);
+
+    [Fact]
+    public void A_backup_goes_on_when_any_step_fails_after_it_took_effect() =>
+        FailAtEachStep(new IOException("the connection is lost"), BackupBug.None);
+
+    [Fact]
+    public void A_restore_is_killed_after_each_of_its_steps()
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(6);
+        var at = scene.Covered.Single().Until;
+        var whole = scene.Check(at).ConvertAll(entry => (entry.KeyText, entry.Version));
+        // Numbers start above, the mark is put, and each key. The step after these ends it.
+        for (var step = 1; step <= whole.Count + 2; step++)
+        {
+            using var world = scene.NewCluster();
+            var target = new SimulatedCluster(world, scene.Life);
+            scene.Life.FailAfter(step, Killed);
+            Assert.Same(Killed, Record.Exception(() => Done(scene.RestoreAsync(target, at))));
+            scene.Life.Revive();
+            Done(scene.RestoreAsync(target, at));
+            Assert.Equal(whole, scene.Check(at, target).ConvertAll(entry => (entry.KeyText, entry.Version)));
+        }
+    }
+
+    [Fact]
+    public void No_end_is_foretold_while_nothing_is_done()
+    {
+        using var scene = new BackupScene(1);
+        var pace = new Pace(scene, bytesTotal: 100, bytesPerSecondMax: 0, Assert.Fail);
+        scene.Pass(6);
+        Done(pace.DoneAsync(0, default));
+    }
+
+    [Theory]
+    [InlineData(BackupBug.ManifestBeforeFiles, "is missing")]
+    [InlineData(BackupBug.HoldAheadOfFiles, "after a gap")]
+    [InlineData(BackupBug.RevisionsGoBack, "revisions went back")]
+    [InlineData(BackupBug.GapAfterLeaderChange, "no gap is saved")]
+    public void A_planted_bug_is_found(BackupBug bug, string finding)
+    {
+        Action run =
+            bug == BackupBug.GapAfterLeaderChange ? () => Disturbed(1, bug) : () => FailAtEachStep(Killed, bug);
+        Assert.Contains(finding, Record.Exception(run)?.Message, StringComparison.Ordinal);
+    }
+
+    private static void Disturbed(ulong seed, BackupBug bug)
+    {
+        using var scene = new BackupScene(seed, nodes: 4, bug);
+        scene.Options = scene.Options with { FullEvery = TimeSpan.FromSeconds(12) };
+        scene.Save(3);
+        var (start, end) = (scene.Second, scene.Second + 40);
+        scene.Disturb(end);
+        while (scene.Second < end)
+        {
+            scene.Life.FailAfter(1 + scene.Random.Next(80), Killed);
+            scene.Save(10);
+            scene.EndKvctl();
+            scene.Pass(scene.Random.Next(5));
+        }
+        scene.Save(6);
+        var covered = Assert.Single(scene.Covered);
+        Assert.True(covered.From <= start && covered.Until >= end, "all is covered");
+        Assert.NotEqual(0, scene.Moves);
+        for (var i = 0; i < 20; i++) scene.Check(scene.Random.Between(start, end));
+        scene.Check(covered.From);
+        scene.Check(covered.Until);
+    }
+
+    /// <summary>Through the start of a log, segments, three full backups, and the pruning of the first.</summary>
+    private static void FailAtEachStep(Exception failure, BackupBug bug)
+    {
+        using var scene = new BackupScene(1, bug: bug);
+        scene.Options =
+            scene.Options with { FullEvery = TimeSpan.FromSeconds(3), KeepFor = TimeSpan.FromSeconds(0.1) };
+        for (var step = 1; ; step++)
+        {
+            scene.EndKvctl();
+            scene.Storage.Files.Clear();
+            scene.Life.FailAfter(step, failure);
+            scene.Save(8);
+            if (!scene.Life.HasFailed) break;
+            if (failure == Killed) scene.EndKvctl();
+            else scene.Life.Revive();
+            foreach (var left in scene.Covered) scene.Source(left.Until);
+            scene.Save(4);
+            var gap = scene.Told.Find(line => line.Contains("gap", StringComparison.Ordinal));
+            Assert.True(gap is null, $"step {step}: {gap}");
+            Done(Verification.RunAsync(scene.Storage, null, default));
+            var covered = Assert.Single(scene.Covered);
+            scene.Check(scene.Random.Between(covered.From, covered.Until + 1));
+        }
+        Assert.DoesNotContain(scene.Storage.Files.Keys, name => Path.GetFileName(name) == "0000000001.json");
+    }
+}

@@ -1,0 +1,140 @@
+using KvStore.Cli.Backups;
+using KvStore.Cli.Backups.Logs;
+using KvStore.Client;
+using KvStore.Node.Calls;
+using KvStore.Raft;
+using KvStore.Simulation.World;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+/// <summary>
+/// A virtual cluster that is written to and keeps next to no history by itself, and a kvctl that saves it. It is that
+/// kvctl's clock, too.
+/// </summary>
+internal sealed class BackupScene : TimeProvider, IDisposable
+{
+    private BackupRun? _run;
+
+    public BackupScene(ulong seed, int nodes = 1, BackupBug bug = BackupBug.None, long heldBytesMax = 1 << 30)
+    {
+        World = VirtualCluster.Started(seed, nodes,
+            options => options with { HistoryRevisionsKept = 2, BackupHistoryBytesMax = heldBytesMax });
+        Random = VirtualRandom.Stream(seed, "scene");
+        Life = new KvctlLife { Bug = bug };
+        Cluster = new SimulatedCluster(World, Life);
+        Storage = new MemoryStorage(Life, this);
+        Writes = new AcknowledgedWrites(World);
+    }
+
+    public VirtualCluster World { get; }
+    public VirtualRandom Random { get; }
+    public KvctlLife Life { get; }
+    public SimulatedCluster Cluster { get; }
+    public MemoryStorage Storage { get; }
+    public AcknowledgedWrites Writes { get; }
+    public List<string> Told { get; } = [];
+    public RunOptions Options { get; set; } = new(null, null, TimeSpan.FromSeconds(1), TimeSpan.FromDays(1), null, 0);
+    public int Moves { get; private set; }
+    public long Second => World.WallClock.ToUnixTimeSeconds();
+
+    /// <summary>As `backup show` tells it.</summary>
+    public List<CoveredSpan> Covered => CoveredSpan.Longest(Done(CoveredSpan.InAsync(Storage, default)));
+
+    public override DateTimeOffset GetUtcNow() => World.WallClock;
+
+    public override long GetTimestamp() => World.WallClock.Ticks;
+
+    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+    public static void Done(Task task)
+    {
+        Assert.True(task.IsCompleted, "all runs on one thread");
+        task.GetAwaiter().GetResult();
+    }
+
+    public static T Done<T>(Task<T> task)
+    {
+        Done((Task)task);
+        return task.Result;
+    }
+
+    public void Pass(double seconds) => World.RunFor(TimeSpan.FromSeconds(seconds));
+
+    /// <summary>Lets `backup run` take steps, a second apart, unless it fails as <see cref="Life"/> says.</summary>
+    public void Save(int steps)
+    {
+        _run ??= new BackupRun(Cluster, Storage, Options, this, Told.Add);
+        for (var i = 0; i < steps && !Life.HasFailed; i++)
+        {
+            World.RunFor(Options.Every);
+            var step = _run.StepAsync(default);
+            if (!Life.HasFailed && step.Exception?.InnerException is not KvUnavailableException) Done(step);
+        }
+    }
+
+    /// <summary>The next <see cref="Save"/> is that of a new process.</summary>
+    public void EndKvctl()
+    {
+        if (_run is not null) Done(_run.DisposeAsync().AsTask());
+        _run = null;
+        Life.Revive();
+    }
+
+    /// <summary>Kills nodes, cuts the power of all and moves replicas, up to a second.</summary>
+    public void Disturb(long until) => World.Clock.After(TimeSpan.FromMilliseconds(Random.Between(1500, 3000)), () =>
+    {
+        if (Second >= until) return;
+        var group = World.Map.Find(new GroupId(Random.Pick(Cluster.Ranges).Group))!;
+        var to = World.Nodes.FirstOrDefault(node => group.Replicas.All(replica => replica.Node != node.Id));
+        var move = new MoveReplica
+        {
+            GroupId = group.Id.Value, FromReplica = Random.Pick(group.Replicas).Id.Value, ToNode = to?.Id.Value ?? 0,
+        };
+        to?.Node.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { MoveReplica = move } },
+            World.SoonEnough, CallRetry.UntilAnswered, (_, result, _) => Moves += result.Flag ? 1 : 0);
+        World.Clock.After(TimeSpan.FromMilliseconds(Random.Next(200)), () =>
+        {
+            var victims = Random.Chance(20) ? World.Nodes : [World.LeaderOf(group.Id) ?? Random.Pick(World.Nodes)];
+            foreach (var node in victims) node.Crash();
+            World.Clock.After(TimeSpan.FromMilliseconds(Random.Next(2500)), () =>
+            {
+                foreach (var node in victims) node.Start();
+                Disturb(until);
+            });
+        });
+    });
+
+    public VirtualCluster NewCluster() =>
+        VirtualCluster.Started(Random.Next(), 1, options => options with { Token = "new" });
+
+    public RestoreSource Source(long? at) => Done(RestoreSource.FindAsync(Storage, at, null, default));
+
+    public Task<long> RestoreAsync(SimulatedCluster target, long? at) =>
+        new Restoration(target, RestoreTarget.WholeCluster, this).RunAsync(Source(at), static _ => { }, default);
+
+    /// <summary>Restores a moment into a new cluster, and compares.</summary>
+    public List<KvEntry> Check(long at)
+    {
+        using var world = NewCluster();
+        var target = new SimulatedCluster(world, Life);
+        Done(RestoreAsync(target, at));
+        return Check(at, target);
+    }
+
+    public List<KvEntry> Check(long at, SimulatedCluster target)
+    {
+        var entries = target.Entries("default");
+        Writes.Check(at, entries);
+        Assert.True(entries.TrueForAll(entry => entry.ModRevision > Writes.Revision), "revisions went back");
+        Assert.Empty(target.Entries("system"));
+        return entries;
+    }
+
+    public void Dispose()
+    {
+        EndKvctl();
+        Storage.Dispose();
+        World.Dispose();
+    }
+}

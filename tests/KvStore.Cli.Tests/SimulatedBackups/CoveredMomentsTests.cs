@@ -1,0 +1,225 @@
+using KvStore.Cli.Backups;
+using KvStore.Cli.Backups.Logs;
+using KvStore.Client;
+using KvStore.Node.Backups;
+using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
+
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+/// <summary>Which moments a running backup covers, and that it says so when it does not.</summary>
+public sealed class CoveredMomentsTests
+{
+    [Fact]
+    public void The_second_before_a_deletion_has_everything_even_if_kvctl_was_down()
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(3);
+        scene.EndKvctl();
+        Put(scene, "user/1", "ada");
+        Put(scene, "user/1", "grace");
+        scene.Pass(5 - scene.World.WallClock.Millisecond / 1000.0);
+        var second = scene.Second;
+        Done(scene.Cluster.DeleteAsync("default", "user/1", default));
+        scene.Pass(5);
+        scene.Save(1);
+        Assert.Contains(scene.Check(second), entry => entry is { KeyText: "user/1", ValueText: "grace", Version: 2 });
+        Assert.DoesNotContain(scene.Check(second + 1), entry => entry.KeyText == "user/1");
+    }
+
+    [Fact]
+    public void A_moment_that_is_not_covered_is_refused_with_those_that_are()
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(5);
+        var covered = scene.Covered.Single();
+        foreach (var at in (long[])[covered.From - 1, covered.Until + 1])
+            Assert.Equal(
+                $"memory does not cover {Moments.Show(at)}: it covers {Moments.Show(covered.From)} to "
+                + Moments.Show(covered.Until), Assert.Throws<CommandException>(() => scene.Source(at)).Message);
+    }
+
+    [Theory]
+    [InlineData("0000000005.json")]
+    [InlineData("0000000005.jsonl.gz")]
+    public void A_missing_file_ends_what_is_covered_until_the_next_full_backup(string lost)
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(4);
+        var until = scene.Covered.Single().Until;
+        scene.Save(3);
+        var name = scene.Storage.Files.Keys.Single(file => Path.GetFileName(file) == lost);
+        scene.Storage.Files.Remove(name);
+        Assert.Equal(until, scene.Covered.Single().Until);
+        Assert.Equal($"memory/{name} is missing", Assert.Throws<CommandException>(() => scene.Source(null)).Message);
+        scene.EndKvctl();
+        scene.Save(4);
+        scene.Check(scene.Covered[1].From);
+    }
+
+    [Fact]
+    public void A_listing_that_is_late_hides_no_segment()
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(3);
+        var listed = scene.Storage.Files.Keys.ToHashSet();
+        scene.Storage.IsUnlisted = name => !listed.Contains(name);
+        scene.Save(3);
+        scene.EndKvctl();
+        var second = scene.Second;
+        scene.Save(1);
+        scene.Check(second);
+    }
+
+    [Fact]
+    public void History_is_held_up_to_the_limit_and_its_loss_is_told()
+    {
+        using var scene = new BackupScene(1, heldBytesMax: 100_000);
+        scene.Save(4);
+        scene.EndKvctl();
+        for (var i = 0; i < 9; i++) Put(scene, "big", new string('x', 10_000));
+        scene.Pass(1);
+        Assert.InRange(Holds(scene).Max(hold => hold.HeldBytes), 50_000, 100_000);
+        for (var i = 0; i < 3; i++) Put(scene, "big", new string('x', 10_000));
+        scene.Pass(1);
+        Assert.Single(Holds(scene), hold => hold.IsLost);
+        var inGap = scene.Second;
+
+        scene.Save(4);
+        Assert.Contains("a new log begins after a gap: history is gone", scene.Told.Single(), StringComparison.Ordinal);
+        Assert.All(Holds(scene), hold => Assert.True(!hold.IsLost && (long)hold.SavedSecond > inGap));
+        Assert.Throws<CommandException>(() => scene.Source(inGap));
+        scene.Check(scene.Covered[0].Until);
+        scene.Check(scene.Covered[1].From);
+    }
+
+    [Fact]
+    public void More_than_a_segment_takes_is_saved_in_several()
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(3);
+        for (var i = 0; i < 20; i++)
+        {
+            Put(scene, "big", new string('x', 500_000));
+            scene.Pass(0.5);
+        }
+        var second = scene.Second + 1;
+        scene.Save(1);
+        Assert.True(scene.Covered.Single().Until < second);
+        scene.Check(scene.Covered.Single().Until);
+        scene.Save(1);
+        Assert.Contains(scene.Check(second), entry => entry is { KeyText: "big", Version: 20 });
+    }
+
+    [Fact]
+    public void A_range_that_does_not_answer_holds_no_other_back()
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(4);
+        var until = scene.Covered.Single().Until;
+        scene.Cluster.Unreachable = 1;
+        Put(scene, "zebra", "1");
+        scene.Save(3);
+        Assert.Equal(until, scene.Covered.Single().Until);
+        using var world = scene.NewCluster();
+        var target = new SimulatedCluster(world, scene.Life);
+        Done(scene.RestoreAsync(target, null));
+        Assert.Equal("1", Done(target.GetAsync("default", "zebra", default)));
+    }
+
+    [Fact]
+    public void One_that_was_stopped_holds_nothing_and_ends()
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(3);
+        Assert.True(Done(scene.Cluster.ReleaseAsync(Done(LogStart.NameAsync(scene.Storage, default)), default)));
+        Assert.Throws<KvNotFoundException>(() => scene.Save(1));
+        Assert.Empty(Holds(scene));
+    }
+
+    [Fact]
+    public void No_promised_moment_is_pruned()
+    {
+        using var scene = new BackupScene(1);
+        scene.Options = scene.Options with { FullEvery = TimeSpan.FromSeconds(4), KeepFor = TimeSpan.FromSeconds(10) };
+        scene.Save(14);
+        for (var i = 0; i < 10; i++)
+        {
+            scene.Save(1);
+            Done(new Pruning(scene.Storage, scene.GetUtcNow(), scene.Told.Add).RunAsync(1, TimeSpan.Zero, default));
+            Assert.InRange(scene.Covered.Single().From, scene.Second - 16, scene.Second - 10);
+            scene.Check(scene.Covered.Single().From);
+        }
+    }
+
+    [Fact]
+    public void A_log_that_has_long_ended_goes_with_its_last_backup()
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(4);
+        scene.EndKvctl();
+        var old = scene.Covered.Single();
+        Done(scene.Cluster.ReleaseAsync(old.Last.Name, default));
+        scene.Save(4);
+        var pruning = new Pruning(scene.Storage, scene.GetUtcNow().AddDays(2), scene.Told.Add);
+        Assert.Empty(Done(pruning.RunAsync(1, TimeSpan.FromDays(3), default)));
+        Assert.Equal([old.Folder.Name, old.Log.Name], Done(pruning.RunAsync(1, TimeSpan.Zero, default)));
+        scene.Check(scene.Covered.Single().From);
+    }
+
+    [Fact]
+    public void Leases_and_users_are_as_at_the_moment()
+    {
+        using var scene = new BackupScene(1);
+        scene.Cluster.Users = [1];
+        scene.Save(3);
+        var first = scene.Second;
+        var lease = Done(scene.Cluster.GrantAsync(TimeSpan.FromSeconds(10), "default", "leased", default));
+        Put(scene, "leased", "1", lease);
+        scene.Cluster.Users = [2];
+        scene.Save(13);
+        Assert.Equal([1], Done(scene.Source(first).ReadUsersAsync(default)));
+        Assert.Equal([2], Done(scene.Source(first + 5).ReadUsersAsync(default)));
+        Assert.DoesNotContain(scene.Check(first + 12), entry => entry.KeyText == "leased");
+
+        using var world = scene.NewCluster();
+        var target = new SimulatedCluster(world, scene.Life);
+        Done(scene.RestoreAsync(target, first + 5));
+        var restored = target.Entries("default").Single(entry => entry.KeyText == "leased").Lease;
+        Assert.InRange(Done(target.FindLeaseAsync(restored, default))!.TtlMs, 4900, 6100);
+    }
+
+    [Fact]
+    public void A_lease_that_ends_during_the_restore_does_not_fail_it()
+    {
+        using var scene = new BackupScene(1);
+        var lease = Done(scene.Cluster.GrantAsync(TimeSpan.FromSeconds(3.5), "default", "b", default));
+        for (var i = 0; i < 700; i++) Put(scene, $"b{i}", "", lease);
+        scene.Save(1);
+        Assert.True(scene.Source(null).Full.Keys >= 700);
+        using var world = scene.NewCluster();
+        var target = new SimulatedCluster(world, scene.Life);
+        Done(scene.RestoreAsync(target, null));
+        Assert.Equal(0, Done(target.CountAsync("default", "b", default)));
+    }
+
+    [Fact]
+    public void A_restore_of_all_goes_on_with_what_was_saved_when_it_began()
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(3);
+        var before = scene.Source(null);
+        Put(scene, "later", "1");
+        scene.Save(1);
+        using var world = scene.NewCluster();
+        var target = new SimulatedCluster(world, scene.Life);
+        Done(new RestorePlace(target, RestoreTarget.WholeCluster, scene).BeginAsync(before, scene.Told.Add, default));
+        Assert.NotEqual(0, Done(scene.RestoreAsync(target, null)));
+        Assert.Null(Done(target.GetAsync("default", "later", default)));
+    }
+
+    private static void Put(BackupScene scene, string key, string value, KvLeaseId lease = default) =>
+        Done(scene.Cluster.PutAsync("default", key, value, new KvWriteOptions { Lease = lease }, default));
+
+    private static IEnumerable<HoldStatus> Holds(BackupScene scene) =>
+        scene.World.Nodes[0].Node.Status().Replicas.SelectMany(replica => replica.Holds);
+}

@@ -1,0 +1,59 @@
+using KvStore.Cli.Backups.Storage;
+
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+/// <summary>Backups in memory. Each call is complete when it returns.</summary>
+internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackupStorage
+{
+    private readonly Dictionary<string, byte[]> _late = [];
+    private readonly Dictionary<string, DateTimeOffset> _written = [];
+
+    public SortedDictionary<string, byte[]> Files { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Files that are there, and that a listing does not have yet.</summary>
+    public Func<string, bool> IsUnlisted { get; set; } = static _ => false;
+
+    public string PathOf(string name) => Path.Combine("memory", name);
+
+    public Task CreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
+        Files.ContainsKey(name) ? throw new IOException($"{name} exists") : ReplaceAsync(name, content, default);
+
+    public Task ReplaceAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
+    {
+        _written[name] = time.GetUtcNow();
+        if (life.Bug == BackupBug.ManifestBeforeFiles && name.EndsWith(".gz", StringComparison.Ordinal))
+            return Task.FromResult(_late[name] = content.ToArray());
+        var late = _late.ToList();
+        _late.Clear();
+        life.Step(() => Files[name] = content.ToArray());
+        foreach (var file in late) life.Step(() => Files[file.Key] = file.Value);
+        return Task.CompletedTask;
+    }
+
+    public Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken) =>
+        Task.FromResult(Files.GetValueOrDefault(name));
+
+    public Task<StoredFile?> FindAsync(string name, CancellationToken cancellationToken) =>
+        Task.FromResult(Files.ContainsKey(name) ? Describe(name) : null);
+
+    public Task<FolderListing?> ListAsync(string folder, CancellationToken cancellationToken)
+    {
+        var prefix = folder == "" ? "" : folder + "/";
+        var under = Files.Keys.Where(name => name.StartsWith(prefix, StringComparison.Ordinal) && !IsUnlisted(name))
+            .Select(name => name[prefix.Length..].Split('/')).ToLookup(parts => parts.Length > 1, parts => parts[0]);
+        return Task.FromResult<FolderListing?>(under.Count == 0 ? null
+            : new([.. under[true].Distinct()], [.. under[false].Select(name => Describe(prefix + name))]));
+    }
+
+    public Task DeleteAsync(string name, CancellationToken cancellationToken) =>
+        Task.FromResult(Files.ContainsKey(name) && life.Step(() => Files.Remove(name)));
+
+    public Task<IAsyncDisposable> ClaimAsync(string folder, CancellationToken cancellationToken) =>
+        Task.FromResult<IAsyncDisposable>(Stream.Null);
+
+    public void Dispose()
+    {
+    }
+
+    private StoredFile Describe(string name) => new(Path.GetFileName(name), Files[name].Length, _written[name]);
+}

@@ -1,0 +1,212 @@
+using Google.Protobuf;
+using KvStore.Cli.Backups;
+using KvStore.Client;
+using KvStore.Client.History;
+using KvStore.Node;
+using KvStore.Node.Backups;
+using KvStore.Node.Calls;
+using KvStore.Raft;
+using KvStore.Simulation.World;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+using KvNode = KvStore.Node.KvNode;
+
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+/// <summary>
+/// What the SDK is to kvctl, on a virtual cluster. Each call lets that cluster run until some node has answered, so all
+/// of kvctl runs on the one thread.
+/// </summary>
+internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : IBackupCluster, IKvHistory
+{
+    private static readonly TimeSpan AttemptTime = TimeSpan.FromSeconds(0.5);
+
+    private readonly VirtualRandom _random = VirtualRandom.Stream(world.Seed, "kvctl");
+    private readonly Dictionary<ulong, NodeId?> _leaders = [];
+    private KvHistoryHold? _hold;
+
+    public IKvHistory History => this;
+
+    /// <summary>Stands for users and roles, which kvctl takes as they come.</summary>
+    public byte[] Users { get; set; } = [];
+
+    /// <summary>A range whose holds get no answer.</summary>
+    public ulong Unreachable { get; set; }
+
+    public List<KvRangePlace> Ranges { get; } = [.. world.Map.Ranges.Select(range =>
+        new KvRangePlace(range.Id.Value, range.Epoch, range.Group.Value,
+            world.Map.Keyspaces.Single(keyspace => keyspace.Id == range.Keyspace).Name,
+            new KvRange(range.Start.ToArray(), range.End.ToArray())))];
+
+    public Task<KvClusterMap> MapAsync(CancellationToken cancellationToken) => Task.FromResult(
+        new KvClusterMap(Convert.ToHexString(world.Map.ClusterId.Span), 0, (int)world.Map.ClusterVersion, [], [],
+            Ranges));
+
+    public List<KvEntry> Entries(string keyspace) =>
+        [.. Ranges.Where(range => range.Keyspace == keyspace).SelectMany(range => Read(range, 0, default).Entries)];
+
+    public IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision, KvBytes start,
+        CancellationToken cancellationToken) => AsyncEnumerable.Repeat(Read(range, revision, start), 1);
+
+    public IAsyncEnumerable<KvLeaseId> ListLeasesAsync(CancellationToken cancellationToken) =>
+        Ranges.Select(range => new GroupId(range.Group)).Distinct()
+            .SelectMany(group => Ask(node => node.ListLeasesAsync(group, default, int.MaxValue, null, default)))
+            .Select(lease => new KvLeaseId(lease.Value)).ToAsyncEnumerable();
+
+    public Task<BackupLease?> FindLeaseAsync(KvLeaseId lease, CancellationToken cancellationToken)
+    {
+        var id = new LeaseId(lease.Value);
+        return Task.FromResult(Ask(node => node.FindLeaseAsync(id.Owner, id, 0, default)) is { HasEnded: false } view
+            ? new BackupLease(lease.ToString(), (long)view.TimeToLive.TotalMilliseconds,
+                (long)view.Remaining.TotalMilliseconds, world.WallClock)
+            : null);
+    }
+
+    public Task<KvLeaseId> GrantAsync(TimeSpan timeToLive, string keyspace, KvBytes near,
+        CancellationToken cancellationToken) => Step(node =>
+    {
+        var done = new TaskCompletionSource<KvLeaseId>();
+        var grant = new GroupCommand { GrantLease = new() { TimeToLiveUs = (ulong)timeToLive.TotalMicroseconds } };
+        node.Propose(new GroupId(RangeOf(keyspace, near).Group), grant, Deadline, CallRetry.UntilAnswered,
+            (_, result, error) =>
+        {
+            if (error is null) done.SetResult(new KvLeaseId((ulong)result.Number));
+            else done.SetException(new NodeException(error));
+        });
+        return done.Task;
+    });
+
+    public Task<byte[]> ExportUsersAsync(CancellationToken cancellationToken) => Task.FromResult(Users);
+
+    public Task StartAboveAsync(ulong number, ulong leaseNumber, CancellationToken cancellationToken) =>
+        life.Bug == BackupBug.RevisionsGoBack ? Task.CompletedTask : Step(async node =>
+    {
+        await new NodeBackups(node).StartAboveAsync(number, leaseNumber, Deadline);
+        return true;
+    });
+
+    public Task<long> CountAsync(string keyspace, KvBytes prefix, CancellationToken cancellationToken) =>
+        Task.FromResult(Entries(keyspace).LongCount(entry => entry.Key.Span.StartsWith(prefix.Span)));
+
+    public Task<string?> GetAsync(string keyspace, KvBytes key, CancellationToken cancellationToken) =>
+        Task.FromResult(Entries(keyspace).Where(entry => entry.Key == key).Select(e => e.ValueText).FirstOrDefault());
+
+    public Task PutAsync(string keyspace, KvBytes key, KvBytes value, KvWriteOptions? options,
+        CancellationToken cancellationToken) => WriteAsync(RangeOf(keyspace, key), new Command
+    {
+        Put = new Put
+        {
+            Key = ByteString.CopyFrom(key.Span), Value = ByteString.CopyFrom(value.Span),
+            Version = options?.Version ?? 0, Lease = options?.Lease.Value ?? 0,
+        },
+    });
+
+    public Task DeleteAsync(string keyspace, KvBytes key, CancellationToken cancellationToken) =>
+        WriteAsync(RangeOf(keyspace, key), new Command { Delete = new() { Key = ByteString.CopyFrom(key.Span) } });
+
+    public Task<KvHistoryMark> BeginAsync(KvRangePlace range, KvHistoryHold hold,
+        CancellationToken cancellationToken) => HoldAsync(range, hold, new HoldHistory { Begin = true });
+
+    public async Task<KvHistoryMark> AdvanceAsync(KvRangePlace range, KvHistoryHold hold, KvHistoryMark saved,
+        CancellationToken cancellationToken)
+    {
+        if (range.Id == Unreachable) throw new KvUnavailableException($"range {range.Id} has no leader");
+        return await HoldAsync(range, _hold = hold,
+            new HoldHistory { SavedRevision = saved.Revision, SavedSecond = (ulong)saved.Second });
+    }
+
+    public async IAsyncEnumerable<KvChange> ReadAsync(KvRangePlace range, ulong after, ulong through,
+        [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var leader = world.LeaderOf(new GroupId(range.Group))?.Id;
+        if (life.Bug == BackupBug.GapAfterLeaderChange && after < through
+            && _leaders.GetValueOrDefault(range.Id, leader) != leader)
+            after = through - 1;
+        _leaders[range.Id] = leader;
+        for (var (skip, more) = (0UL, after < through); more;)
+        {
+            var page = Ask(node => new NodeBackups(node)
+                .ReadChangesAsync(RouteOf(range), new Revision(after), skip, new Revision(through), default).AsTask());
+            foreach (var (write, second) in page.Changes) yield return new KvChange(EntryOf(write), (long)second);
+            (skip, more) = (skip + (ulong)page.Changes.Count, page.More);
+        }
+        if (life.Bug == BackupBug.HoldAheadOfFiles) await AdvanceAsync(range, _hold!, new(through, 0), default);
+    }
+
+    public Task<bool> ReleaseAsync(string name, CancellationToken cancellationToken) =>
+        Step(node => new NodeBackups(node).ReleaseAsync(name, Deadline));
+
+    private MonotonicTime Deadline => world.Clock.Now + AttemptTime;
+
+    private static RangeRoute RouteOf(KvRangePlace range) => new(new(range.Id), range.Epoch);
+
+    private static KvEntry EntryOf(Storage.Engine.KeyValue write) => new(write.Key.ToArray(), write.Value.ToArray(),
+        write.Create.Value, write.Modified.Value, write.Version, new KvLeaseId(write.Lease));
+
+    private KvRangePlace RangeOf(string keyspace, KvBytes key) =>
+        Ranges.Last(range => range.Keyspace == keyspace && range.Keys.Start.Span.SequenceCompareTo(key.Span) <= 0);
+
+    private KvRangePart Read(KvRangePlace range, ulong revision, KvBytes start) => Ask(async node =>
+    {
+        using var held = await node.HoldAsync(RouteOf(range), revision == 0 ? null : new Revision(revision), default);
+        var (values, _) = await held.ReadAsync(start.Memory, default, 10_000, long.MaxValue);
+        return new KvRangePart(held.Revision.Value, values.ConvertAll(EntryOf));
+    });
+
+    private async Task WriteAsync(KvRangePlace place, Command command)
+    {
+        var range = world.Map.Find(RouteOf(place).Range)!;
+        var results = await Step(node =>
+        {
+            var batch = VirtualBatch.Of(range, Deadline, null, command);
+            node.Propose(batch);
+            return batch.Done;
+        });
+        if (results[0].Status == CommandStatus.LeaseNotFound) throw new KvLeaseNotFoundException("it has ended");
+        Assert.Equal(CommandStatus.Ok, results[0].Status);
+    }
+
+    private Task<KvHistoryMark> HoldAsync(KvRangePlace range, KvHistoryHold hold, HoldHistory command)
+    {
+        command.Route = new Route { RangeId = range.Id, Epoch = range.Epoch };
+        (command.Name, command.Log, command.Run) = (hold.Name, hold.Log, hold.Run);
+        return Step(async node =>
+        {
+            var (revision, second) = await new NodeBackups(node).HoldAsync(new GroupId(range.Group), command, Deadline);
+            return new KvHistoryMark(revision.Value, (long)second);
+        });
+    }
+
+    private Task<T> Step<T>(Func<KvNode, Task<T>> call) => Task.FromResult(life.Step(() => Ask(call)));
+
+    /// <summary>One node after the other, deposed leaders and those without a replica too.</summary>
+    private T Ask<T>(Func<KvNode, Task<T>> call)
+    {
+        for (var end = world.Clock.Now + TimeSpan.FromSeconds(5); world.Clock.Now < end;)
+        {
+            world.RunFor(TimeSpan.FromMilliseconds(2));
+            if (_random.Pick(world.Nodes) is not { IsUp: true } node) continue;
+            var (asked, deadline) = (AttemptAsync(node.Node), Deadline);
+            world.RunUntil(() => asked.IsCompleted || world.Clock.Now >= deadline, TimeSpan.FromMinutes(1));
+            if (!asked.IsCompleted) continue;
+            if (asked.Exception?.InnerException is not NodeException { Error: var error })
+                return asked.GetAwaiter().GetResult();
+            if (Lasting(error) is { } lasting) throw lasting;
+        }
+        throw new KvUnavailableException("no node has answered");
+
+        async Task<T> AttemptAsync(KvNode node) => await call(node);
+    }
+
+    private static KvException? Lasting(NodeError error) => error.Code switch
+    {
+        NodeErrorCode.Compacted => new KvCompactedException(error.Message),
+        NodeErrorCode.NotFound => new KvNotFoundException(error.Message),
+        NodeErrorCode.FutureRevision => new KvFutureRevisionException(error.Message),
+        NodeErrorCode.FailedPrecondition => new KvPreconditionFailedException(error.Message),
+        _ => null,
+    };
+}
