@@ -29,7 +29,7 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
     }
 
     /// <summary>Whether somebody types what standard input gives.</summary>
-    private Func<bool> IsTerminal { get; init; } = static () => false;
+    public Func<bool> IsTerminal { get; private init; } = static () => false;
 
     /// <summary>Asks a person; false where there is none.</summary>
     public async Task<bool> ConfirmsAsync(string question, CancellationToken cancellationToken)

@@ -5,12 +5,16 @@ namespace KvStore.Cli;
 /// <summary>The files with which kvctl speaks TLS; all null: it does not.</summary>
 internal sealed record CredentialPaths(string? Authority, string? Certificate, string? Key)
 {
+    /// <summary>Who signs in by password, which is fetched when first needed; null: nobody.</summary>
+    public (string Name, Lazy<string> Password)? User { get; init; }
+
     /// <summary>The same options with these files.</summary>
     public KvClientOptions In(KvClientOptions options)
     {
         options.AuthorityFile = Authority;
         options.CertificateFile = Certificate;
         options.KeyFile = Key ?? KeyBeside(Certificate);
+        (options.User, options.Password) = (User?.Name, User?.Password.Value);
         return options;
     }
 

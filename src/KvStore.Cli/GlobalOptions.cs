@@ -9,7 +9,8 @@ internal sealed class GlobalOptions
 {
     private const string DefaultEndpoints = "127.0.0.1:7101,7102,7103";
     public const string EndpointsVariable = "KVCTL_ENDPOINTS", AuthorityVariable = "KVCTL_CA",
-        CertificateVariable = "KVCTL_CERT", KeyVariable = "KVCTL_KEY", ProfileVariable = "KVCTL_PROFILE";
+        CertificateVariable = "KVCTL_CERT", KeyVariable = "KVCTL_KEY", ProfileVariable = "KVCTL_PROFILE",
+        UserVariable = "KVCTL_USER", PasswordVariable = "KVCTL_PASSWORD";
 
     public Option<string?> Endpoints { get; } = new("--endpoints")
     {
@@ -59,10 +60,22 @@ internal sealed class GlobalOptions
         HelpName = "FILE", Recursive = true,
     };
 
+    public Option<string?> User { get; } = new("--user")
+    {
+        Description = $"Sign in as this user, by password instead of by certificate. Default: ${UserVariable}",
+        HelpName = "NAME", Recursive = true,
+    };
+
+    public Option<string?> PasswordFile { get; } = new("--password-file")
+    {
+        Description = $"Holds the password of --user. Default: the password is ${PasswordVariable}, else it is typed",
+        HelpName = "FILE", Recursive = true,
+    };
+
     public Option<string?> ProfileFile { get; } = new("--profile")
     {
-        Description = "A JSON file with Endpoints, AuthorityFile, CertificateFile and KeyFile, for what is not given "
-            + $"otherwise. Default: ${ProfileVariable}, else {Profile.Usual} if it is there",
+        Description = "A JSON file with Endpoints, AuthorityFile, CertificateFile, KeyFile, User and PasswordFile, "
+            + $"for what is not given otherwise. Default: ${ProfileVariable}, else {Profile.Usual} if it is there",
         HelpName = "FILE", Recursive = true,
     };
 
@@ -72,6 +85,8 @@ internal sealed class GlobalOptions
         root.Add(Authority);
         root.Add(Certificate);
         root.Add(Key);
+        root.Add(User);
+        root.Add(PasswordFile);
         root.Add(ProfileFile);
         root.Add(Timeout);
         root.Add(Keyspace);
@@ -86,12 +101,26 @@ internal sealed class GlobalOptions
         // Who asks for plain text means another cluster than the profile's.
         if (endpoints.Contains("http://", StringComparison.OrdinalIgnoreCase)) profile = new Profile();
         var certificate = Of(Certificate, CertificateVariable);
+        // A certificate that is named says who calls, unless a user is named in the same way or a stronger one.
+        var user = Given(parsed.GetValue(Certificate)) is not null ? Given(parsed.GetValue(User))
+            : Of(User, UserVariable) ?? (certificate is null ? profile.User : null);
+        var passwordFile = Given(parsed.GetValue(PasswordFile));
+        if (user is null && passwordFile is not null)
+            throw new CommandException(ExitCode.Usage, "--password-file holds the password of --user: name the user");
         return new CommandContext(console, endpoints,
             new CredentialPaths(Of(Authority, AuthorityVariable) ?? profile.AuthorityFile,
                 certificate ?? profile.CertificateFile,
-                Of(Key, KeyVariable) ?? (certificate is null ? profile.KeyFile : null)),
+                Of(Key, KeyVariable) ?? (certificate is null ? profile.KeyFile : null))
+            {
+                User = user is null ? null : (user, new Lazy<string>(() => PasswordOf(user))),
+            },
             Durations.Parse(parsed.GetValue(Timeout)!, "--timeout"), parsed.GetValue(Keyspace)!,
             parsed.GetValue(Output), parsed.GetValue(Keys));
+
+        string PasswordOf(string name) => passwordFile is not null ? PasswordInput.FromFile(passwordFile)
+            : Given(console.Environment(PasswordVariable))
+                ?? (name == profile.User && profile.PasswordFile is { } file
+                    ? PasswordInput.FromFile(file) : PasswordInput.Ask(console, name));
 
         string? Of(Option<string?> option, string variable) =>
             Given(parsed.GetValue(option)) ?? Given(console.Environment(variable));
@@ -112,6 +141,14 @@ internal sealed record CommandContext(CliConsole Console, string Endpoints, Cred
             {
                 Transport = transport, Timeout = Timeout, ConnectTimeout = Timeout, DefaultKeyspace = Keyspace,
             }), cancellationToken);
+
+    /// <summary>For a command that has succeeded when its work returns.</summary>
+    public async Task<ExitCode> WithClientAsync(Func<KvClient, Task> work, CancellationToken cancellationToken)
+    {
+        await using var client = await ConnectAsync(cancellationToken).ConfigureAwait(false);
+        await work(client).ConfigureAwait(false);
+        return ExitCode.Ok;
+    }
 
     /// <summary>A key in a message.</summary>
     public string Show(KvBytes key) => Printers.Show(Keys.Write(key));

@@ -84,6 +84,8 @@ internal static class Kvctl
         root.Add(TransferCommand.Build(builder));
         root.Add(BenchCommand.Build(builder));
         root.Add(CertificateCommand.Build(builder));
+        root.Add(UserCommand.Build(builder));
+        root.Add(RoleCommand.Build(builder));
         root.Add(LocalCommand.Build(builder));
         root.Add(CompletionCommand.Build(builder));
         return root;

@@ -13,6 +13,8 @@ internal sealed record Profile
     public string? AuthorityFile { get; init; }
     public string? CertificateFile { get; init; }
     public string? KeyFile { get; init; }
+    public string? User { get; init; }
+    public string? PasswordFile { get; init; }
 
     [JsonIgnore]
     public CredentialPaths Credentials => new(AuthorityFile, CertificateFile, KeyFile);
@@ -29,7 +31,7 @@ internal sealed record Profile
             return profile with
             {
                 AuthorityFile = Beside(profile.AuthorityFile), CertificateFile = Beside(profile.CertificateFile),
-                KeyFile = Beside(profile.KeyFile),
+                KeyFile = Beside(profile.KeyFile), PasswordFile = Beside(profile.PasswordFile),
             };
         }
         catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)

@@ -20,8 +20,11 @@ internal sealed class LocalCertificates(string directory)
 
     public string ProfileFile => _profile;
 
-    /// <summary>With what kvctl reaches the nodes.</summary>
-    public CredentialPaths Credentials => Profile.Read(_profile).Credentials;
+    /// <summary>With what kvctl reaches the nodes: as their owner, whoever the users are.</summary>
+    public CredentialPaths Credentials =>
+        Directory.EnumerateFiles(_folder, "node-*.crt").Min(StringComparer.Ordinal) is { } node
+            ? new CredentialPaths(Path.Combine(_folder, "ca.crt"), node, Path.ChangeExtension(node, ".key"))
+            : Profile.Read(_profile).Credentials;
 
     public void Create(string endpoints)
     {

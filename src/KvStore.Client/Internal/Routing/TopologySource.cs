@@ -140,6 +140,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
             if (await ended.ConfigureAwait(false) is not { } failure) return null;
             failures.Add(failure);
         }
+        // Who is no user is none at any node.
+        if (failures.Find(f => f.Code == ErrorCode.Unauthenticated) is { } stranger) return stranger;
         // One that is only out of reach may come back, and so it decides.
         return (failures.Find(f => !f.IsFinal) ?? failures[0]) with
         {

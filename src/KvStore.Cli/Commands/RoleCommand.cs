@@ -1,0 +1,67 @@
+using System.CommandLine;
+using KvStore.Cli.Output;
+using KvStore.Client;
+using KvStore.Client.Users;
+
+namespace KvStore.Cli.Commands;
+
+internal static class RoleCommand
+{
+    public static Command Build(CommandBuilder builder)
+    {
+        var command = CommandBuilder.New("role", "Works with roles: what users may do.", "kvctl role list");
+        command.Add(OfName(builder, "add", "Adds a role that gives nothing yet.", roles => roles.AddAsync));
+        command.Add(OfName(builder, "delete", "Deletes a role; its users lose it.", roles => roles.DeleteAsync));
+        command.Add(OfRight(builder, "grant", "Adds a right to a role.", (roles, name, right, token) =>
+            right.Keys is { } keys ? roles.GrantAsync(name, keys, token) : roles.GrantAsync(name, right.Admin, token)));
+        command.Add(OfRight(builder, "revoke", "Takes a right from a role, named as it was granted.",
+            (roles, name, right, token) => right.Keys is { } keys
+                ? roles.RevokeAsync(name, keys, token) : roles.RevokeAsync(name, right.Admin, token)));
+        command.Add(builder.Runs(CommandBuilder.New("list", "Lists the roles, a line a right.", "kvctl role list"),
+            (_, context, token) => context.WithClientAsync(client => ListAsync(client, context, token), token)));
+        return command;
+    }
+
+    private static Command OfName(CommandBuilder builder, string verb, string does,
+        Func<KvRoles, Func<string, CancellationToken, Task>> change)
+    {
+        var name = Name();
+        var command = CommandBuilder.New(verb, does, $"kvctl role {verb} app");
+        command.Add(name);
+        return builder.Runs(command, (parsed, context, token) =>
+            context.WithClientAsync(client => change(client.Roles)(parsed.GetValue(name)!, token), token));
+    }
+
+    private static Command OfRight(CommandBuilder builder, string verb, string does,
+        Func<KvRoles, string, RightArguments.Right, CancellationToken, Task> change)
+    {
+        var (name, arguments) = (Name(), new RightArguments());
+        var command = CommandBuilder.New(verb, does, $"kvctl role {verb} app readwrite --prefix app/");
+        command.Add(name);
+        arguments.AddTo(command);
+        return builder.Runs(command, (parsed, context, token) =>
+        {
+            var right = arguments.Read(parsed, context);
+            return context.WithClientAsync(client => change(client.Roles, parsed.GetValue(name)!, right, token), token);
+        });
+    }
+
+    private static async Task ListAsync(KvClient client, CommandContext context, CancellationToken cancellationToken)
+    {
+        var roles = await client.Roles.ListAsync(cancellationToken).ConfigureAwait(false);
+        context.Print(CommandResult.List(["role", "right", "on", "start", "end"],
+            roles.SelectMany(role => RowsOf(role, context.Keys).DefaultIfEmpty([role.Name, null, null, null, null]))));
+    }
+
+    private static IEnumerable<object?[]> RowsOf(KvRole role, KeyEncoding encoding)
+    {
+        foreach (var (access, keys, keyspace) in role.Permissions)
+            yield return [role.Name, WordOf(access), keyspace, encoding.Write(keys.Start), encoding.Write(keys.End)];
+        foreach (var admin in Enum.GetValues<KvAdmin>().Where(each => (role.Admin & each) != 0))
+            yield return [role.Name, RightArguments.Admin, WordOf(admin), null, null];
+    }
+
+    private static string WordOf(Enum right) => right.ToString().ToLowerInvariant();
+
+    private static Argument<string> Name() => new("ROLE") { Description = "The role" };
+}

@@ -1,0 +1,64 @@
+using System.Text;
+
+namespace KvStore.Cli;
+
+/// <summary>Where passwords come from. Never from an argument, which every user of the machine can see.</summary>
+internal static class PasswordInput
+{
+    /// <exception cref="CommandException">It cannot be read.</exception>
+    public static string FromFile(string file)
+    {
+        try
+        {
+            return FirstLine(File.ReadAllText(file), file);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandException(ExitCode.Usage, $"the password file {file} cannot be read: {e.Message}");
+        }
+    }
+
+    /// <summary>The caller's own. Standard input that is no terminal belongs to the command.</summary>
+    public static string Ask(CliConsole console, string user) => console.IsTerminal()
+        ? Typed(console, $"Password of {user}")
+        : throw new CommandException(ExitCode.Usage,
+            $"user {user} needs a password: give --password-file or ${GlobalOptions.PasswordVariable}");
+
+    /// <summary>Typed twice, or the first line of standard input.</summary>
+    public static async Task<string> AskNewAsync(CliConsole console, string user, CancellationToken cancellationToken)
+    {
+        if (!console.IsTerminal())
+            return FirstLine(
+                Encoding.UTF8.GetString(await console.ReadInputAsync(cancellationToken).ConfigureAwait(false)),
+                "standard input");
+        var password = Typed(console, $"New password of {user}");
+        return password == Typed(console, "Once more")
+            ? password : throw new CommandException(ExitCode.Usage, "the two passwords differ");
+    }
+
+    private static string FirstLine(string text, string source) => text.Split('\r', '\n')[0] is { Length: > 0 } line
+        ? line : throw new CommandException(ExitCode.Usage, $"{source} holds no password in its first line");
+
+    private static string Typed(CliConsole console, string prompt)
+    {
+        Console.TreatControlCAsInput = true;
+        console.Error.Write($"{prompt}: ");
+        try
+        {
+            var typed = new StringBuilder();
+            while (Console.ReadKey(intercept: true) is { Key: not ConsoleKey.Enter } key)
+            {
+                if (key is { Modifiers: ConsoleModifiers.Control, Key: ConsoleKey.C or ConsoleKey.D })
+                    throw new CommandException(ExitCode.Usage, "no password was typed");
+                if (key.Key == ConsoleKey.Backspace) typed.Length = Math.Max(0, typed.Length - 1);
+                else if (!char.IsControl(key.KeyChar)) typed.Append(key.KeyChar);
+            }
+            return typed.ToString();
+        }
+        finally
+        {
+            Console.TreatControlCAsInput = false;
+            console.Error.WriteLine();
+        }
+    }
+}

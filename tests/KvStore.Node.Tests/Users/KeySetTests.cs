@@ -1,0 +1,36 @@
+using Google.Protobuf;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Node.Tests.Users;
+
+public sealed class KeySetTests
+{
+    /// <summary>Stands for the end of the keyspace, as 0 does for its start.</summary>
+    private const int End = 9;
+
+    [Fact]
+    public void It_holds_an_interval_when_each_of_its_keys_lies_in_one_that_was_given()
+    {
+        var random = new Random(1);
+        for (var round = 0; round < 5000; round++)
+        {
+            var given = Enumerable.Range(0, random.Next(5)).Select(_ => Interval()).ToList();
+            var set = new KeySet(
+                given.Select(each => new PermissionRecord { Start = Key(each.From), End = Key(each.To) }));
+            var (from, to) = Interval();
+            Assert.Equal(Has(from), set.Contains(Key(from).Span));
+            Assert.Equal(Enumerable.Range(from, to - from).All(Has), set.Contains(Key(from).Span, Key(to).Span));
+
+            bool Has(int key) => given.Exists(each => each.From <= key && key < each.To);
+        }
+
+        (int From, int To) Interval()
+        {
+            var from = random.Next(End);
+            return (from, random.Next(from, End) + 1);
+        }
+    }
+
+    private static ByteString Key(int key) => key is 0 or End ? ByteString.Empty : ByteString.CopyFrom((byte)key);
+}

@@ -1,0 +1,110 @@
+using Google.Protobuf;
+using KvStore.Node.Calls;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Node.Tests.Users;
+
+/// <summary>
+/// Users and roles change under crashes, cuts and pauses, by seed: no node allows what no state of the last 5 s
+/// allowed. Revision N lets user N alone read key N alone, and revision 0, without users, everybody everything.
+/// </summary>
+public sealed class WithdrawalTests
+{
+    private static readonly TimeSpan Bound = TimeSpan.FromSeconds(5), Step = TimeSpan.FromMilliseconds(100);
+
+    [Fact]
+    public void No_call_is_let_through_by_users_of_more_than_5_s_ago()
+    {
+        for (var seed = 1UL; seed <= 20; seed++) Assert.Empty(Run(seed, node => node.Users.Recent()));
+    }
+
+    [Fact]
+    public void A_node_that_goes_by_what_it_heard_last_is_found() =>
+        Assert.Contains(Enumerable.Range(1, 20), seed => Run((ulong)seed, node => node.Users.Last).Count > 0);
+
+    private static List<string> Run(ulong seed, Func<KvNode, UserTable?> usersOf)
+    {
+        using var cluster = VirtualCluster.Started(seed, configure: options => options with
+        {
+            CheckpointLogBytes = 1 << 10, FollowerLagBytesMax = 2 << 10, DataGroups = 1,
+        });
+        // Of each revision, when any node first had a later one.
+        var ended = new List<MonotonicTime>();
+        var findings = new List<string>();
+        var acknowledged = 0UL;
+        for (var step = 0; step < 600; step++)
+        {
+            if (step % 40 == 0) Disturb(cluster);
+            var asked = cluster.Nodes[cluster.Random.Next(cluster.Nodes.Count)];
+            if (asked.MayRun && cluster.Random.Chance(30))
+                Change(cluster, asked.Node, revision => acknowledged = Math.Max(acknowledged, revision));
+            cluster.RunFor(Step);
+            foreach (var node in cluster.Up)
+                while ((ulong)ended.Count < node.Node.Users.Last.State.Revision) ended.Add(cluster.Clock.Now);
+            var over = ended.Count(end => cluster.Clock.Now - end > Bound - Step);
+            findings.AddRange(
+                from node in cluster.Nodes
+                where node.MayRun && usersOf(node.Node) is { } users
+                    && Enumerable.Range(0, over).Any(revision => Allows(users, (ulong)revision))
+                select $"seed {seed}, step {step}: node {node.Id}");
+        }
+        Mend(cluster);
+        cluster.RunFor(Bound * 2);
+        cluster.RunUntil(
+            () => cluster.Nodes.All(node => node.Node.Users.Recent() is { } users
+                && users.State.Revision >= acknowledged && Allows(users, users.State.Revision)), Bound * 4);
+        Assert.True(acknowledged > 0, $"seed {seed}: nothing was changed");
+        return findings;
+    }
+
+    private static bool Allows(UserTable users, ulong revision) => users.IsEmpty
+        || users.RightsOf($"{revision}")?.May(KeyRights.Read, "default", KeyOf(revision).Span, null) == true;
+
+    private static ByteString KeyOf(ulong revision) => ByteString.CopyFromUtf8($"{revision:D6}");
+
+    /// <summary>Every second time the user before stays, and loses the key by the change of the role.</summary>
+    private static void Change(VirtualCluster cluster, KvNode node, Action<ulong> made)
+    {
+        var next = node.Users.Last.State.Revision + 1;
+        var permission = new PermissionRecord
+        {
+            Keyspace = "default", Start = KeyOf(next), End = KeyOf(next + 1), Rights = (uint)KeyRights.Read,
+        };
+        var change = new ChangeUsers
+        {
+            Revision = next - 1, Users = { new UserRecord { Name = $"{next}", Roles = { "r" } } },
+            Roles = { new RoleRecord { Name = "r", Permissions = { permission } } },
+        };
+        if (next % 2 == 0) change.DeletedUsers.Add($"{next - 1}");
+        node.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = change }, cluster.SoonEnough, CallRetry.WhenRefused,
+            (_, result, error) =>
+            {
+                if (error is null && result.Status == CommandStatus.Ok) made(next);
+            });
+    }
+
+    private static void Disturb(VirtualCluster cluster)
+    {
+        var node = cluster.Nodes[cluster.Random.Next(cluster.Nodes.Count)];
+        switch (cluster.Random.Next(6))
+        {
+            case 0 when node.MayRun: node.Crash(); break;
+            case 1 when node.MayRun:
+                node.Crash();
+                node.Start();
+                break;
+            case 2 when node.MayRun: node.Freeze(Bound + Step * 10); break;
+            case 3: cluster.Network.Isolate(node.Id, cluster.Nodes.Select(each => each.Id).Except([node.Id])); break;
+            default: Mend(cluster); break;
+        }
+    }
+
+    private static void Mend(VirtualCluster cluster)
+    {
+        cluster.Network.Heal();
+        foreach (var node in cluster.Nodes.Where(node => !node.IsUp)) node.Start();
+    }
+}
