@@ -98,6 +98,10 @@ run_command() {
     printed=$(tr '\t' ' ' <"$home/out" | sed ':join; N; $!b join; s/\n/, /g')
     [ "$printed" = "${comment#=> }" ] || fail "expected '${comment#=> }', got '$printed': $command" ;;
   esac
+  # The page's C# signs in as the user who was just made.
+  if [[ $command == *"user add app --role app --with-password"* && -x $snippets ]]; then
+    "$snippets" as-user >"$home/out" 2>"$home/err" && grep -q 'user app may not read' "$home/out" || fail "the C# of a user"
+  fi
   commands=$((commands + 1))
 }
 

@@ -42,7 +42,7 @@ internal static class Context
 }
 END
 cd "$root"
-count=0 calls=""
+count=0 calls="" as_user=""
 for page in README.md $(find docs -name '*.md' ! -name recipes.md | sort) src/*/README.md; do
   while IFS= read -r -d '' snippet; do
     count=$((count + 1))
@@ -51,9 +51,12 @@ for page in README.md $(find docs -name '*.md' ! -name recipes.md | sort) src/*/
       # There is one cluster here: it takes its own data.
       grep -v '^using [A-Z][A-Za-z.]*;$' <<<"$snippet"
       echo "; await Task.CompletedTask; } }"; } >"$1/Snippet$count.cs"
-    case $snippet in *WatchAsync*|*"Run()"*) ;; *) calls+="await Snippet$count.RunAsync(args);"$'\n' ;; esac
+    case $snippet in *WatchAsync*|*"Run()"*) ;;
+      *Password*) as_user+="await Snippet$count.RunAsync(args); " ;;
+      *) calls+="await Snippet$count.RunAsync(args);"$'\n' ;; esac
   done < <(sed -n '/^```csharp$/,/^```$/p' "$page" | sed '/^```csharp$/d; s/^```$/\x00/')
 done
 [ $count -ge 8 ] || { echo "only $count pieces of C# were found"; exit 1; }
-{ echo "$calls"; echo "Console.WriteLine(\"$count pieces of C#\");"; } >"$1/Program.cs"
+# Those of a user run by themselves, on the cluster that their page has made.
+{ echo "if (args is [\"as-user\"]) { $as_user return; }"; echo "$calls"; echo "Console.WriteLine(\"$count pieces of C#\");"; } >"$1/Program.cs"
 dotnet build "$1" -c Release -v q -nologo -clp:NoSummary -o "$1/out" >"$1/log" 2>&1 || { grep -E 'error' "$1/log" | sort -u; exit 1; }
