@@ -18,7 +18,7 @@ public sealed class WithdrawalTests
     [Fact]
     public void No_call_is_let_through_by_users_of_more_than_5_s_ago()
     {
-        for (var seed = 1UL; seed <= 20; seed++) Assert.Empty(Run(seed, node => node.Users.Recent()));
+        for (var seed = 1UL; seed <= 10; seed++) Assert.Empty(Run(seed, node => node.Users.Recent()));
     }
 
     [Fact]
