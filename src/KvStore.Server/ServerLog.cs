@@ -58,4 +58,7 @@ internal static partial class ServerLog
 
     [LoggerMessage(13, LogLevel.Warning, "The configuration file has changed and is not used: {Reason}")]
     public static partial void SettingsRefused(ILogger logger, string reason);
+
+    [LoggerMessage(30, LogLevel.Error, "A line of the audit log is lost: {Reason}")]
+    public static partial void AuditLineLost(ILogger logger, string reason);
 }

@@ -139,14 +139,18 @@ public sealed class FailureTests
         Assert.Equal(1, (await increment).Value);
     }
 
-    [Fact]
-    public async Task An_overloaded_node_is_asked_again()
+    [Theory]
+    [InlineData(KvTransport.Session)]
+    [InlineData(KvTransport.Unary)]
+    public async Task An_overloaded_node_is_asked_again_no_sooner_than_it_says(KvTransport transport)
     {
         await using var cluster = await FakeCluster.StartAsync(nodes: 1);
-        await using var client = await cluster.ConnectAsync(KvTransport.Session);
+        await using var client = await cluster.ConnectAsync(transport);
         await client.PutAsync("a", "0");
         cluster.Node(1).Next(Fate.Exhausted, Fate.Exhausted);
+        var began = TimeProvider.System.GetTimestamp();
         Assert.Equal(1, (await client.IncrementAsync("a")).Value);
+        Assert.True(TimeProvider.System.GetElapsedTime(began).TotalMilliseconds >= FakeNode.RetryAfterMilliseconds);
     }
 
     [Fact]

@@ -12,15 +12,16 @@ internal sealed class ClusterAccess
           --ca FILE              the nodes' authority (default $KVCTL_CA)
           --cert FILE            the client's certificate (default $KVCTL_CERT)
           --key FILE             its key (default $KVCTL_KEY, else as the certificate, but with .key)
+          --user NAME            signs in with the password in $KVCTL_PASSWORD (default $KVCTL_USER)
         """;
 
-    private readonly string? _authority, _certificate, _key;
+    private readonly string? _authority, _certificate, _key, _user;
 
     /// <exception cref="UsageException">The endpoints are missing.</exception>
     public ClusterAccess(Arguments arguments)
     {
         Endpoints = arguments.TakeEndpoints();
-        (_authority, _certificate, _key) = (Take("ca"), Take("cert"), Take("key"));
+        (_authority, _certificate, _key, _user) = (Take("ca"), Take("cert"), Take("key"), Take("user"));
         if (Path.ChangeExtension(_certificate, ".key") is var beside && File.Exists(beside)) _key ??= beside;
 
         string? Take(string name) => arguments.Take(name) ?? Variable($"KVCTL_{name.ToUpperInvariant()}");
@@ -31,6 +32,7 @@ internal sealed class ClusterAccess
     public KvClientOptions Options(KvTransport transport = KvTransport.Session) => new()
     {
         Transport = transport, AuthorityFile = _authority, CertificateFile = _certificate, KeyFile = _key,
+        User = _user, Password = _user is null ? null : Variable("KVCTL_PASSWORD"),
     };
 
     public Task<KvClient> ConnectAsync(KvTransport transport = KvTransport.Session) =>

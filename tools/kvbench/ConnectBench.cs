@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using KvStore.Client;
@@ -22,7 +23,6 @@ internal static class ConnectBench
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     /// <exception cref="UsageException">An argument is unknown, missing or out of its limits.</exception>
-    /// <exception cref="KvException">A client was not served.</exception>
     public static async Task<int> RunAsync(string[] args, TextWriter output)
     {
         var arguments = new Arguments(args, "kvbench connect --help");
@@ -34,18 +34,30 @@ internal static class ConnectBench
         var clients = Enumerable.Range(0, count).Select(_ => KvClient.Create(cluster.Endpoints, options)).ToList();
         var used = Environment.CpuUsage.TotalTime;
         var clock = Stopwatch.StartNew();
+        var failures = new ConcurrentQueue<string>();
         var served = await Task.WhenAll(clients.Select(async client =>
         {
-            await client.GetAsync("bench");
+            try
+            {
+                await client.GetAsync("bench");
+            }
+            catch (KvException e)
+            {
+                failures.Enqueue(e.Message);
+            }
+
             return clock.ElapsedMilliseconds;
         }));
         Array.Sort(served);
         await output.WriteLineAsync(new JsonObject
         {
-            ["clients"] = count, ["half_served_ms"] = served[count / 2], ["all_served_ms"] = served[^1],
+            ["clients"] = count, ["failed"] = failures.Count,
+            ["half_done_ms"] = served[count / 2], ["all_done_ms"] = served[^1],
             ["client_cpu_ms"] = (long)(Environment.CpuUsage.TotalTime - used).TotalMilliseconds,
         }.ToJsonString());
         foreach (var client in clients) await client.DisposeAsync();
-        return 0;
+        if (!failures.TryPeek(out var first)) return 0;
+        await Console.Error.WriteLineAsync($"kvbench: {first}");
+        return 1;
     }
 }

@@ -1,6 +1,8 @@
 using KvStore.Node;
 using KvStore.Node.Users;
+using KvStore.Server.Audit;
 using KvStore.Server.Configuration;
+using KvStore.Server.Shares;
 using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Access;
@@ -8,7 +10,7 @@ namespace KvStore.Server.Access;
 /// <summary>
 /// The one place where it is decided whether a caller may (docs/internals/decisions/users.md). Thread-safe.
 /// </summary>
-internal sealed class AccessGate(KnownUsers users, TlsMode tls)
+internal sealed class AccessGate(KnownUsers users, TlsMode tls, FairShares? shares = null, AuditLog? audit = null)
 {
     private static readonly NodeError
         CutOff = new(NodeErrorCode.Unavailable,
@@ -22,7 +24,7 @@ internal sealed class AccessGate(KnownUsers users, TlsMode tls)
         NoCertificate = new(NodeErrorCode.Unauthenticated, "the cluster has no users: show a client's certificate");
 
     /// <summary>False: nothing has to be asked.</summary>
-    public bool IsOn => IsGuarding;
+    public bool IsOn => IsGuarding || audit is { IsAskedFor: true };
 
     /// <summary>As old as they may be.</summary>
     public UserTable LastUsers => users.Last;
@@ -59,7 +61,15 @@ internal sealed class AccessGate(KnownUsers users, TlsMode tls)
     }
 
     /// <summary>Every decision ends here, once. Returns what the caller is told; null: go on.</summary>
-    public NodeError? Conclude(Caller caller, Demand demand, NodeError? refusal) => refusal;
+    public NodeError? Conclude(Caller caller, Demand demand, NodeError? refusal)
+    {
+        refusal ??= shares?.Admit(caller, demand);
+        audit?.Note(caller, demand, refusal);
+        return refusal;
+    }
+
+    /// <summary>To be told the size of answers about keys; null: nobody's count.</summary>
+    public FairShares? Shares => shares is { IsOn: true } ? shares : null;
 
     /// <summary>Waits for the newest users, or until it is clear that they cannot be had.</summary>
     public async ValueTask RefreshAsync(CancellationToken cancellationToken)

@@ -47,7 +47,9 @@ internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDema
         where TResponse : class
     {
         await AdmitAsync(method, rule, request, context).ConfigureAwait(false);
-        return await handler(request, context).ConfigureAwait(false);
+        var answer = await handler(request, context).ConfigureAwait(false);
+        if (rule.Scope == Scope.Keys) gate.Shares?.Answered(Caller.Of(context), ((IMessage)answer).CalculateSize());
+        return answer;
     }
 
     private async Task<TResponse> WaitAsync<TRequest, TResponse>(IMethod method, Rule rule, TRequest request,

@@ -2,8 +2,10 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Server.Accounts;
+using KvStore.Server.Audit;
 using KvStore.Server.Configuration;
 using KvStore.Server.Services;
+using KvStore.Server.Shares;
 
 namespace KvStore.Server.Access;
 
@@ -13,9 +15,10 @@ internal sealed class NodeAccess : IDisposable
     private readonly RangeResolver _ranges;
     private readonly RunningCalls _running;
 
-    public NodeAccess(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time)
+    public NodeAccess(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time,
+        FairShares shares, AuditLog? audit)
     {
-        Gate = new AccessGate(node.Users, tls);
+        Gate = new AccessGate(node.Users, tls, shares, audit);
         (_ranges, _running) = (ranges, new RunningCalls(node.Users));
         var (tokens, passwords) = (new Tokens(TimeProvider.System), new Passwords());
         var (callers, signIns) = (new Callers(Gate, tokens), new SignIns(Gate, node.Users, passwords));

@@ -89,6 +89,28 @@ public sealed record KvStoreServerOptions
     [Setting("the certificate's key, in PEM", DefaultText = "`TlsCertificateFile`")]
     public string TlsKeyFile { get; init; } = "";
 
+    [Setting("where the audit log is written. Given, it is written also where `Tls` is not `required`",
+        DefaultText = "`audit` in `DataDirectory`")]
+    public string AuditDirectory { get; init; } = "";
+
+    [Setting("prefixes, with commas between, whose reads and writes are audited; `*`: all. Changes while the "
+        + "node runs")]
+    public string AuditPrefixes { get; init; } = "";
+
+    [Setting("the size at which a file of the audit log replaces its predecessor", Max = 1 << 20)]
+    public int AuditFileMebibytesMax { get; init; } = 32;
+
+    [Setting("operations that each user may ask of this node in a second; 0: any number. Changes while the node runs",
+        Min = 0)]
+    public int ShareOperationsPerSecond { get; init; }
+
+    [Setting("bytes of each user's requests and answers on this node in a second; 0: any number. Changes while the "
+        + "node runs", Min = 0)]
+    public int ShareBytesPerSecond { get; init; }
+
+    [Setting("users with other shares, such as `batch=500/1MiB,web=0/0`. Changes while the node runs")]
+    public string SharesOfUsers { get; init; } = "";
+
     [Setting("Raft groups that hold data, beside the one that holds the cluster's map. Fixed at the first start",
         Max = 64)]
     public int DataGroups { get; init; } = 4;

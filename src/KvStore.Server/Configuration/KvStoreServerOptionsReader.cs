@@ -1,5 +1,6 @@
 using System.Net;
 using KvStore.Server.Joining;
+using KvStore.Server.Shares;
 
 namespace KvStore.Server.Configuration;
 
@@ -35,6 +36,7 @@ public static class KvStoreServerOptionsReader
         if (!reader.Has(nameof(options.NodeId))) options = options with { NodeId = 0 };
         options = WithAddresses(options, reader);
         Validate(options, reader);
+        ValidateAuditAndShares(options, reader);
         return options;
     }
 
@@ -89,6 +91,23 @@ public static class KvStoreServerOptionsReader
     {
         foreach (var definition in definitions)
             if (reader.Read(definition) is { } value) definition.Set(options, value);
+    }
+
+    private static void ValidateAuditAndShares(KvStoreServerOptions options, SettingReader reader)
+    {
+        if (Share.ParseList(options.SharesOfUsers) is null)
+            throw reader.Bad(nameof(options.SharesOfUsers), Share.Expected);
+        if (options.Tls == TlsMode.Required) return;
+        if (options is { AuditPrefixes.Length: > 0, AuditDirectory: "" })
+            throw reader.Bad(nameof(options.AuditPrefixes), "needs AuditDirectory, or Tls = required");
+        var share = options switch
+        {
+            { ShareOperationsPerSecond: > 0 } => nameof(options.ShareOperationsPerSecond),
+            { ShareBytesPerSecond: > 0 } => nameof(options.ShareBytesPerSecond),
+            { SharesOfUsers.Length: > 0 } => nameof(options.SharesOfUsers),
+            _ => null,
+        };
+        if (share is not null) throw reader.Bad(share, "needs Tls = required: without it callers have no names");
     }
 
     private static void Validate(KvStoreServerOptions options, SettingReader reader)

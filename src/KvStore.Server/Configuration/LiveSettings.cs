@@ -9,7 +9,9 @@ namespace KvStore.Server.Configuration;
 internal sealed class LiveSettings
 {
     private static readonly string[] Changing = [nameof(KvStoreServerOptions.LogLevels),
-        nameof(KvStoreServerOptions.SlowCallMilliseconds)];
+        nameof(KvStoreServerOptions.SlowCallMilliseconds), nameof(KvStoreServerOptions.AuditPrefixes),
+        nameof(KvStoreServerOptions.ShareOperationsPerSecond), nameof(KvStoreServerOptions.ShareBytesPerSecond),
+        nameof(KvStoreServerOptions.SharesOfUsers)];
 
     private readonly string? _file;
     private readonly Func<KvStoreServerOptions> _read;

@@ -5,7 +5,9 @@ using KvStore.Node;
 using KvStore.Node.Measures;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
+using KvStore.Server.Audit;
 using KvStore.Server.Hosting;
+using KvStore.Server.Shares;
 using KvStore.Server.Tls;
 using ReplicaStatus = KvStore.Node.ReplicaStatus;
 
@@ -27,8 +29,11 @@ internal sealed class NodeMetrics : IDisposable
     /// <param name="disk">That of its data directory.</param>
     /// <param name="plain">Its connections without TLS.</param>
     /// <param name="tls">Null: it has no certificate.</param>
+    /// <param name="shares">Its users'.</param>
+    /// <param name="audit">Null: it writes none.</param>
     public NodeMetrics(KvNode node, NodeMeasures measures, OperationCounts operations,
-        IReadOnlyDictionary<string, ConnectionLimit> ports, DiskSpace disk, PlainConnections plain, NodeTls? tls)
+        IReadOnlyDictionary<string, ConnectionLimit> ports, DiskSpace disk, PlainConnections plain, NodeTls? tls,
+        FairShares shares, AuditLog? audit)
     {
         _node = node;
         Gauge("kvstore_ready", () => node.NotReadyReason is null ? 1 : 0,
@@ -48,6 +53,10 @@ internal sealed class NodeMetrics : IDisposable
             "Connections that a port accepts; more are refused.");
         Counters("kvstore_plain_connections_total", plain.Measure,
             "Connections taken without TLS while `Tls` is `optional`, by port. Bad: rising before that ends.");
+        Counters("kvstore_share_refusals_total", shares.MeasureRefusals,
+            "Calls and batches that were told to wait for their share, by user.");
+        Counters("kvstore_audit_lines_lost_total", () => [new(audit?.LinesLost ?? 0)],
+            "Lines that could not be written to the audit log. Bad: any.");
         Gauge("kvstore_certificate_end_seconds", () => tls?.Ends.ToUnixTimeSeconds() ?? 0,
             "When the node's certificate ends, in Unix time; 0 without one. Bad: within a month.");
         DescribeReplicas();

@@ -7,7 +7,9 @@ namespace KvStore.Server.Session;
 /// The answers of one session on their way to the client. Any thread posts; one pump at a time writes, and what gathers
 /// while it writes goes out as one message.
 /// </summary>
-internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer)
+/// <param name="writer">The session's stream.</param>
+/// <param name="answered">Told the bytes of answers; not of refusals, which would use up a share for ever.</param>
+internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Action<int>? answered = null)
 {
     private const int PiecesPerMessageMax = 256;
     private const int MessageBytesMax = 1 << 20;
@@ -79,7 +81,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer)
     }
 
     /// <summary>The answer of one <see cref="Opened"/>. Never blocks: the writing happens on the thread pool.</summary>
-    public void Post(ResultBuffer piece) => Enqueue(piece, PumpOn.ThreadPool);
+    public void Post(ResultBuffer piece) => Answer(piece, PumpOn.ThreadPool);
 
     /// <summary>
     /// A part of the answer of one <see cref="Opened"/>, whose last part comes by <see cref="Post"/>.
@@ -91,7 +93,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer)
     }
 
     /// <summary>The same from a thread that may write to the socket itself.</summary>
-    public void PostAndWrite(ResultBuffer piece) => Enqueue(piece, PumpOn.ThisThread);
+    public void PostAndWrite(ResultBuffer piece) => Answer(piece, PumpOn.ThisThread);
 
     /// <summary>The answer of one <see cref="Opened"/>: the same error for all these operations.</summary>
     public void Refuse(ReadOnlySpan<ulong> ids, NodeError error)
@@ -101,14 +103,15 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer)
         {
             if (buffer.Length >= PieceBytesMax)
             {
-                PostPart(buffer);
+                Opened();
+                Enqueue(buffer, PumpOn.ThreadPool);
                 buffer = new ResultBuffer(PieceBytesMax);
             }
 
             buffer.Error(id, error);
         }
 
-        Post(buffer);
+        Enqueue(buffer, PumpOn.ThreadPool);
     }
 
     /// <summary>Completes when every opened answer was written, or the stream broke.</summary>
@@ -123,6 +126,12 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer)
     }
 
     private enum PumpOn { ThreadPool, ThisThread }
+
+    private void Answer(ResultBuffer piece, PumpOn where)
+    {
+        answered?.Invoke(piece.Length);
+        Enqueue(piece, where);
+    }
 
     private void Enqueue(ResultBuffer piece, PumpOn where)
     {

@@ -21,8 +21,8 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     public async Task RunAsync(IAsyncStreamReader<RawRequest> requests, IServerStreamWriter<RawResponse> responses,
         ServerCallContext context)
     {
-        var output = new SessionOutput(responses);
         var caller = Caller.Of(context);
+        var output = new SessionOutput(responses, gate.IsOn ? bytes => gate.Shares?.Answered(caller, bytes) : null);
         var (reads, access) =
             (new SessionReads(node, ranges, service, caller, time), new BatchAccess(gate, ranges, caller));
         while (await requests.MoveNext(context.CancellationToken).ConfigureAwait(false))

@@ -24,6 +24,9 @@ public enum Fate
 /// <summary>The services of one node over a shared <see cref="FakeState"/>.</summary>
 internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
 {
+    /// <summary>Far more than a client pauses by itself after its first attempts.</summary>
+    public const uint RetryAfterMilliseconds = 200;
+
     private readonly ConcurrentQueue<Fate> _fates = new();
 
     public ulong Id => id;
@@ -156,7 +159,11 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
     private OperationResult Serve(Operation operation, Route route, WriteId? write, Fate fate)
     {
         if (fate == Fate.Exhausted)
-            return FakeState.Error(operation.Id, ErrorCode.ResourceExhausted, "the queue is full");
+        {
+            var full = FakeState.Error(operation.Id, ErrorCode.ResourceExhausted, "the queue is full");
+            full.Error.RetryAfterMs = RetryAfterMilliseconds;
+            return full;
+        }
         var isWrite = operation.OperationCase != Operation.OperationOneofCase.Get;
         var leaderOnly = isWrite || operation.Get.Consistency is Consistency.Linearizable or Consistency.Quorum;
         if (Check(route, Key(operation).Span, leaderOnly, operation.Id) is { } error) return error;

@@ -38,12 +38,15 @@ public sealed class SingleNode : IAsyncLifetime
     /// <summary>Another one.</summary>
     public string OtherSpareAddress => $"127.0.0.1:{_ports[4]}";
 
+    /// <summary>From its next start on; null: it logs nothing.</summary>
+    public ILoggerFactory? Loggers { get; set; }
+
     /// <summary>While it runs.</summary>
     public KvStoreServer Server => _server!;
 
     public string Endpoint => $"http://{Options.ClientAddress}";
 
-    public async Task InitializeAsync() => _server = await StartAsync(Options);
+    public async Task InitializeAsync() => _server = await StartAsync(Options, FileSystems.ForThisPlatform(), Loggers);
 
     /// <summary>A client whose calls outlast a busy machine.</summary>
     /// <param name="time">Its clock; null: the machine's.</param>

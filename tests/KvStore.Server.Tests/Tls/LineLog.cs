@@ -24,7 +24,7 @@ internal sealed class LineLog : ILogger, ILoggerFactory
     public bool IsEnabled(LogLevel logLevel) => true;
 
     public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-        Func<TState, Exception?, string> formatter) => _lines.Add(formatter(state, exception));
+        Func<TState, Exception?, string> formatter) => _lines.Add(formatter(state, exception) + exception);
 
     public ILogger CreateLogger(string categoryName) => this;
 

@@ -1,12 +1,11 @@
 using System.Net.Security;
 using KvStore.Client;
-using KvStore.Server.Configuration;
 using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.Tls;
 
 /// <summary>A node that takes TLS only.</summary>
-public sealed class SecureNodeTests(SecureNodeTests.SecureNode node) : IClassFixture<SecureNodeTests.SecureNode>
+public sealed class SecureNodeTests(NodeWithTls node) : IClassFixture<NodeWithTls>
 {
     private string Address => node.Node.Options.ClientAddress;
 
@@ -101,25 +100,6 @@ public sealed class SecureNodeTests(SecureNodeTests.SecureNode node) : IClassFix
             var refused =
                 await Assert.ThrowsAsync<KvPermissionDeniedException>(() => call().WaitAsync(Patiently.Limit));
             Assert.Contains($"{Address} {why}", refused.Message, StringComparison.Ordinal);
-        }
-    }
-
-    public sealed class SecureNode : IAsyncLifetime
-    {
-        public SingleNode Node { get; } = new();
-
-        public TestAuthority Authority { get; } = new();
-
-        public Task InitializeAsync()
-        {
-            Node.Options = Authority.Secure(Node.Options, TlsMode.Required);
-            return Node.InitializeAsync();
-        }
-
-        public async Task DisposeAsync()
-        {
-            await Node.DisposeAsync();
-            Authority.Dispose();
         }
     }
 }

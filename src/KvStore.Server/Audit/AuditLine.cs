@@ -1,0 +1,78 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using KvStore.Node;
+using KvStore.Server.Access;
+
+namespace KvStore.Server.Audit;
+
+/// <summary>A decision of the gate as a line of JSON. It never sees a request, so it holds no value.</summary>
+/// <param name="Caller">Who.</param>
+/// <param name="Demand">What.</param>
+/// <param name="Keys">Those of the demand that are named.</param>
+/// <param name="Refusal">Null: it was allowed.</param>
+internal readonly record struct AuditLine(Caller Caller, Demand Demand, List<KeyDemand> Keys, NodeError? Refusal)
+{
+    /// <summary>Of each field: no valid key is longer, and the gate sees requests before they are validated.</summary>
+    private const int FieldBytesMax = 4096;
+
+    public ReadOnlySpan<byte> ToJson(DateTimeOffset time, ulong node)
+    {
+        var line = new ArrayBufferWriter<byte>(512);
+        using (var json = new Utf8JsonWriter(line))
+        {
+            json.WriteStartObject();
+            json.WriteString("time", time.UtcDateTime);
+            json.WriteNumber("node", node);
+            json.WriteString("user", Caller.Name);
+            json.WriteString("by", Proof);
+            json.WriteString("from", Caller.Address);
+            json.WriteString("call", Demand.Method);
+            if (Demand.Subject.Length > 0) Write(json, "subject", Encoding.UTF8.GetBytes(Demand.Subject));
+            if (Keys.Count > 0) WriteKeys(json);
+            json.WriteBoolean("allowed", Refusal is null);
+            if (Refusal is not null) json.WriteString("reason", Refusal.Message);
+            json.WriteEndObject();
+        }
+
+        line.Write("\n"u8);
+        return line.WrittenSpan;
+    }
+
+    private string Proof => Caller.Kind switch
+    {
+        CallerKind.Certificate => "certificate",
+        CallerKind.Token => "password",
+        CallerKind.Node => "node",
+        _ => "nothing",
+    };
+
+    private void WriteKeys(Utf8JsonWriter json)
+    {
+        json.WriteStartArray("keys");
+        foreach (var key in Keys)
+        {
+            json.WriteStartObject();
+            json.WriteString("operation", key.Operation);
+            Write(json, "keyspace", Encoding.UTF8.GetBytes(key.Keyspace));
+            Write(json, "key", key.Key.Span);
+            if (key.End is { } end) Write(json, "end", end.Span);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    private static void Write(Utf8JsonWriter json, string name, ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length > FieldBytesMax)
+        {
+            json.WriteNumber($"{name}_bytes", bytes.Length);
+            bytes = bytes[..FieldBytesMax];
+        }
+
+        if (Utf8.IsValid(bytes)) json.WriteString(name, bytes);
+        else json.WriteBase64String($"{name}_base64", bytes);
+    }
+}

@@ -1,0 +1,37 @@
+using System.Net;
+using System.Text;
+using KvStore.Server.Access;
+
+namespace KvStore.Server.Audit;
+
+/// <summary>The prefixes, in any keyspace, whose reads and writes are audited.</summary>
+/// <param name="setting">As <see cref="Configuration.KvStoreServerOptions.AuditPrefixes"/> has them.</param>
+internal sealed class AuditedKeys(string setting)
+{
+    private readonly byte[][] _prefixes =
+        [.. setting.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(BytesOf)];
+
+    public bool IsEmpty => _prefixes.Length == 0;
+
+    /// <summary>Whether the key, or any key that the interval could hold, has one of them.</summary>
+    public bool Touches(KeyDemand demand)
+    {
+        var start = demand.Key.Span;
+        foreach (var prefix in _prefixes)
+        {
+            if (start.StartsWith(prefix)) return true;
+            if (demand.End is { } end && start.SequenceCompareTo(prefix) < 0
+                && (end.IsEmpty || end.Span.SequenceCompareTo(prefix) > 0))
+                return true;
+        }
+
+        return false;
+    }
+
+    private static byte[] BytesOf(string prefix)
+    {
+        // The decoder would make a blank of a plus.
+        var escaped = Encoding.UTF8.GetBytes(prefix.TrimEnd('*').Replace("+", "%2B", StringComparison.Ordinal));
+        return WebUtility.UrlDecodeToBytes(escaped, 0, escaped.Length);
+    }
+}

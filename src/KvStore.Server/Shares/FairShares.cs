@@ -1,0 +1,72 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using KvStore.Node;
+using KvStore.Node.Time;
+using KvStore.Server.Access;
+using KvStore.Server.Configuration;
+
+namespace KvStore.Server.Shares;
+
+/// <summary>
+/// Keeps each user to a share of the node that was called (docs/operating/audit-and-shares.md). Thread-safe.
+/// </summary>
+internal sealed class FairShares(ITimeSource time)
+{
+    private readonly ConcurrentDictionary<string, long> _refusals = new(StringComparer.Ordinal);
+    /// <summary>Null: nobody is limited.</summary>
+    private volatile Plan? _plan;
+
+    public bool IsOn => _plan is not null;
+
+    /// <summary>Takes over the settings, and forgets what was taken. One caller at a time.</summary>
+    /// <exception cref="ConfigurationException">They are malformed.</exception>
+    public void Change(KvStoreServerOptions options)
+    {
+        var usual = new Share(options.ShareOperationsPerSecond, options.ShareBytesPerSecond);
+        var own = Share.ParseList(options.SharesOfUsers) ?? throw new ConfigurationException("configuration",
+            nameof(options.SharesOfUsers), options.SharesOfUsers, Share.Expected);
+        _plan = usual.IsUnlimited && own.Count == 0 ? null : new Plan(usual, own, time);
+    }
+
+    /// <summary>Counts what the caller has the right to do. Null: go on.</summary>
+    public NodeError? Admit(Caller caller, Demand demand)
+    {
+        if (demand is not { Scope: Scope.Keys, Operations: > 0 } || AccountOf(caller) is not { } account) return null;
+        var operations = Math.Max(demand.Operations, demand.Keys.Count);
+        if (KeepsOrGivesBack(demand.Method))
+        {
+            account.Take(operations, demand.Bytes);
+            return null;
+        }
+
+        var refusal = account.TryTake(operations, demand.Bytes);
+        if (refusal is not null) _refusals.AddOrUpdate(caller.Name, 1, static (_, count) => count + 1);
+        return refusal;
+    }
+
+    public void Answered(Caller caller, int bytes) => AccountOf(caller)?.Take(0, bytes);
+
+    public IEnumerable<Measurement<long>> MeasureRefusals() => _refusals.Select(
+        user => new Measurement<long>(user.Value, new KeyValuePair<string, object?>("user", user.Key)));
+
+    /// <summary>A busy user must neither lose a lease nor keep others waiting for a lock.</summary>
+    private static bool KeepsOrGivesBack(string method) => method is "/kvstore.v1.Lease/KeepAlive"
+        or "/kvstore.v1.Lease/Revoke" or "/kvstore.v1.Lock/Release" or "/kvstore.v1.Lock/Withdraw"
+        or "/kvstore.v1.Election/Resign";
+
+    private ShareAccount? AccountOf(Caller caller) =>
+        caller is { Kind: CallerKind.Certificate or CallerKind.Token, IsForwarded: false }
+            ? _plan?.AccountOf(caller.Name) : null;
+
+    private sealed class Plan(Share usual, Dictionary<string, Share> own, ITimeSource time)
+    {
+        /// <summary>Only of names that the gate has let in, so no stranger makes it grow. Null: unlimited.</summary>
+        private readonly ConcurrentDictionary<string, ShareAccount?> _accounts = new(StringComparer.Ordinal);
+
+        public ShareAccount? AccountOf(string user) =>
+            _accounts.GetOrAdd(user, static (name, plan) => plan.Open(name), this);
+
+        private ShareAccount? Open(string user) => own.GetValueOrDefault(user, usual) is { IsUnlimited: false } share
+            ? new ShareAccount(user, share, time) : null;
+    }
+}

@@ -1,0 +1,33 @@
+using System.Globalization;
+using KvStore.Server.Configuration;
+
+namespace KvStore.Server.Shares;
+
+/// <summary>What a user may ask of a node in a second; 0: any amount.</summary>
+internal readonly record struct Share(int Operations, long Bytes)
+{
+    public const string Expected =
+        "expected USER=OPERATIONS/BYTES, each user once, with commas between, such as batch=500/1MiB,web=0/0";
+
+    public bool IsUnlimited => this == default;
+
+    /// <summary>Reads <see cref="KvStoreServerOptions.SharesOfUsers"/>; null: it is malformed.</summary>
+    public static Dictionary<string, Share>? ParseList(string text)
+    {
+        var shares = new Dictionary<string, Share>(StringComparer.Ordinal);
+        foreach (var item in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (item.Split('=', StringSplitOptions.TrimEntries) is not [{ Length: > 0 } user, var amounts]
+                || Parse(amounts) is not { } share || !shares.TryAdd(user, share))
+                return null;
+        }
+
+        return shares;
+    }
+
+    private static Share? Parse(string text) =>
+        text.Split('/', StringSplitOptions.TrimEntries) is [var count, var size]
+        && int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out var operations)
+        && SettingUnit.Of(nameof(Bytes))!.TryParse(size, out var bytes) && bytes >= 0
+            ? new Share(operations, bytes) : null;
+}
