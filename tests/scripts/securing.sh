@@ -1,0 +1,87 @@
+#!/usr/bin/env bash
+# A plain cluster of three becomes secured, and all its certificates are renewed, as the manual's page Security tells
+# it: under kvctl bench all the time, and no call fails.
+# usage: securing.sh [--new-authority]    then it changes to another authority, too, which takes half a minute more
+set -euo pipefail
+. "$(dirname "$0")/../../tools/lib.sh"
+build_product
+claim_cluster
+cd "$directory"
+trap 'kill $(jobs -p) 2>/dev/null || true; "$kvctl" local down --wipe >down 2>&1 || cat down; rm -rf "$directory"' EXIT
+fail() { echo "$1"; tail -n 20 ./*.out .kvstore/node-*/log; exit 1; }
+KVCTL_ENDPOINTS=${KVCTL_ENDPOINTS#http://}
+declare -A loads
+
+# await COMMAND...: until it succeeds; the limit only ends a run that hangs.
+await() {
+  local limit=$((SECONDS + 120))
+  until "$@" >awaited.out 2>&1; do [ $SECONDS -lt $limit ] || fail "never: $*"; sleep 0.2; done
+}
+
+# A load is known by the length of its first key, which is bench0 filled up with _.
+key_of() { printf "%-$1s" bench0 | tr ' ' _; }
+writes() { "$kvctl" delete "$(key_of "$1")" >/dev/null 2>&1 || true; await "$kvctl" get "$(key_of "$1")"; }
+
+# begin_load LENGTH TRANSPORT
+begin_load() {
+  "$kvctl" bench --operations 100000000 --callers 2 --keys 4 --key-bytes "$1" --transport "$2" --timeout 1m \
+    >"load-$1.out" 2>&1 &
+  loads[$1]=$!
+  writes "$1"
+}
+
+# end_load LENGTH NAME: kvctl bench prints its table only if no call has failed.
+end_load() {
+  writes "$1"
+  kill "${loads[$1]}"
+  wait "${loads[$1]}" || true
+  awk -v name="$2" '$1 == "put" && $2 > 0 { print "= " name ": " $2 " puts, none failed"; found = 1 }
+    END { exit !found }' "load-$1.out" || fail "a call failed: $2"
+}
+
+restart_with() {
+  for node in 1 2 3; do
+    KVSTORE_Tls=$1 KVSTORE_TlsAuthorityFile=$PWD/certs/ca.crt KVSTORE_TlsCertificateFile=$PWD/certs/node-$node.crt \
+      KVSTORE_TlsKeyFile=$PWD/certs/node-$node.key "$kvctl" local restart $node >restart.out 2>&1 || fail "node $node"
+  done
+}
+
+# taken COUNT: every node has taken up new files so often.
+taken() {
+  for node in 1 2 3; do [ "$(grep -c 'New certificate' .kvstore/node-$node/log)" -ge "$1" ] || return; done
+}
+
+make_certificates() {
+  "$kvctl" cert create ca --cluster shop --directory "$1"
+  for node in 1 2 3; do "$kvctl" cert create node $node --directory "$1"; done
+  "$kvctl" cert create client app --directory "$1"
+} >/dev/null
+
+"$kvctl" local up --base-port "$base_port" >up.out
+make_certificates certs
+begin_load 10 session
+restart_with optional
+export KVCTL_CA=certs/ca.crt KVCTL_CERT=certs/client-app.crt
+begin_load 11 session
+begin_load 12 unary
+end_load 10 "plain text"
+restart_with required
+! KVCTL_CA='' KVCTL_CERT='' "$kvctl" put plain text >plain.out 2>&1 || fail "plain text is taken"
+grep -q 'for TLS only' plain.out || fail "plain text is refused without the reason"
+"$kvctl" cert renew >/dev/null
+await taken 1
+
+if [ "${1:-}" = --new-authority ]; then
+  cp -r certs old
+  make_certificates new
+  cat new/ca.crt >>certs/ca.crt
+  await taken 2
+  cp new/node-* new/client-* certs/
+  await taken 3
+  cp new/ca.* certs/
+  await taken 4
+  ! "$kvctl" --cert old/client-app.crt put old authority >old.out 2>&1 || fail "the old authority is trusted"
+fi
+
+end_load 11 "TLS, Session"
+end_load 12 "TLS, unary"
