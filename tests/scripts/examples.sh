@@ -47,9 +47,21 @@ written() {
   wait $pid || fail "exit code $?: $example"
 }
 
+# Users need TLS: their examples have a cluster of their own, which its profile names.
+secured() {
+  [ -f .kvstore/profile.json ] || run "kvctl local down --wipe && kvctl local up --secure"
+  run "unset KVCTL_ENDPOINTS; $1"
+}
+
 run "kvctl local up"
 while read -r example; do
+  case $example in "kvctl user "* | "kvctl role "*) ;; *) [ ! -f .kvstore/profile.json ] || anew ;; esac
   case $example in
+    "kvctl user add "* | "kvctl role grant "*) secured "kvctl role add app && $example" ;;
+    "kvctl user password "*) secured "kvctl user add app && echo 'open sesame' | $example" ;;
+    "kvctl user grant "*) secured "kvctl user add ada && $example" ;;
+    "kvctl role add "*) secured "kvctl role delete app && $example" ;;
+    "kvctl user "* | "kvctl role "*) secured "$example" ;;
     "kvctl watch "*) written "$example" ;;
     "kvctl elect leader "*) interrupted "kvctl elect scheduler somebody" run "$example" ;;
     "kvctl elect "* | "kvctl backup run "*) interrupted "$example" true ;;
