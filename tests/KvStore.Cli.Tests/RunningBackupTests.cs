@@ -112,6 +112,7 @@ public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNo
     [Theory]
     [InlineData("restore b --at 2026-12-20T14:05:00", "is no moment")]
     [InlineData("restore b --prefix a --users only", "restores no users")]
+    [InlineData("restore b --users some", "'without'")]
     [InlineData("backup run b --every 0s", "--every: '0s' is no time")]
     [InlineData("backup run b --keep-for 7", "--keep-for: '7' is no time")]
     [InlineData("backup run b --rate -1", "must not be negative")]

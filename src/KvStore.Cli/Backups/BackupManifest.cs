@@ -48,15 +48,15 @@ internal sealed record BackupFile(string Name, ulong Range, long Keys, long Byte
 /// <summary>A lease and what was left of it when it was asked for.</summary>
 internal sealed record BackupLease(string Lease, long TtlMs, long RemainingMs, DateTimeOffset At)
 {
+    /// <summary>So late a lease may end that nobody keeps alive: an election, and clocks that differ.</summary>
+    private const long LateMs = 2000;
+
     /// <summary>What was left at a moment at which it lived. One that outlived its time was kept alive.</summary>
     public TimeSpan LeftAt(DateTimeOffset moment)
     {
         var left = RemainingMs + (long)(At - moment).TotalMilliseconds;
         return TimeSpan.FromMilliseconds(left < -LateMs ? TtlMs : Math.Clamp(left, 0, TtlMs));
     }
-
-    /// <summary>So late a lease may end that nobody keeps alive: an election, and clocks that differ.</summary>
-    private const long LateMs = 2000;
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,

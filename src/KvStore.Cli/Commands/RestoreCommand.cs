@@ -34,11 +34,12 @@ internal static class RestoreCommand
             Description = "As it was when this second began, like 2026-12-20T14:05:00Z; default: all that is saved",
             HelpName = "TIME",
         };
-        var users = new Option<Users?>("--users")
+        var users = new Option<string?>("--users")
         {
             Description = "Of a whole cluster: restore with its users and roles (default), without, or only them",
             HelpName = "with|without|only",
         };
+        users.AcceptOnlyFromAmong("with", "without", "only");
         var keyFile = BackupCommand.KeyFile();
         var command =
             CommandBuilder.New("restore",
@@ -68,8 +69,9 @@ internal static class RestoreCommand
             Waiting.Silenced = true;
             var source = await RestoreSource.FindAsync(storage, moment, BackupCommand.ReadKey(parsed, keyFile), token)
                 .ConfigureAwait(false);
-            return await RunAsync(source, target, target.IsWhole ? parsed.GetValue(users) ?? Users.With : Users.Without,
-                context, token).ConfigureAwait(false);
+            var wanted = Enum.Parse<Users>(parsed.GetValue(users) ?? "with", ignoreCase: true);
+            return await RunAsync(source, target, target.IsWhole ? wanted : Users.Without, context, token)
+                .ConfigureAwait(false);
         });
     }
 
