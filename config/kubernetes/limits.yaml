@@ -6,7 +6,7 @@ spec:
   maxUnavailable: 1
   selector: { matchLabels: { app: kvstore } }
 ---
-# Connections are not encrypted and nobody has to log in: clients are the pods of this namespace, and of others only what a label lets in. Health and metrics are open.
+# Clients are the pods of this namespace, and of others only what a label lets in. Health and metrics are open.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: { name: kvstore }

@@ -22,6 +22,11 @@ spec:
           env:
             - { name: KVSTORE_NodeId, valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } } }
             - { name: KVSTORE_Token, value: change-me }
+            - { name: KVSTORE_Tls, value: required }
+            - { name: KVSTORE_Insecure, value: "false" }
+            - { name: KVSTORE_TlsAuthorityFile, value: /tls/ca.crt }
+            - { name: KVSTORE_TlsCertificateFile, value: "/tls/node-$(KVSTORE_NodeId).crt" }
+            - { name: KVSTORE_TlsKeyFile, value: "/tls/node-$(KVSTORE_NodeId).key" }
             # Kubernetes tells each pod the addresses of the services that are there when it starts.
             - { name: KVSTORE_Founders__0__NodeId, value: "1" }
             - { name: KVSTORE_Founders__0__ClientAddress, value: "$(KVSTORE_1_SERVICE_HOST):7101" }
@@ -36,10 +41,13 @@ spec:
             - { name: clients, containerPort: 7101 }
             - { name: nodes, containerPort: 7201 }
             - { name: http, containerPort: 7301 }
-          readinessProbe: { httpGet: { path: /readyz, port: http }, periodSeconds: 2, failureThreshold: 2 }
-          livenessProbe: { httpGet: { path: /healthz, port: http }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
+          readinessProbe: { httpGet: { path: /readyz, port: http, scheme: HTTPS }, periodSeconds: 2, failureThreshold: 2 }
+          livenessProbe: { httpGet: { path: /healthz, port: http, scheme: HTTPS }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
           resources: { requests: { cpu: "1", memory: 2Gi }, limits: { memory: 2Gi } }
-          volumeMounts: [{ name: data, mountPath: /data }]
+          volumeMounts: [{ name: data, mountPath: /data }, { name: tls, mountPath: /tls, readOnly: true }]
+      volumes:
+        # Mounted whole: single files of a secret would not follow its renewal.
+        - { name: tls, secret: { secretName: kvstore-tls, defaultMode: 0440 } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 20Gi } } }

@@ -1,4 +1,4 @@
-# Each node has an address of its own that outlives its pod: by these nodes and clients dial it. Clients begin at http://kvstore:7101.
+# Each node has an address of its own that outlives its pod: by these nodes and clients dial it. Clients begin at https://kvstore:7101.
 apiVersion: v1
 kind: Service
 metadata: { name: kvstore }

@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# config/kubernetes without Kubernetes: three processes with the variables of its pods and the certificates of the manual, each at the address of its service.
+# They are restarted as a rollout does it, by their probes, and no call fails.
+set -euo pipefail
+. "$(dirname "$0")/../../tools/lib.sh"
+if [ -z "${KVSTORE_ALONE:-}" ]; then
+  unshare --map-root-user --net true 2>/dev/null || { echo "skipped kubernetes: no network namespace can be made here"; exit 0; }
+  build_product
+  KVSTORE_ALONE=1 exec unshare --map-root-user --net bash "$0"
+fi
+unset KVSTORE_ALONE KVSTORE_SERVER
+ip link set lo up
+home=$(mktemp -d)
+cd "$home"
+trap '{ kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
+fail() { echo "$1"; tail -n 5 ./*.log; exit 1; }
+manifest=$root/config/kubernetes/nodes.yaml
+
+kvctl() { "$kvctl" "$@"; }
+# What the manual asks of it: a service's address, and a secret of files.
+kubectl() {
+  case $* in
+    *"get service"*) echo "127.0.1.${5#kvstore-}" ;;
+    *"create secret generic $(sed -n 's/.*secretName: \([a-z-]*\).*/\1/p' "$manifest") "*)
+      mkdir tls
+      for file in "${@:7}"; do cp "${file#--from-file=}" tls; done ;;
+  esac
+}
+eval "$(sed -n '/^kubectl create namespace/,/^```/p' "$root/docs/operating/containers.md" | grep -v '^```')" >certificates.log
+
+start() {
+  local variables
+  mapfile -t variables < <(sed -nE 's/.*name: (KVSTORE_\w+), value: "?([^" ]+)"? \}/\1=\2/p' "$manifest" |
+    sed -E "s/[$]\(KVSTORE_(.)_SERVICE_HOST\)/127.0.1.\1/; s/[$]\(KVSTORE_NodeId\)/$1/; s|=/tls/|=$home/tls/|")
+  env "${variables[@]}" KVSTORE_NodeId="$1" KVSTORE_DataDirectory="$home/data-$1" KVSTORE_ClientAddress="127.0.1.$1:7101" \
+    KVSTORE_PeerAddress="127.0.1.$1:7201" KVSTORE_HttpAddress="127.0.1.$1:7301" "$server" >>"node-$1.log" 2>&1 &
+  pods[$1]=$!
+}
+# probe KIND NODE: the limit is there for a product that does not work.
+probe() {
+  local begin=$SECONDS url
+  url=$(sed -nE "s|.*$1Probe.*path: ([/a-z]+).*scheme: (\w+).*|\2://127.0.1.$2:7301\1|p" "$manifest")
+  until curl -fsS -m 10 --cacert tls/ca.crt "$url" >probe.log 2>&1; do
+    kill -0 "${pods[$2]}" && [ $((SECONDS - begin)) -lt 90 ] || fail "node $2 fails its $1 probe"
+    read -rt 0.2 <> <(:) || true
+  done
+}
+
+for node in 1 2 3; do start $node; done
+for node in 1 2 3; do probe readiness $node; probe liveness $node; done
+export KVCTL_ENDPOINTS=https://127.0.1.1:7101,https://127.0.1.2:7101,https://127.0.1.3:7101 KVCTL_CA=certs/ca.crt KVCTL_CERT=certs/client-app.crt
+until [ -e stop ]; do kvctl bench put --operations 1000 --callers 4 --timeout 60s >>load.log 2>&1; done & load=$!
+for node in 3 2 1; do
+  kill "${pods[node]}"
+  wait "${pods[node]}" || fail "node $node ended with $?"
+  start $node
+  probe readiness $node
+done
+touch stop
+wait $load || fail "a call failed"
