@@ -1,4 +1,4 @@
-# critical: keys cannot be written, or soon cannot: wake somebody. warning: the cluster serves; look at it in the daytime.
+# critical: keys cannot be written, or soon cannot, or are not saved: wake somebody. warning: the cluster serves; look at it in the daytime.
 # What to do is in the manual, docs/operating/monitoring.md, under a heading of the alert's name.
 groups:
   - name: kvstore
@@ -130,3 +130,30 @@ groups:
         annotations:
           summary: "The nodes run {{ $value }} versions: an upgrade has stopped half way."
           runbook: docs/operating/monitoring.md#kvstoremixedversions
+
+      - alert: KvStoreBackupBehind
+        # Every replica of a range tells of it, and one that lags tells too much.
+        expr: max by (backup) (min by (backup, range) (kvstore_backup_age_seconds)) > 10 * 60
+        labels: { severity: warning }
+        annotations:
+          summary: "Backup {{ $labels.backup }} lacks the last {{ $value | humanizeDuration }}."
+          runbook: docs/operating/monitoring.md#kvstorebackupbehind
+      - alert: KvStoreBackupStopped
+        expr: max by (backup) (min by (backup, range) (kvstore_backup_age_seconds)) > 30 * 60
+        labels: { severity: critical }
+        annotations:
+          summary: "Backup {{ $labels.backup }} lacks the last {{ $value | humanizeDuration }}."
+          runbook: docs/operating/monitoring.md#kvstorebackupstopped
+      - alert: KvStoreBackupHoldsHistory
+        expr: max by (backup) (kvstore_backup_held_bytes / ignoring (backup, range) group_left kvstore_backup_held_bytes_max) > 0.5
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "History that waits for backup {{ $labels.backup }} takes {{ $value | humanizePercentage }} of its room."
+          runbook: docs/operating/monitoring.md#kvstorebackupholdshistory
+      - alert: KvStoreBackupHistoryLost
+        expr: max by (backup) (kvstore_backup_history_lost) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "History went before backup {{ $labels.backup }} had saved it: the backup has a gap."
+          runbook: docs/operating/monitoring.md#kvstorebackuphistorylost

@@ -1,7 +1,7 @@
 # Scrapes the three nodes that tools/up starts: prometheus --config.file=config/prometheus/prometheus.yml
 global:
-  scrape_interval: 15s
-  evaluation_interval: 15s
+  scrape_interval: 5s
+  evaluation_interval: 5s
 rule_files: [alerts.yml]
 scrape_configs:
   # The alerts go by this name.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Makes faults on a real cluster of three nodes, and shows with a real Prometheus that its alerts fire and end with their fault. The rules' waiting times are cut to seconds, in a copy.
-# Not made here: damaged replicas, entries that are applied slowly, certificates that end, versions that are mixed. monitoring/alerts.test.yml has them.
+# usage: tests/scripts/alerts.sh [all]    all: on a second cluster with TLS and users, a certificate that ends and a backup that stops, too
+# Not made here: damaged replicas, entries that are applied slowly, versions that are mixed. monitoring/alerts.test.yml has them.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 PATH=$PATH:$root/artifacts/monitoring/bin
@@ -10,7 +11,7 @@ done
 if [ -z "${KVSTORE_ALONE:-}" ]; then
   unshare --map-root-user --net --mount true 2>/dev/null || { echo "skipped alerts: no namespaces can be made here"; exit 0; }
   build_product
-  KVSTORE_ALONE=1 exec unshare --map-root-user --net --mount bash "$0"
+  KVSTORE_ALONE=1 exec unshare --map-root-user --net --mount bash "$0" "$@"
 fi
 unset KVSTORE_ALONE
 ip link set lo up
@@ -35,9 +36,7 @@ mount -t tmpfs -o size=1g kvstore "$disk"
 ulimit -n 512
 export KVSTORE_WalSegmentMebibytes=8 KVSTORE_DiskReserveMebibytes=32
 cluster up
-sed -E -e 's/for: .*/for: 1s/; s/\[15m\]/[30s]/; s/\[(5m|1h)\]/[5s]/; s/4 \* 3600/20/' "$root/config/prometheus/alerts.yml" >"$home/alerts.yml"
-sed 's/15s/1s/' "$root/config/prometheus/prometheus.yml" >"$home/prometheus.yml"
-prometheus --config.file="$home/prometheus.yml" --storage.tsdb.path="$home/tsdb" --web.listen-address=127.0.0.1:9090 >"$home/prometheus.log" 2>&1 &
+sed -E -e 's/for: .*/for: 1s/; s/\[15m\]/[30s]/; s/\[(5m|1h)\]/[5s]/; s/4 \* 3600/20/; s/10 \* 60/8/; s/30 \* 60/12/' "$root/config/prometheus/alerts.yml" >"$home/alerts.yml"
 
 ask() { curl -sG http://127.0.0.1:9090/api/v1/query --data-urlencode "query=$1"; }
 firing() { ask 'ALERTS{alertstate="firing"}' | grep -oE '"alertname":"[A-Za-z]+"' | cut -d'"' -f4 | sort -u; }
@@ -67,10 +66,16 @@ over() {
 }
 process_of() { "$kvctl" local status --directory "$disk/cluster" -o json | tr -d ' \n' | grep -oE "\"node\":$1,\"process\":[0-9]+" | grep -oE '[0-9]+$'; }
 sees_all() { ask 'sum(kvstore_ready)' | grep -q '"3"'; }
-until_so sees_all
-[ -z "$(firing)" ] || { echo "without a fault there fire: $(firing)"; exit 1; }
+# start_prometheus CONFIGURATION
+start_prometheus() {
+  sed "s/5s/1s/; s|\.\./\.\./\.kvstore|$disk/cluster|" "$root/config/prometheus/$1.yml" >"$home/$1.yml"
+  prometheus --config.file="$home/$1.yml" --storage.tsdb.path="$home/tsdb-$1" --web.listen-address=127.0.0.1:9090 >"$home/prometheus.log" 2>&1 & prometheus=$!
+  until_so sees_all
+  [ -z "$(firing)" ] || { echo "without a fault there fire: $(firing)"; exit 1; }
+}
+start_prometheus prometheus
 # Somebody writes all the time.
-until [ -e "$home/stop" ]; do "$kvctl" bench put --operations 500 --callers 4 --timeout 1s >>"$home/load.log" 2>&1 || true; done &
+until [ -e "$home/stop" ]; do "$kvctl" bench put --operations 500 --callers 4 --timeout 1s >>"$home/load.log" 2>&1 || true; done & load=$!
 
 cluster kill 3
 fault "a node is killed" KvStoreNodeDown KvStoreReplicaBehind
@@ -108,3 +113,44 @@ KVSTORE_TestClockRatePartsPerMillion=300000 cluster restart 3
 fault "the clock of node 3 runs too fast" KvStoreClockWrong
 for node in 3 1 2; do cluster restart $node; done
 over "it runs right, and all are started again"
+[ "${1:-}" = all ] || exit 0
+
+# A new cluster with TLS and users that keeps little history, and nobody writes but this script.
+touch "$home/stop"
+kill $prometheus; wait $prometheus $load
+cluster down --wipe
+KVSTORE_HistoryRevisionsKept=100 KVSTORE_BackupHistoryMebibytesMax=1 cluster up --secure
+export KVCTL_PROFILE=$disk/cluster/profile.json
+{
+  "$kvctl" user init kvctl
+  "$kvctl" role add scraper
+  "$kvctl" role grant scraper admin --on metrics
+  "$kvctl" user add scraper --role scraper
+  "$kvctl" cert create client scraper --directory "$disk/cluster/certs"
+} >>"$home/kvctl.log" 2>&1
+start_prometheus secure
+
+renew() { "$kvctl" cert renew node-2 --days "$1" --directory "$disk/cluster/certs" >>"$home/kvctl.log"; }
+renew 7
+fault "a certificate has a week left" KvStoreCertificateEnds
+renew 365
+over "it is renewed"
+
+start_backup() { "$kvctl" backup run "$home/backups" --every 1s >"$home/saved" 2>>"$home/backup.log" & backup=$!; }
+overwrite() { "$kvctl" bench put --keys 1 --callers 1 --value-bytes 2000 --operations "$1" >>"$home/load.log" 2>&1; }
+start_backup
+until_so test -s "$home/saved"
+{ kill -9 $backup; wait $backup; } 2>/dev/null || true
+fault "the backup is killed" KvStoreBackupBehind KvStoreBackupStopped
+overwrite 400
+fault "history waits for it" KvStoreBackupHoldsHistory
+overwrite 800
+fault "more of it than may" KvStoreBackupHistoryLost
+start_backup
+over "it runs again"
+
+cluster kill 3
+cluster kill 2
+fault "two nodes are killed, and the third still knows its scraper" KvStoreNoLeader
+cluster up
+over "both are started"

@@ -32,7 +32,7 @@ done
 printf '#!/bin/sh\nexec "%s" "$@"\n' "$server" >"$home/bin/KvStore.Server"
 printf '#!/bin/sh\nexec "%s" "$@"\n' "$kvctl" >"$home/bin/kvctl"
 chmod +x "$home"/bin/*
-export HOME=$home PATH=$home/bin:$PATH
+export HOME=$home PATH=$home/bin:$PATH:$root/artifacts/monitoring/bin
 
 fail() { echo "$page: $1"; cat "$home/out" "$home/err"; exit 1; }
 
@@ -43,8 +43,7 @@ elsewhere() {
     tools/bench*|*tools/kvbench*|tools/profile*) ;;            # minutes on a machine that does nothing else
     tools/pack*|"dotnet nuget "*|"dotnet add "*|"dotnet tool "*) ;;  # packages.sh
     docker*|*localhost:8301*) ;;                               # container.sh
-    kubectl*) ;;                                               # monitoring.sh
-    "prometheus "*) ;;                                         # monitoring.sh
+    *prometheus*|tools/dashboard*) ! { command -v prometheus && python3 --version; } >/dev/null 2>&1 ;; # where they are installed
     grpcurl*) ! command -v grpcurl >/dev/null ;;               # where it is installed; what it asks for, KvStore.Grpc.Tests do
     *"--plant"*) ;;                                            # planted-bugs.sh, jepsen-plant.sh
     *) return 1 ;;
@@ -124,6 +123,7 @@ cd "$checkout"
 commands=0
 for page in ${*:-$(cd "$root" && ls README.md && find docs -name '*.md' | sort && ls jepsen/README.md tests/KvStore.Simulation/README.md src/*/README.md)}; do
   case $page in docs/operating/three-nodes.md) continue ;; esac # three-nodes.sh
+  case $page in docs/operating/containers.md) continue ;; esac # container.sh, kubernetes.sh
   case $#:$page in 0:docs/operating/s3.md) continue ;; esac # s3.sh, which has a store for it
   if grep -q '^```sh$' "$root/$page"; then
     # A page that begins with tools/up means a new cluster.

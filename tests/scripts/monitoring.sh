@@ -11,6 +11,7 @@ has() { command -v "$1" >/dev/null || { echo "skipped $1: it is missing"; return
 
 if has promtool; then
   promtool check config config/prometheus/prometheus.yml
+  promtool check config --syntax-only config/prometheus/secure.yml config/compose/prometheus.yml
   promtool test rules tests/scripts/monitoring/alerts.test.yml
   while read -r alert; do
     grep -q "alertname=\"$alert\"" tests/scripts/monitoring/alerts.test.yml || { echo "$alert has no test"; exit 1; }

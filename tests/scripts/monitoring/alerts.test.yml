@@ -167,6 +167,28 @@ tests:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3h, exp_samples: [] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 4h30m, exp_samples: [{ labels: '{alertname="KvStoreMixedVersions"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 5h30m, exp_samples: [] }
+  - name: a backup stops for one range, and goes on though a replica does not hear of it
+    interval: 1m
+    input_series:
+      - { series: 'kvstore_backup_age_seconds{backup="b",range="1",instance="1"}', values: '5+60x40 5x10' }
+      - { series: 'kvstore_backup_age_seconds{backup="b",range="1",instance="2"}', values: '5+60x50' }
+      - { series: 'kvstore_backup_age_seconds{backup="b",range="2",instance="1"}', values: '5x50' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 9m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 12m, exp_samples: [{ labels: '{alertname="KvStoreBackupBehind"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 32m, exp_samples: [{ labels: '{alertname="KvStoreBackupBehind"}', value: 1 }, { labels: '{alertname="KvStoreBackupStopped"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 45m, exp_samples: [] }
+  - name: history waits for a backup until it goes
+    interval: 1m
+    input_series:
+      - { series: 'kvstore_backup_held_bytes_max{instance="1"}', values: '1000x30' }
+      - { series: 'kvstore_backup_held_bytes{backup="b",range="1",instance="1"}', values: '0+100x10 0x20' }
+      - { series: 'kvstore_backup_history_lost{backup="b",range="1",instance="1"}', values: '0x10 1x5 0x15' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 9m, exp_samples: [{ labels: '{alertname="KvStoreBackupHoldsHistory"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 13m, exp_samples: [{ labels: '{alertname="KvStoreBackupHistoryLost"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [] }
 
   - name: what a person reads
     interval: 15s
