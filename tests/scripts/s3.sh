@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Backups in a real S3 store, SeaweedFS, in a network of its own: the manual's page, files of full size, and what the store refuses.
+# Backups in a real S3 store, SeaweedFS, in a network of its own: the manual's page, files of full size, a backup that keeps going, and what the store refuses.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 PATH=$PATH:$root/artifacts/monitoring/bin
@@ -61,6 +61,17 @@ refused 3 "there is no" backup verify "$first"
 "$kvctl" local up --nodes 1 >up
 "$kvctl" restore "$place" --key-file key >out 2>err || fail "the restore failed"
 "$kvctl" export | cmp - lines || fail "what was restored is not what was saved"
+
+"$kvctl" del --prefix k >out
+"$kvctl" backup run s3://backups/running --every 1s >first 2>err & backup=$!
+until_so test -s first
+"$kvctl" put late 1 >out
+moment=$(date -u -d '+1 second' +%FT%TZ)
+covered() { [[ $("$kvctl" backup show s3://backups/running | awk 'END { print $2 }') > $moment ]]; }
+until_so covered
+kill $backup
+wait $backup || fail "the running backup failed"
+[ "$("$kvctl" restore s3://backups/running --at "$moment" --prefix late --as back 2>err)" = 1 ] || fail "$moment did not come back"
 
 AWS_ACCESS_KEY_ID=example AWS_SECRET_ACCESS_KEY=mistyped refused 8 "check the keys" backup list "$place"
 refused 3 "there is no bucket 'none'" backup list s3://none/shop
