@@ -45,6 +45,11 @@ public sealed record NodeOptions
     public bool LeaseReads { get; init; } = true;
     /// <summary>A group's log is checkpointed after this many bytes.</summary>
     public long CheckpointLogBytes { get; init; } = 64L << 20;
+    /// <summary>
+    /// A start without a quorum learns of no commit: whoever has to go on alone knows only a checkpoint's map.
+    /// Simulations also go without, so that nodes start on maps as old as a crash before the checkpoint leaves them.
+    /// </summary>
+    internal bool CheckpointsEachMap { get; init; } = true;
     public long FollowerLagBytesMax { get; init; } = 256L << 20;
     public int EntryBytesMax { get; init; } = 1 << 20;
     /// <summary>Proposals waiting in one group's queue beyond this are refused at once.</summary>

@@ -37,18 +37,18 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
     }
 
     /// <summary>
-    /// A new cluster has the newest version that its founders know. One that is down may be of an earlier release.
+    /// A new cluster has the newest version that its founders know. One that is silent has said its own with
+    /// its greeting; where a restart has taken that knowledge, it may be of an earlier release.
     /// </summary>
     private void Found(ProposalQueue proposals, MonotonicTime now)
     {
         var founding = services.Options.Founding;
-        var version =
-            services.FoundersVersion() ?? versions.CommonTo(founding.Founders.Select(founder => founder.Id));
+        var version = versions.CommonTo(founding.Founders.Select(founder => founder.Id));
         _foundersPatience ??= now + services.Options.ElectionTimeoutMax;
         if (version is null && now < _foundersPatience) return;
         _mapPatience = now + Patience;
         var first = FirstMap.Build(founding);
-        first.ClusterVersion = version ?? ClusterVersions.First;
+        first.ClusterVersion = version ?? services.FoundersVersion() ?? ClusterVersions.First;
         Propose(proposals, new GroupCommand { InitializeCluster = first }, now);
     }
 

@@ -167,8 +167,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         {
             _map = map;
             services.MapApplied(map);
-            // A start without a quorum learns of no commit: whoever has to go on alone knows only a checkpoint's map.
-            WantCheckpoint();
+            if (services.Options.CheckpointsEachMap) WantCheckpoint();
         }
         foreach (var (node, report) in _reports) services.Frames.To(node).Hashes.Add(report);
         _reports.Clear();

@@ -44,6 +44,7 @@ internal sealed record ClusterShape
                 FollowerLagBytesMax = lag, SessionTimeToLive = session, HistoryKept = history,
                 WalSegmentBytes = segment, WalTargetBytes = 10L * segment, DiskReserveBytes = 1 << 20,
                 MoveBackAfter = TimeSpan.FromSeconds(2), ReplaceSilentAfter = TimeSpan.FromSeconds(8),
+                CheckpointsEachMap = seed % 4 == 3,
             },
         };
     }
