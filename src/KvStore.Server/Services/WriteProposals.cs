@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using KvStore.Node;
 using KvStore.Raft;
-using KvStore.Server.Hosting;
+using KvStore.Server.Hosting.Turns;
 
 namespace KvStore.Server.Services;
 

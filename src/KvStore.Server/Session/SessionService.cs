@@ -3,7 +3,7 @@ using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.Server.Access;
-using KvStore.Server.Hosting;
+using KvStore.Server.Hosting.Turns;
 using KvStore.Server.Services;
 using KvStore.Server.Telemetry;
 using KvStore.StateMachine.Commands;

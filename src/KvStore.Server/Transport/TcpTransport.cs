@@ -6,6 +6,7 @@ using KvStore.Node.Transport;
 using KvStore.Protocol;
 using KvStore.Raft;
 using KvStore.Server.Hosting;
+using KvStore.Server.Hosting.Turns;
 using KvStore.Server.Services;
 using KvStore.Server.Tls;
 using KvStore.StateMachine.Placement;

@@ -1,4 +1,5 @@
 using FASTER.core;
+using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Engine;

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Numerics;
 using FASTER.core;
 using KvStore.Raft;
+using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 using Session = FASTER.core.ClientSession<KvStore.Storage.Engine.RecordId, FASTER.core.SpanByte, int, byte[]?, int,
     KvStore.Storage.Engine.FasterFunctions>;
@@ -10,8 +11,7 @@ using Session = FASTER.core.ClientSession<KvStore.Storage.Engine.RecordId, FASTE
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// Records in FASTER's hybrid log under the four rules of docs/internals/decisions/record-store.md. Every id is written
-/// once; a checkpoint is an append.
+/// Records in FASTER's hybrid log, each written once, under the rules of docs/internals/decisions/record-store.md.
 /// </summary>
 internal sealed class FasterRecordStore : IRecordStore
 {

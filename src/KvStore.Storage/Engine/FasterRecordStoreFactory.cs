@@ -1,3 +1,4 @@
+using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Engine;

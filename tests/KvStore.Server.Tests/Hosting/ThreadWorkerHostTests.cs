@@ -3,6 +3,7 @@ using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.Server.Hosting;
+using KvStore.Server.Hosting.Turns;
 
 namespace KvStore.Server.Tests.Hosting;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using KvStore.Storage.Engine.Index;
+using KvStore.Storage.Engine.Index.Arena;
 
 namespace KvStore.Storage.Tests.Engine;
 

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Pages;
 
 namespace KvStore.Storage.Tests.Engine;
 

@@ -1,5 +1,6 @@
 using System.Numerics;
 using KvStore.Raft;
+using KvStore.Storage.Engine.Index.Arena;
 
 namespace KvStore.Storage.Engine.Index;
 

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Storage.Engine.Index.Arena;
 
 namespace KvStore.Storage.Engine.Index;
 

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using KvStore.Raft;
 
-namespace KvStore.Storage.Engine.Index;
+namespace KvStore.Storage.Engine.Index.Arena;
 
 /// <summary>
 /// Structs by number in chunks that never move, so that a million of them are a few thousand objects without references

@@ -1,11 +1,12 @@
 using System.Runtime.InteropServices;
 using KvStore.Storage.FileSystem;
 
-namespace KvStore.Storage.Engine.Index;
+namespace KvStore.Storage.Engine.Index.Arena;
 
 /// <summary>
 /// Zeros that one page of the processor maps, where the kernel has such a page: to touch new memory takes far less time
-/// than in pages of 4 KiB (docs/internals/decisions/record-store.md). Freed once nobody refers to it.
+/// than in pages of 4 KiB, which is worth 14 % of the puts (docs/internals/decisions/record-store.md). Freed once
+/// nobody refers to it.
 /// </summary>
 internal sealed class HugePage : SafeHandle
 {

@@ -1,7 +1,7 @@
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
 
-namespace KvStore.Server.Hosting;
+namespace KvStore.Server.Hosting.Turns;
 
 /// <summary>Gives every worker a thread of its own; see <see cref="WorkerThread"/> for who takes its turns.</summary>
 internal sealed class ThreadWorkerHost(ITimeSource time) : IWorkerHost

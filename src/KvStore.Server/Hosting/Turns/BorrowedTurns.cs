@@ -1,8 +1,8 @@
-namespace KvStore.Server.Hosting;
+namespace KvStore.Server.Hosting.Turns;
 
 /// <summary>
 /// A turn of a worker that this thread has woken and takes itself, where the worker's own thread would have to be woken
-/// for it: on the way of a write every such hand-off costs a sleeping thread's wake-up
+/// for it: on the way of a write every such hand-off costs a sleeping thread's wake-up, 32 µs
 /// (docs/internals/decisions/threads.md). Only within <see cref="Collect"/>, and no more than two: of the first brief
 /// worker that is woken, and of the first one that its turn wakes. A longer chain would keep this thread from its own
 /// work.

@@ -1,7 +1,7 @@
 using KvStore.Node.Workers;
 using KvStore.Raft;
 
-namespace KvStore.Server.Hosting;
+namespace KvStore.Server.Hosting.Turns;
 
 /// <summary>
 /// A worker and the thread that is its own. Its turns are taken one at a time, by that thread or by one that has woken

@@ -1,4 +1,4 @@
-namespace KvStore.Storage.Engine;
+namespace KvStore.Storage.Engine.Pages;
 
 /// <summary>
 /// The pages that the stores of one node write, one after the other. All groups fill theirs at about the same time, and
