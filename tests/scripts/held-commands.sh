@@ -62,6 +62,12 @@ for kind in lock elect; do
   done
 done
 
+# Nobody answers: the holder has to know by itself that its time is over.
+start "no renewal" lock silent-job --ttl 3s --timeout 1s
+kvctl local pause 1 --directory "$directory/c"
+ended "no renewal" 9
+kvctl local resume 1 --directory "$directory/c"
+
 # What goes on in the background when the command itself has ended.
 : >"$directory/pids"
 code=0; kvctl lock job -- sh "$directory/job" 7 >"$directory/out" 2>"$directory/err" || code=$?
