@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using KvStore.Cli.Output;
 using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
