@@ -29,6 +29,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private GroupStore _store = store;
     private GroupStateMachine _machine = machine;
     private StateMachine.Placement.ClusterMap? _map;
+    private ulong _usersRevision;
     private IReadOnlyList<PendingRemoval> _removals = [];
     private long _bytesSinceCheckpoint;
     private bool _checkpointWanted;
@@ -168,6 +169,12 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             _map = map;
             services.MapApplied(map);
             if (services.Options.CheckpointsEachMap) WantCheckpoint();
+        }
+        if (_machine.Users.State.Revision > _usersRevision)
+        {
+            // A node that starts without a quorum shows its status by the users of its checkpoint.
+            _usersRevision = _machine.Users.State.Revision;
+            WantCheckpoint();
         }
         foreach (var (node, report) in _reports) services.Frames.To(node).Hashes.Add(report);
         _reports.Clear();

@@ -25,7 +25,7 @@ namespace KvStore.Server.Services;
 internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<NodeId, bool> takesTls) : IDisposable
 {
     private const string Header = "kvstore-forwarded";
-    private readonly ConcurrentDictionary<(string Address, bool HasTls), GrpcChannel> _channels = [];
+    private readonly ConcurrentDictionary<(NodeId Node, string Address, bool HasTls), GrpcChannel> _channels = [];
 
     /// <summary>Asked of every call: looks at the one header instead of making metadata of all.</summary>
     public static bool IsForwarded(ServerCallContext context) => IsForwarded(context.GetHttpContext());
@@ -93,10 +93,10 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     public GrpcChannel? ChannelTo(NodeId id) =>
         node.Map?.Find(id) is { } descriptor
             && ClientAddresses.Find(node, descriptor, authority: null) is { Length: > 0 } known
-            ? _channels.GetOrAdd((known, tls is not null && takesTls(id)),
-                static (way, to) => way.HasTls
-                    ? NodeChannel.Open($"https://{way.Address}", tls: to.Tls!.ClientTo(to.Node))
-                    : NodeChannel.Open($"http://{way.Address}"), (Tls: tls, Node: id))
+            ? _channels.GetOrAdd((id, known, tls is not null && takesTls(id)),
+                static (way, own) => way.HasTls
+                    ? NodeChannel.Open($"https://{way.Address}", tls: own!.ClientTo(way.Node))
+                    : NodeChannel.Open($"http://{way.Address}"), tls)
             : null;
 }
 

@@ -25,6 +25,18 @@ public sealed class WithdrawalTests
     public void A_node_that_goes_by_what_it_heard_last_is_found() =>
         Assert.Contains(Enumerable.Range(1, 20), seed => Run((ulong)seed, node => node.Users.Last).Count > 0);
 
+    [Fact]
+    public void A_node_that_starts_without_a_quorum_knows_that_there_are_users()
+    {
+        using var cluster = VirtualCluster.Started(seed: 1);
+        cluster.RunFor(Bound);
+        Change(cluster, cluster.Nodes[0].Node, _ => { });
+        cluster.RunFor(Bound);
+        foreach (var node in cluster.Nodes) node.Crash();
+        cluster.Nodes[0].Start();
+        Assert.False(cluster.Nodes[0].Node.Users.Last.IsEmpty);
+    }
+
     private static List<string> Run(ulong seed, Func<KvNode, UserTable?> usersOf)
     {
         using var cluster = VirtualCluster.Started(seed, configure: options => options with
