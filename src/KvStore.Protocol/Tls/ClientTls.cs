@@ -12,6 +12,9 @@ namespace KvStore.Protocol.Tls;
 internal sealed class ClientTls(CredentialSource? source, Func<X509Certificate2, string?>? refuse = null,
     Action<string>? refused = null)
 {
+    /// <summary>Long, on both sides: among many at once, one that is given up and begun anew delays all.</summary>
+    public static readonly TimeSpan HandshakeMax = TimeSpan.FromMinutes(1);
+
     public static ClientTls OfSystem { get; } = new(null);
 
     public Credentials? Credentials => source?.Current;

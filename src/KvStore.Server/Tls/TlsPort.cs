@@ -1,4 +1,5 @@
 using System.Net.Security;
+using KvStore.Protocol.Tls;
 using KvStore.Server.Services;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
@@ -27,7 +28,7 @@ internal sealed class TlsPort(NodeTls tls, string name, Func<CallerCertificate> 
         listen.Use(next => connection => ServeAsync(connection, next, behind!));
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {
-            OnConnection = context => new(OptionsFor(context.Connection)),
+            OnConnection = context => new(OptionsFor(context.Connection)), HandshakeTimeout = ClientTls.HandshakeMax,
         });
         listen.Use(next => behind = next);
     }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using Grpc.Core;
 using KvStore.Client.Internal.Transport;
+using KvStore.Protocol.Tls;
 using KvStore.Protocol.V1;
 using Microsoft.Extensions.Logging;
 
@@ -162,14 +163,31 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
             ? new Failure(ErrorCode.Unspecified, refusal) { Cause = failure.Cause, Denied = true } : null;
     }
 
+    /// <summary>
+    /// The first calls stay open when nobody waits for them any more: a connection that is still being made would end
+    /// with them, and the next call can use it.
+    /// </summary>
+    private async Task<ClusterMap> MapOfAsync(string address)
+    {
+        var deadline = DateTime.UtcNow + (Current.ClusterId.Length == 0 ? ClientTls.HandshakeMax : AskTimeout);
+        var answer = connections.To(address).Cluster.GetMapAsync(new GetMapRequest(), deadline: deadline).ResponseAsync;
+        try
+        {
+            return await answer.WaitAsync(AskTimeout).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            // Its failure is the one that is told here.
+            _ = answer.ContinueWith(static late => late.Exception, TaskScheduler.Default);
+            throw new RpcException(new Status(StatusCode.DeadlineExceeded, ""));
+        }
+    }
+
     private async Task<Failure?> AskAsync(string address)
     {
         try
         {
-            var deadline = DateTime.UtcNow + AskTimeout;
-            var map =
-                await connections.To(address).Cluster.GetMapAsync(new GetMapRequest(),
-                    new CallOptions().WithDeadline(deadline)).ConfigureAwait(false);
+            var map = await MapOfAsync(address).ConfigureAwait(false);
             if (map.Ranges.Count == 0)
                 return new Failure(ErrorCode.Unavailable, $"{address}: the cluster is not initialized yet");
             Learn(map);
