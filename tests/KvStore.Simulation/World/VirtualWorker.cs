@@ -49,6 +49,11 @@ internal sealed class VirtualWorker(IWorker worker, NodeClock clock, VirtualWork
         {
             _due = worker.Run();
         }
+        catch (LifeEndedException)
+        {
+            // The process was killed while it answered the callers of its failed node: nothing of it runs again.
+            _woken = false;
+        }
         finally
         {
             _isInside = false;
