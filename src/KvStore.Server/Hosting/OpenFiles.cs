@@ -23,6 +23,13 @@ internal static partial class OpenFiles
         return (long)Math.Min(limit.Soft, int.MaxValue);
     }
 
+    /// <summary>How many are open; 0 where the system does not tell.</summary>
+    public static long Count() =>
+        Directory.Exists("/proc/self/fd") ? Directory.EnumerateFileSystemEntries("/proc/self/fd").Count() : 0;
+
+    public static long Max() => OperatingSystem.IsLinux() && GetLimit(OpenFilesLimit, out var limit) == 0
+        ? (long)Math.Min(limit.Soft, int.MaxValue) : int.MaxValue;
+
     /// <summary>
     /// How many connections all ports together accept. The log, the engine's segments (16 a GiB of records) and
     /// connections to other nodes have the other half, which a log that cannot open its next file would otherwise miss;

@@ -121,6 +121,11 @@ internal sealed class NodeMetrics : IDisposable
         var start = (long)(Process.GetCurrentProcess().StartTime.ToUniversalTime() - DateTime.UnixEpoch).TotalSeconds;
         Gauge("process_start_time_seconds", () => start,
             "When the process started, in Unix time. Bad: often another one.");
+        Gauge("process_open_fds", OpenFiles.Count, "Open files and connections. Bad: above 80 % of `process_max_fds`.");
+        Gauge("process_max_fds", OpenFiles.Max, "How many of them the process may have.");
+        _meter.CreateObservableGauge("kvstore_time_seconds",
+            () => (DateTime.UtcNow - DateTime.UnixEpoch).TotalSeconds,
+            description: "The node's Unix time. Bad: a second from its `timestamp()`; backups name moments by it.");
         Gauge("dotnet_gc_heap_bytes", () => GC.GetTotalMemory(forceFullCollection: false), "Managed heap.");
     }
 
