@@ -211,10 +211,12 @@ public sealed class KvCluster : IKvCluster
     /// <exception cref="KvNotFoundException">There is no such node.</exception>
     /// <exception cref="KvPreconditionFailedException">The node is alive, or nobody asks for its place: nothing has
     /// changed.</exception>
-    public Task ReplaceNodeAsync(ulong node, CancellationToken cancellationToken = default) =>
-        CallAsync("replace_node", $"replace node {node}",
-            (members, options) => members.ReplaceNodeAsync(new ReplaceNodeRequest { NodeId = node }, options),
-            cancellationToken);
+    public Task ReplaceNodeAsync(ulong node, CancellationToken cancellationToken = default)
+    {
+        var request = new ReplaceNodeRequest { NodeId = node, RequestId = (ulong)Random.Shared.NextInt64() };
+        return CallAsync("replace_node", $"replace node {node}",
+            (members, options) => members.ReplaceNodeAsync(request, options), cancellationToken);
+    }
 
     /// <summary>
     /// Raises the cluster version to the newest one, and returns it. From then on no node can go back to a release that

@@ -47,7 +47,13 @@ internal sealed class MembershipNemesis : INemesis
             else entry.Delete();
         }
         node.Start();
-        await InsistAsync(field, cluster => cluster.ReplaceNodeAsync((ulong)victim + 1)).ConfigureAwait(false);
+        await InsistAsync(field, async cluster =>
+        {
+            // A call that got no answer may have given the place.
+            var status = await field.Leaders.StatusAsync(victim, AskTimeout).ConfigureAwait(false);
+            if (status is not { Replicas.Count: > 0 })
+                await cluster.ReplaceNodeAsync((ulong)victim + 1).ConfigureAwait(false);
+        }).ConfigureAwait(false);
         await UntilAsync(field, map => IsWholeAsync(field, map)).ConfigureAwait(false);
         field.Log.End(fault);
     }

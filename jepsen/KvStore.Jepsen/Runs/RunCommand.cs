@@ -8,7 +8,7 @@ namespace KvStore.Jepsen.Runs;
 internal static class RunCommand
 {
     public const string Usage =
-        "run --workload NAME --nemesis NAME[,NAME…] [--time 60s] [--nodes 3|5] [--clients N] [--seed N] [--out DIR] "
+        "run [--workload cas] --nemesis NAME[,NAME…] [--time 60s] [--nodes 3|5] [--clients N] [--seed N] [--out DIR] "
         + "[--plant NAME] [--secure]";
     private static readonly TimeSpan TimeMax = TimeSpan.FromHours(24);
 
@@ -20,11 +20,7 @@ internal static class RunCommand
         var arguments =
             new Arguments(rest, "workload", "nemesis", "time", "nodes", "clients", "seed", "out", "plant", "server",
                 "secure", "kvctl");
-        var workload =
-            WorkloadList.Find(
-                arguments.Text("workload")
-                    ?? throw new UsageException(
-                        $"--workload is missing; known are {string.Join(", ", WorkloadList.All.Select(w => w.Name))}"));
+        var workload = WorkloadList.Find(arguments.Text("workload") ?? "cas");
         var nemeses =
             NemesisList.Find(
                 arguments.Text("nemesis")

@@ -56,6 +56,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
             var id = new NodeId(request.NodeId);
             if (node.Map?.Find(id) is not { } lost)
                 throw new NodeException(new NodeError(NodeErrorCode.NotFound, $"there is no node {id}"));
+            if (request.RequestId != 0 && lost.ReplaceRequest == request.RequestId) return new ReplaceNodeResponse();
             await RefuseAliveAsync(request.NodeId, context).ConfigureAwait(false);
             var newcomer =
                 await _places.FindAsync(id, lost.Incarnation, context.CancellationToken).ConfigureAwait(false)
@@ -66,7 +67,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
             var change = new ReplaceNode
             {
                 NodeId = request.NodeId, Incarnation = newcomer.Incarnation, ClientAddress = newcomer.ClientAddress,
-                PeerAddress = newcomer.PeerAddress,
+                PeerAddress = newcomer.PeerAddress, RequestId = request.RequestId,
             };
             await ChangeAsync(new ChangeClusterMap { ReplaceNode = change }, context).ConfigureAwait(false);
             return new ReplaceNodeResponse();

@@ -116,6 +116,9 @@ public sealed record NodeDescriptor(NodeId Id, string ClientAddress, string Peer
     /// <summary>Its replicas up to this one were lost with an earlier machine; none: it had none.</summary>
     public ReplicaId LostReplica { get; init; }
 
+    /// <summary>The request by which it got the place of a lost one, which may be repeated; 0: none.</summary>
+    public ulong ReplaceRequest { get; init; }
+
     /// <summary>It was added before its process ran, and that has not asked for its place yet.</summary>
     public bool IsExpected { get; init; }
 

@@ -58,7 +58,7 @@ internal static class ClusterMapRecords
     public static NodeRecord ToRecord(NodeDescriptor node) =>
         new() { NodeId = node.Id.Value, ClientAddress = node.ClientAddress, PeerAddress = node.PeerAddress,
             Zone = node.Zone, State = (uint)node.State, Incarnation = ByteString.CopyFrom(node.Incarnation.Span),
-            LostReplicaId = node.LostReplica.Value, Expected = node.IsExpected };
+            LostReplicaId = node.LostReplica.Value, Expected = node.IsExpected, ReplaceRequest = node.ReplaceRequest };
 
     public static GroupRecord ToRecord(GroupDescriptor group) => new()
     {
@@ -78,6 +78,7 @@ internal static class ClusterMapRecords
     {
         State = (NodeState)record.State, Incarnation = record.Incarnation.Memory,
         LostReplica = new ReplicaId(record.LostReplicaId), IsExpected = record.Expected,
+        ReplaceRequest = record.ReplaceRequest,
     };
 
     private static GroupDescriptor Group(GroupRecord record) =>

@@ -84,7 +84,10 @@ internal static class NodeChanges
         }
         // It grows with each directory that has the place, so that of two the later one is known.
         var lost = new ReplicaId(Math.Max(map.LastReplica.Value, node.LostReplica.Value + 1));
-        node = node with { Incarnation = command.Incarnation.Memory, LostReplica = lost };
+        node = node with
+        {
+            Incarnation = command.Incarnation.Memory, LostReplica = lost, ReplaceRequest = command.RequestId,
+        };
         return With(map, node, lost) with { Node = node, Number = id.Value };
     }
 

@@ -19,12 +19,11 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("--workload cas --nemesis kill,rain",
         "--nemesis rain: there is no such nemesis; known are kill, pause, partition, packets, power, disk, clock, "
         + "transfer, membership, none")]
-    [InlineData("--nemesis kill", "--workload is missing; known are {workloads}")]
     [InlineData("--workload cas --nemesis kill --time 0s",
         "--time 0s: expected a time such as 500ms, 60s, 5m or 2h, from 1 s to 24 h")]
     [InlineData("--workload cas --nemesis kill --time soon",
         "--time soon: expected a time such as 500ms, 60s, 5m or 2h, from 1 s to 24 h")]
-    [InlineData("--workload cas --nemesis kill --nodes 4", "--nodes 4: expected 3 or 5")]
+    [InlineData("--nemesis kill --nodes 4", "--nodes 4: expected 3 or 5")]
     [InlineData("--workload cas --nemesis kill --out /", "--out /: exists already")]
     [InlineData("--workload cas --nemesis kill --color red",
         "--color: unknown option; known are --workload, --nemesis, --time, --nodes, --clients, --seed, --out, --plant, "
@@ -36,8 +35,7 @@ public sealed class CommandLineTests : IDisposable
         var e = await Assert.ThrowsAsync<UsageException>(
             () => RunCommand.RunAsync(line.Split(' '), _output, CancellationToken.None));
         Assert.Equal(
-            message.Replace("{workloads}", Names(WorkloadList.All), StringComparison.Ordinal).Replace(
-                "{every workload}", Names(WorkloadList.All.Concat(WorkloadList.Demonstrations)),
+            message.Replace("{every workload}", Names(WorkloadList.All.Concat(WorkloadList.Demonstrations)),
                 StringComparison.Ordinal), e.Message);
     }
 

@@ -12,7 +12,14 @@ public sealed class JoinTests : IAsyncLifetime
     private readonly SingleNode _second = new();
     private readonly SingleNode _third = new();
 
-    public Task InitializeAsync() => _first.InitializeAsync();
+    public Task InitializeAsync()
+    {
+        // A busy machine does not make a node look lost.
+        foreach (var node in (SingleNode[])[_first, _second, _third])
+            node.Options =
+                node.Options with { ElectionTimeoutMinMilliseconds = 1200, ElectionTimeoutMaxMilliseconds = 1500 };
+        return _first.InitializeAsync();
+    }
 
     public async Task DisposeAsync()
     {
@@ -46,6 +53,9 @@ public sealed class JoinTests : IAsyncLifetime
         var lost = await SingleNode.StartAsync(Joining(_third.Options));
         await using var client = await _first.ConnectAsync();
         await client.PutAsync("greeting", "hello");
+        await Patiently.UntilAsync(
+            async () => (await client.Cluster.MapAsync()).Groups.All(group => group.Wanted.Count == 0
+                && group.Replicas.Count(replica => replica.Kind == KvReplicaKind.Voter) == 3), "all three vote");
         await lost.DisposeAsync();
         Directory.Delete(_third.Options.DataDirectory, recursive: true);
 
@@ -57,8 +67,14 @@ public sealed class JoinTests : IAsyncLifetime
         await another.StartAsync(CancellationToken.None);
         await Patiently.UntilAsync(() => another.NotReadyReason == "node 3 was wiped: kvctl node replace 3",
             "the node names the command");
-        await client.Cluster.ReplaceNodeAsync(3);
+        using var channel = Protocol.NodeChannel.Open(_first.Endpoint);
+        var members = new Protocol.V1.Members.MembersClient(channel);
+        var request = new Protocol.V1.ReplaceNodeRequest { NodeId = 3, RequestId = 7 };
+        await members.ReplaceNodeAsync(request);
         await Patiently.UntilAsync(() => another.NotReadyReason is null, "the node has its place");
+        // As after an answer that was lost.
+        await members.ReplaceNodeAsync(request);
+        await Assert.ThrowsAsync<KvPreconditionFailedException>(() => client.Cluster.ReplaceNodeAsync(3));
     }
 
     [Fact]
