@@ -13,6 +13,13 @@ public class SimulatorTests
     }
 
     [Fact]
+    public void A_new_leader_takes_nobody_for_dead_whom_it_has_not_heard_yet()
+    {
+        var outcome = Simulator.Run(3000100, new() { Workload = "counter", Clients = 2, HasSpareNodes = true });
+        Assert.True(outcome.Verdict == SimulationVerdict.Passed, outcome.Message);
+    }
+
+    [Fact]
     public void A_run_counts_what_it_did()
     {
         var outcome = Simulator.Run(9, Short);

@@ -119,7 +119,7 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
         if (missing.Count > 0)
         {
             // What lives is given up only where everybody else lives, and not by the leader.
-            if (givenUp != ReplicaId.None && IsLive(givenUp, now)
+            if (givenUp != ReplicaId.None && MayLive(givenUp, now)
                 && (current.Voters.Any(voter => !IsLive(voter, now)) || HandOver(raft, givenUp, now)))
                 return;
             Propose(raft, missing.Select(id => (StepKind.AddLearner, id)), now);
@@ -148,7 +148,7 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
         if (silent > (voters.Count - 1) / 2) return;
         // Nobody who lives leaves while somebody who stays is silent: else a group that has lost one copy would lose
         // another.
-        if (silent > 0) leaving.RemoveAll(id => IsLive(id, now));
+        if (silent > 0) leaving.RemoveAll(id => MayLive(id, now));
         if (coming.Count + leaving.Count == 0) return;
         Propose(
             raft, coming.Select(id => (StepKind.AddVoter, id)).Concat(
@@ -161,6 +161,10 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
 
     private bool IsLive(ReplicaId id, MonotonicTime now) =>
         id == replica.Id || followers.IsHeard(id, now, services.Options.ElectionTimeoutMax);
+
+    /// <summary>A new leader has heard of nobody yet: that makes none of them dead.</summary>
+    private bool MayLive(ReplicaId id, MonotonicTime now) =>
+        id == replica.Id || followers.SilenceOf(id, now) < services.Options.ElectionTimeoutMax;
 
     private static void Propose(RaftNode raft, IEnumerable<(StepKind Kind, ReplicaId Id)> steps, MonotonicTime now) =>
         raft.ProposeConfigurationChange(
