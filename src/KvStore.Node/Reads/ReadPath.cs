@@ -211,7 +211,7 @@ internal sealed class ReadPath(ReplicaSet replicas, ITimeSource time)
                 };
             case RecordDamagedException:
                 replica.ReportDamage(failure.Message);
-                return new NodeError(NodeErrorCode.Internal, failure.Message);
+                return new NodeError(NodeErrorCode.Unavailable, failure.Message);
             default:
                 return null;
         }

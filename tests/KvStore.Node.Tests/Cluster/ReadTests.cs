@@ -105,7 +105,7 @@ public class ReadTests
             Assert.Throws<NodeException>(() => Read(new SnapshotEndedException(new Revision(1)))).Error.Code);
         Assert.Throws<InvalidOperationException>(() => Read(new InvalidOperationException("none of the engine's")));
         Assert.Null(cluster.StatusOf(leader, group).StoppedReason);
-        Assert.Equal(NodeErrorCode.Internal,
+        Assert.Equal(NodeErrorCode.Unavailable,
             Assert.Throws<NodeException>(
                 () => Read(new RecordDamagedException("a record is not what was written"))).Error.Code);
         cluster.RunUntil(() => cluster.StatusOf(leader, group).StoppedReason is not null, TimeSpan.FromSeconds(5));
