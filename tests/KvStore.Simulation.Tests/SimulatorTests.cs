@@ -20,6 +20,13 @@ public class SimulatorTests
     }
 
     [Fact]
+    public void A_write_whose_replica_is_removed_while_it_waits_is_answered()
+    {
+        var outcome = Simulator.Run(1000197, new() { OnOneMachine = true });
+        Assert.True(outcome.Verdict == SimulationVerdict.Passed, outcome.Message);
+    }
+
+    [Fact]
     public void A_run_counts_what_it_did()
     {
         var outcome = Simulator.Run(9, Short);

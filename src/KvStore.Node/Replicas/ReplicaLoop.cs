@@ -91,7 +91,12 @@ internal sealed class ReplicaLoop : NodeWorker
                 foreach (var each in _drivers.Values) each.Unreachable(input.Node);
                 return;
         }
-        if (!_drivers.TryGetValue(input.Replica!.Group, out var driver)) return;
+        if (!_drivers.TryGetValue(input.Replica!.Group, out var driver) || driver.Replica != input.Replica)
+        {
+            // The replica was removed meanwhile; one that has come in its place has nothing to do with it.
+            Refuse(input, input.Replica.StoppedError());
+            return;
+        }
         Take(input, driver);
         Mark(driver);
     }
@@ -182,19 +187,22 @@ internal sealed class ReplicaLoop : NodeWorker
         drain.LoopDone();
     }
 
+    /// <summary>Answers whoever waits for an input that is not taken.</summary>
+    private static void Refuse(LoopInput input, NodeError error)
+    {
+        switch (input.Kind)
+        {
+            case LoopInputKind.ProposeBatch: input.Batch.Failed(error with { OutcomeUnknown = false }); break;
+            case LoopInputKind.ProposeCommand:
+                input.Command.Completed(LogIndex.None, default, error with { OutcomeUnknown = false }); break;
+            case LoopInputKind.Read: input.Waiter.Fail(error); break;
+            case LoopInputKind.TakeOver: input.Order.Refuse(error.Message); break;
+        }
+    }
+
     protected override void Abandon(NodeError error)
     {
-        foreach (var input in _inbox.Drain())
-        {
-            switch (input.Kind)
-            {
-                case LoopInputKind.ProposeBatch: input.Batch.Failed(error with { OutcomeUnknown = false }); break;
-                case LoopInputKind.ProposeCommand:
-                    input.Command.Completed(LogIndex.None, default, error with { OutcomeUnknown = false }); break;
-                case LoopInputKind.Read: input.Waiter.Fail(error); break;
-                case LoopInputKind.TakeOver: input.Order.Refuse(error.Message); break;
-            }
-        }
+        foreach (var input in _inbox.Drain()) Refuse(input, error);
         foreach (var driver in _drivers.Values) driver.Stop(error);
         _drain?.LoopDone();
         _drain = null;
