@@ -102,7 +102,7 @@ public sealed class KvNode : IDisposable
                 ReserveBytes = options.DiskReserveBytes, Quiet = services.RecordStores.WhenLogIsQuiet,
             };
             wal = Wal.Open(services.FileSystem, walOptions, directory.Identity.WalId, logger);
-            var recovered = Recovery.Recover(directory, wal, services, options.DataGroups, logger);
+            var recovered = Recovery.Recover(directory, wal, services, options, logger);
             options = FirstStart.Reconcile(options, directory.Identity, recovered, logger);
             var failure = new NodeFailure(logger);
             var replicas = new ReplicaSet(options, services, directory, peers, wal, failure, random, logger);

@@ -51,12 +51,13 @@ internal sealed class GroupCalls : NodeWorker
     /// Any thread. <paramref name="completed"/> is called once, on a worker of the node: it must be quick and must not
     /// throw. It gets the entry's index and the result, or an error.
     /// </summary>
+    /// <param name="leader">Who is asked first; none: whoever leads as far as this node knows.</param>
     public void Call(GroupId group, GroupCommand command, MonotonicTime deadline, CallRetry retry,
-        Action<LogIndex, CommandResult, NodeError?> completed) => _inbox.Post(() =>
+        Action<LogIndex, CommandResult, NodeError?> completed, NodeId leader = default) => _inbox.Post(() =>
     {
         var call = new OutgoingCall(++_lastId, group, command, deadline, retry, completed)
         {
-            PatientUntil = _time.Now + _patience,
+            PatientUntil = _time.Now + _patience, Hint = leader,
         };
         _calls.Add(call.Id, call);
     });

@@ -20,6 +20,8 @@ internal sealed class ReplicaRemoval(
     public void Begin(GroupReplica replica) => background.Post(() =>
     {
         if (directory.Removed.Has(replica.Id)) return;
+        // A start that cannot read its state has to know whose tombstone this is.
+        if (replica.StoppedReason is not null) directory.Name(replica.Group, replica.Id);
         directory.Removed.Add(replica.Group, replica.Id);
         NodeLog.ReplicaRemoved(logger, replica.Group, replica.Id);
         if (applierOf(replica.Group) is not { } applier)

@@ -37,6 +37,7 @@ internal sealed class ReplicaSet
     private readonly SnapshotReceiver _receiver;
     private readonly SnapshotSender _sender;
     private readonly ReplicaRemoval _removal;
+    private readonly DamagedReplicas _damaged;
     private readonly Startup.FounderGreetings _greetings;
     private readonly ReplicaLoop[] _loops;
     private readonly DriverServices[] _driverServices;
@@ -81,7 +82,8 @@ internal sealed class ReplicaSet
         _addressNotice = new AddressNotice(options, () => View.Map, Calls, services.Time, logger);
         Watches = new Watches.WatchHub(options, services.Time, () => View, failure);
         LeaseAdmissions = new LeaseAdmissions(Calls, () => View.Map);
-        _background.AddTimer(new DamagedReplicas(directory, () => View, Calls).Look);
+        _damaged = new DamagedReplicas(directory, () => View, Calls, _removal);
+        _background.AddTimer(_damaged.Look);
         var led = new LedGroups(() => View);
         var leaders = new LeaderLog(options, logger);
         _driverServices = [
@@ -136,7 +138,7 @@ internal sealed class ReplicaSet
         foreach (var worker in _applyWorkers) worker.StartOn(_services.Workers);
         foreach (var loop in _loops) loop.StartOn(_services.Workers);
         Watches.StartOn(_services.Workers);
-        _awaitsMeta = _directory.Identity.JoinedAfter is not null && View.Find(GroupId.Meta) is null;
+        _awaitsMeta = !_directory.IsAsFounded && View.Find(GroupId.Meta) is null;
         if (View.Map is { } map) MapApplied(map);
         else Found();
     }
@@ -150,7 +152,7 @@ internal sealed class ReplicaSet
             _options.Founders.Where(founder => founder.Id != _options.Id).ToDictionary(founder => founder.Id,
                 founder => founder.PeerAddress));
         // What has voted before goes on by itself: its map is in the log.
-        if (View.Find(GroupId.Meta) is not null) return;
+        if (View.Find(GroupId.Meta) is not null || _directory.Removed.HasAny(GroupId.Meta)) return;
         var others = _options.Founders.Select(founder => founder.Id).Where(id => id != _options.Id).ToList();
         _background.Post(() => _greetings.Begin(others, () => CreateMissing([meta])));
     }
@@ -302,13 +304,22 @@ internal sealed class ReplicaSet
     /// </summary>
     private void JoinMeta(Peer.PeerFrame frame)
     {
-        if (frame.Messages.FirstOrDefault(each => each.GroupId == GroupId.Meta.Value
-            && (MessageKind)each.Kind is MessageKind.AppendEntries or MessageKind.Heartbeat) is not { } message)
-            return;
-        var own = new ReplicaDescriptor(new ReplicaId(message.To), _options.Id, ReplicaKind.Learner) { Joins = true };
+        if (CalledByMetaLeader(frame) is not { } called) return;
+        var own = new ReplicaDescriptor(called, _options.Id, ReplicaKind.Learner) { Joins = true };
         if (!IsToBeHere(own)) return;
         _awaitsMeta = false;
         CreateMissing([new GroupDescriptor(GroupId.Meta, [own])]);
+    }
+
+    private static ReplicaId? CalledByMetaLeader(Peer.PeerFrame frame) =>
+        frame.Messages.Where(each => each.GroupId == GroupId.Meta.Value
+            && (MessageKind)each.Kind is MessageKind.AppendEntries or MessageKind.Heartbeat)
+            .Max(each => (ReplicaId?)new ReplicaId(each.To));
+
+    private void RepairMeta(GroupReplica stopped, NodeId from, Peer.PeerFrame frame)
+    {
+        if (CalledByMetaLeader(frame) is { } called)
+            _background.Post(() => _damaged.MetaLeaderCalls(stopped, called, from, _services.Time.Now));
     }
 
     /// <summary>
@@ -420,6 +431,7 @@ internal sealed class ReplicaSet
         if (_peers.IsOutdated(from)) return;
         _greetings.Received(from, frame);
         if (_awaitsMeta) JoinMeta(frame);
+        else if (View.Find(GroupId.Meta) is { StoppedReason: not null } stopped) RepairMeta(stopped, from, frame);
         if (frame.Messages.Count > 0)
         {
             if (_loops.Length == 1) _loops[0].PostFrame(from, frame);

@@ -22,6 +22,9 @@ internal sealed class DataDirectory : IDisposable
     public string Wal => $"{Path}/wal";
     public Tombstones Removed { get; }
 
+    /// <summary>Its replica of the meta group is the one that a founder gets at the first start.</summary>
+    public bool IsAsFounded => Identity.JoinedAfter is null && !Removed.HasAny(GroupId.Meta);
+
     /// <exception cref="NodeStartException">In use, or of another node. Whether it is of another cluster
     /// <see cref="FirstStart"/> finds out.</exception>
     /// <exception cref="IOException">It cannot be made, read or written.</exception>

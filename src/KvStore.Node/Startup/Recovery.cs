@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
 using KvStore.Storage.Wal;
@@ -16,10 +17,10 @@ internal static class Recovery
     /// <param name="directory">The node's.</param>
     /// <param name="wal">As it was opened.</param>
     /// <param name="services">The world.</param>
-    /// <param name="dataGroups">As configured: holds as long as there is no cluster map.</param>
+    /// <param name="options">Their groups and founders hold as long as there is no cluster map.</param>
     /// <param name="logger">The node's.</param>
     public static IReadOnlyList<RecoveredReplica> Recover(
-        DataDirectory directory, Wal wal, NodeServices services, int dataGroups, ILogger logger)
+        DataDirectory directory, Wal wal, NodeServices services, NodeOptions options, ILogger logger)
     {
         var logs = wal.TakeRecovered().ToDictionary(log => log.Group);
         var found =
@@ -30,7 +31,7 @@ internal static class Recovery
         var recovered = RecoverAll(found.Where(log => log.Group == GroupId.Meta));
         var map = FirstStart.FindMap(recovered);
         services.RecordStores.ShareAmong(
-            map?.Groups.Count(group => group.Id != GroupId.Meta) ?? dataGroups);
+            map?.Groups.Count(group => group.Id != GroupId.Meta) ?? options.DataGroups);
         recovered.AddRange(RecoverAll(found.Where(log => log.Group != GroupId.Meta)));
         foreach (var log in logs.Values.Where(log => log.IsUsed).OrderBy(log => log.Group))
             throw new NodeStartException(
@@ -46,8 +47,12 @@ internal static class Recovery
         ];
 
         // A damaged replica that does not say who it is was there from the first start on.
-        ReplicaId Founding(GroupId group) => map?.Find(group)?.Replicas.FirstOrDefault(
+        ReplicaId Founding(GroupId group) => Described(group)?.Replicas.FirstOrDefault(
             replica => replica.Node == directory.Identity.Node && !replica.Joins)?.Id ?? ReplicaId.None;
+
+        // Without a map, FirstStart refuses other founders than those of the first start.
+        GroupDescriptor? Described(GroupId group) =>
+            group == GroupId.Meta && directory.IsAsFounded ? FirstMap.MetaGroup(options.Founders) : map?.Find(group);
 
         List<RecoveredReplica> RecoverAll(IEnumerable<WalGroupRecovery> some)
         {
@@ -101,8 +106,11 @@ internal static class Recovery
         return null;
     }
 
-    private static RecoveredReplica Damaged(DataDirectory directory, WalGroupRecovery log, string what) =>
-        new(log.Group, null, null, log, what) { Id = directory.NameOf(log.Group) };
+    private static RecoveredReplica Damaged(DataDirectory directory, WalGroupRecovery log, string what)
+    {
+        var id = directory.NameOf(log.Group);
+        return new(log.Group, null, null, log, what) { Id = id, IsRemoved = directory.Removed.Has(id) };
+    }
 
     private static RecoveredReplica Check(string path, GroupStore store, GroupState state, WalGroupRecovery log)
     {

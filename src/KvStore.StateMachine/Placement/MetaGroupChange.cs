@@ -17,10 +17,10 @@ internal static class MetaGroupChange
         var meta = map.Find(GroupId.Meta)!;
         if (meta.Wanted.Count > 0) return null;
         if (meta.Replicas.FirstOrDefault(map.IsLost) is { } lost)
-            return Move(lost.Id, map.Find(lost.Node)?.Id ?? NodeId.None);
+            return new ChangeClusterMap { MoveReplica = ReplicaTargets.MoveLost(map, meta, lost) };
         if (map.Nodes.FirstOrDefault(node => node is { State: not NodeState.Leaving, IsExpected: false }
             && meta.Replicas.All(replica => replica.Node != node.Id)) is { } without)
-            return Move(ReplicaId.None, without.Id);
+            return new ChangeClusterMap { MoveReplica = new() { GroupId = meta.Id.Value, ToNode = without.Id.Value } };
         return PickVoters(meta, silence) is { } voters
             ? new ChangeClusterMap { PickVoters = new PickVoters { GroupId = meta.Id.Value,
                 Voters = { voters.Select(voter => voter.Id.Value) } } }
@@ -39,8 +39,4 @@ internal static class MetaGroupChange
         return voters.Count < VotersMax ? voters.Append(next)
             : dead is not null ? voters.Where(voter => voter != dead).Append(next) : null;
     }
-
-    private static ChangeClusterMap Move(ReplicaId from, NodeId to) =>
-        new() { MoveReplica = new MoveReplica { GroupId = GroupId.Meta.Value, FromReplica = from.Value,
-            ToNode = to.Value } };
 }

@@ -28,19 +28,19 @@ internal static class NextChange
 
     /// <summary>
     /// A replica that never came, since its node went silent or lost its disk, is waited for no more. Nor is anybody
-    /// taken out any more when somebody who was to stay went silent.
+    /// taken out any more when somebody who was to stay did.
     /// </summary>
     private static TakeMoveBack? TakeBack(ClusterMap map, NodeSilence silence)
     {
         foreach (var group in map.Groups)
             foreach (var wanted in group.Wanted)
-                if (!ReplicaChanges.HasCome(group, wanted) ? map.IsLost(wanted) || IsSilent(wanted)
-                    : IsSilent(wanted) && group.Wanted.All(each => ReplicaChanges.HasCome(group, each)))
+                if (IsGone(wanted) && (!ReplicaChanges.HasCome(group, wanted)
+                    || group.Wanted.All(each => ReplicaChanges.HasCome(group, each))))
                     return new TakeMoveBack { GroupId = group.Id.Value, ReplicaId = wanted.Id.Value };
         return null;
 
-        bool IsSilent(ReplicaDescriptor wanted) =>
-            wanted.Kind == ReplicaKind.Voter && silence.Of(wanted.Node) >= silence.MoveBackAfter;
+        bool IsGone(ReplicaDescriptor wanted) => map.IsLost(wanted)
+            || (wanted.Kind == ReplicaKind.Voter && silence.Of(wanted.Node) >= silence.MoveBackAfter);
     }
 
     /// <summary>What a group has lost comes before what is only better elsewhere.</summary>
@@ -49,14 +49,14 @@ internal static class NextChange
         // Without a quorum a group changes nothing. One that learns for nobody is about to go, and does not count.
         var still = data.Where(group => group.Wanted.Count == 0
             && group.Replicas.All(replica => replica.Kind == ReplicaKind.Voter)
-            && group.Replicas.Count(replica => silence.IsLive(replica.Node)) > group.Replicas.Count / 2).ToList();
+            && group.Replicas.Count(replica => silence.IsLive(replica, map)) > group.Replicas.Count / 2).ToList();
         var targets = new ReplicaTargets(map, silence);
         var dead = SilentForGood(map, data, silence);
         return First(group => Count(map, group, targets, silence))
             ?? First(group => ReplaceLost(map, group, silence))
-            ?? First(group => Replace(group, replica => replica.Node == dead, targets, silence))
-            ?? First(group =>
-                Replace(group, replica => map.Find(replica.Node) is not { State: NodeState.Active }, targets, silence))
+            ?? First(group => Replace(map, group, replica => replica.Node == dead, targets, silence))
+            ?? First(group => Replace(
+                map, group, replica => map.Find(replica.Node) is not { State: NodeState.Active }, targets, silence))
             ?? (still.Count == data.Count ? targets.Balance(data) : null);
 
         MoveReplica? First(Func<GroupDescriptor, MoveReplica?> need) =>
@@ -67,7 +67,7 @@ internal static class NextChange
     private static MoveReplica? ReplaceLost(ClusterMap map, GroupDescriptor group, NodeSilence silence) =>
         group.Replicas.FirstOrDefault(replica => map.IsLost(replica)
             && map.Find(replica.Node) is { State: NodeState.Active } && silence.IsLive(replica.Node)) is { } lost
-        ? ReplicaTargets.Move(group, lost, lost.Node) : null;
+        ? ReplicaTargets.MoveLost(map, group, lost) : null;
 
     /// <summary>
     /// The node whose replicas get other places although nobody asked for it. Where a second one is silent too, the
@@ -81,14 +81,14 @@ internal static class NextChange
             ? only : NodeId.None;
     }
 
-    private static MoveReplica? Replace(
-        GroupDescriptor group, Func<ReplicaDescriptor, bool> isToGo, ReplicaTargets targets, NodeSilence silence)
+    private static MoveReplica? Replace(ClusterMap map, GroupDescriptor group, Func<ReplicaDescriptor, bool> isToGo,
+        ReplicaTargets targets, NodeSilence silence)
     {
         foreach (var leaving in group.Replicas.Where(isToGo))
         {
             var staying = group.Replicas.Where(replica => replica != leaving).ToList();
             // Its place is wanted only when nobody else needs one more.
-            if (silence.IsLive(leaving.Node) && staying.Exists(replica => !silence.IsLive(replica.Node))) continue;
+            if (silence.IsLive(leaving, map) && staying.Exists(replica => !silence.IsLive(replica, map))) continue;
             if (targets.For(staying, leaving.Node) is { } target) return ReplicaTargets.Move(group, leaving, target);
         }
         return null;
@@ -104,7 +104,7 @@ internal static class NextChange
         if (group.Replicas.Count < map.ReplicasPerGroup && targets.For(group.Replicas, NodeId.None) is { } target)
             return new MoveReplica { GroupId = group.Id.Value, ToNode = target.Value };
         if (group.Replicas.Count <= map.ReplicasPerGroup) return null;
-        var silent = group.Replicas.Where(replica => !silence.IsLive(replica.Node)).ToList();
+        var silent = group.Replicas.Where(replica => !silence.IsLive(replica, map)).ToList();
         return silent.Count > 1 ? null
             : ReplicaTargets.Move(group, silent is [var only] ? only : targets.Surplus(group.Replicas), NodeId.None);
     }

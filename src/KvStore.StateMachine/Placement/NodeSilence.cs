@@ -11,4 +11,7 @@ internal sealed record NodeSilence(
     Func<NodeId, TimeSpan> Of, TimeSpan LiveWithin, TimeSpan MoveBackAfter, TimeSpan ReplaceAfter)
 {
     public bool IsLive(NodeId node) => Of(node) < LiveWithin;
+
+    /// <summary>A replica that went with its node's disk stays silent when the node answers again.</summary>
+    public bool IsLive(ReplicaDescriptor replica, ClusterMap map) => !map.IsLost(replica) && IsLive(replica.Node);
 }

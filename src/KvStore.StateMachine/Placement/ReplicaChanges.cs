@@ -50,8 +50,10 @@ internal static class ReplicaChanges
             return MapChange.Refused($"group {id} has no replica {old}");
         if (group.Wanted.FirstOrDefault(wanted => wanted.Node == replica.Node && wanted.Id > old) is { } coming)
             return MapChange.None(coming.Id.Value);
-        if (IsChanging(map, group)) return MapChange.Refused($"the replicas of group {id} are changing already");
         List<ReplicaDescriptor> others = [.. Target(group).Where(each => each.Id != old)];
+        // A move whose new replica is the damaged one would never end.
+        if (IsChanging(map, group with { Wanted = others }))
+            return MapChange.Refused($"the replicas of group {id} are changing already");
         return others.All(each => each.Kind == ReplicaKind.Learner)
             ? MapChange.Refused($"replica {old} is the last one of group {id}: there is none to copy")
             : Add(map, group, others, replica.Node);

@@ -52,6 +52,11 @@ internal sealed class ReplicaTargets
     public static MoveReplica Move(GroupDescriptor group, ReplicaDescriptor from, NodeId to) =>
         new() { GroupId = group.Id.Value, FromReplica = from.Id.Value, ToNode = to.Value };
 
+    /// <summary>To its own node, unless that has left, or has its new one from a move that was taken back.</summary>
+    public static MoveReplica MoveLost(ClusterMap map, GroupDescriptor group, ReplicaDescriptor lost) =>
+        Move(group, lost, map.Find(lost.Node) is null
+            || group.Replicas.Any(other => other.Node == lost.Node && !map.IsLost(other)) ? NodeId.None : lost.Node);
+
     private int InZoneOf(NodeId node, IReadOnlyList<ReplicaDescriptor> replicas) =>
         replicas.Count(replica => _zones.GetValueOrDefault(replica.Node) == _zones.GetValueOrDefault(node));
 }

@@ -38,6 +38,35 @@ public class UnreadableStoreTests
         victim.Stopped();
     }
 
+    /// <summary>Also when the power goes at any step of the repair.</summary>
+    [Theory, InlineData(0), InlineData(1)]
+    public void A_replica_that_cannot_be_opened_is_fetched_anew_even_that_of_the_meta_group(ulong number)
+    {
+        var group = new GroupId(number);
+        for (var (step, wasCut) = (1, true); wasCut; step += 3)
+        {
+            using var cluster = VirtualCluster.Started(1, configure: options => options with { DataGroups = 1 });
+            cluster.Put("k", "1");
+            var victim = cluster.Nodes[2];
+            var old = cluster.StatusOf(victim, group).Replica;
+            victim.Kill();
+            Node.Startup.DurableFile.Write(victim.Disk, $"/data/3/groups/{group}", "CURRENT", "damage"u8.ToArray());
+            victim.Start();
+            Assert.NotNull(cluster.StatusOf(victim, group).StoppedReason);
+            victim.Disk.StopAtOperation = victim.Disk.OperationCount + step;
+            cluster.RunUntil(() => victim.Disk.IsStopped || HasAnother(), TimeSpan.FromSeconds(30));
+            wasCut = victim.Disk.IsStopped;
+            victim.Crash();
+            victim.Disk.StopAtOperation = 0;
+            victim.Start();
+            cluster.RunUntil(() => HasAnother() && victim.Node.NotReadyReason is null, TimeSpan.FromSeconds(30),
+                () => $"step {step}: {victim.Node.NotReadyReason}");
+            cluster.WaitUntilConverged(group);
+
+            bool HasAnother() => victim.Node.Status().Replicas.Any(each => each.Group == group && each.Replica > old);
+        }
+    }
+
     /// <summary>Damage that shows while the node runs, and damage that keeps a store from being opened.</summary>
     [Theory, InlineData(false), InlineData(true)]
     public void A_damaged_replica_is_fetched_anew_from_the_others(bool restarts)

@@ -109,6 +109,36 @@ public class NextChangeTests
     }
 
     [Fact]
+    public void A_disk_that_is_lost_during_a_move_holds_nothing_up_though_its_node_answers_again()
+    {
+        var map = Changed(Changed(First, new ChangeClusterMap { ReplicasPerGroup = 3 }), Move(1, from: 1, to: 4));
+        map = Changed(Finished(map, 1, [1, 2, 3, 9]), new ChangeClusterMap { ReplaceNode = new ReplaceNode
+            { NodeId = 3, Incarnation = ByteString.CopyFrom(7) } });
+        map = Finished(Changed(map, Move(group: 0, from: 7, to: 3)), 0, [5, 6, 8], learners: [10]);
+        map = Finished(map, 0, [5, 6, 8, 10]);
+        Assert.Equal(new TakeMoveBack { GroupId = 1, ReplicaId = 3 }, Next(map)?.TakeMoveBack);
+        Assert.Equal(Move(group: 1, from: 3, to: 0), Next(Changed(map, Next(map)!)));
+    }
+
+    [Fact]
+    public void A_lost_replica_whose_successor_is_there_only_goes()
+    {
+        var map = Changed(First, new ChangeClusterMap { ReplaceNode = new ReplaceNode { NodeId = 3,
+            Incarnation = ByteString.CopyFrom(7) } });
+        map = Finished(Changed(map, Next(map)!), 0, [5, 6, 7, 8], learners: [9]);
+        map = Changed(map, new ChangeClusterMap { TakeMoveBack = Next(map, silent: 1)!.TakeMoveBack });
+        Assert.Equal(Move(group: 0, from: 7, to: 0), Next(map));
+    }
+
+    [Fact]
+    public void A_replica_that_is_damaged_while_it_comes_is_made_anew()
+    {
+        var map = Finished(Changed(First, Move(group: 1, from: 1, to: 4)), 1, [1, 2, 3], learners: [9]);
+        map = Changed(map, new ChangeClusterMap { ReseedReplica = new ReseedReplica { GroupId = 1, ReplicaId = 9 } });
+        Assert.Equal([2ul, 3, 10], map.Find(new GroupId(1))!.Wanted.Select(wanted => wanted.Id.Value));
+    }
+
+    [Fact]
     public void A_learner_that_a_taken_back_move_leaves_costs_no_voter()
     {
         var map = Changed(First, new ChangeClusterMap { ReplicasPerGroup = 3 });

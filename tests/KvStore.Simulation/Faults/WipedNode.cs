@@ -15,7 +15,7 @@ internal sealed class WipedNode : IFault
     public Action? Begin(FaultScene scene)
     {
         var machines = scene.Run.Machines;
-        if (scene.Cluster.Nodes.Any(each => !each.IsUp || each.IsFrozen || HasDiskFault(each))
+        if (scene.Cluster.Nodes.Any(each => !each.IsUp || each.IsFrozen || each.HasDiskFault)
             || scene.RunningNode() is not { } node || !machines.MayDamage(node))
             return null;
         var others = scene.Cluster.Nodes.Where(other => other != node).ToList();
@@ -48,7 +48,4 @@ internal sealed class WipedNode : IFault
             return null;
         }
     }
-
-    private static bool HasDiskFault(VirtualNode node) =>
-        node.Disk.StopAtOperation > 0 || node.Disk.FailAtOperation > 0 || node.Disk.FailSyncs || node.Disk.FailNextSync;
 }

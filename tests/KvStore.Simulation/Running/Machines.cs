@@ -20,12 +20,28 @@ internal sealed class Machines(SimulationRun run)
     /// <summary>Nodes whose files were damaged by a fault: they may refuse to start for good, or stop.</summary>
     private readonly HashSet<NodeId> _damaged = [];
 
+    private bool _isReplacingDisk;
+
     public void MarkDamaged(VirtualNode node) => _damaged.Add(node.Id);
 
     /// <summary>Only one node a run, so that what is committed has whole copies elsewhere.</summary>
-    public bool MayDamage(VirtualNode node) => _damaged.Count == 0 || _damaged.Contains(node.Id);
+    public bool MayDamage(VirtualNode node) => !_isReplacingDisk && (_damaged.Count == 0 || IsDamaged(node));
 
     public bool IsDamaged(VirtualNode node) => _damaged.Contains(node.Id);
+
+    /// <summary>The node starts with an empty directory; false while copies are missing already.</summary>
+    public bool TryReplaceDisk(VirtualNode node)
+    {
+        if (_damaged.Count > 0 || node.HasDiskFault) return false;
+        _isReplacingDisk = true;
+        run.Cluster.Trace.Line(() => $"node {node.Id} loses its disk");
+        node.Kill();
+        node.Disk.DeleteDirectory(run.Cluster.OptionsOf(node.Id).DataDirectory);
+        Start(node);
+        return true;
+    }
+
+    public void DiskIsReplaced() => _isReplacingDisk = false;
 
     public void CutPower(VirtualNode node)
     {

@@ -96,7 +96,7 @@ internal sealed class Recovery(SimulationRun run)
         && map.Revision == run.Cluster.Up.Max(other => other.Node.Map?.Revision ?? 0)
         && (map.ClusterVersion < ClusterVersions.ChangingMap || NextChange.Of(map, Silence) is null)
         && map.Groups.All(
-            group => group.Wanted.Count == 0
+            group => group.Wanted.Count == 0 && !group.Replicas.Any(map.IsLost)
             && (group.Id == GroupId.Meta || group.Replicas.All(replica => replica.Kind == ReplicaKind.Voter))
             && group.Replicas.Any(replica => replica.Node == node.Id) == node.Node.Status()
             .Replicas.Any(replica => replica.Group == group.Id));

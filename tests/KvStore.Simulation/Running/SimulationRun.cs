@@ -158,6 +158,7 @@ internal sealed class SimulationRun : IDisposable
         {
             _nemesis.Start();
             if (Shape.HasSpareNodes) new ReplicaMoves(this).Start();
+            if (Options.HasSpareNodes) new DiskReplacements(this).Start();
         }
         Cluster.RunFor(Options.Duration);
         _nemesis.EndAll();

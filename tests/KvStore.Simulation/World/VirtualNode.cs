@@ -36,6 +36,9 @@ internal sealed class VirtualNode
     public NodeIdentity? Identity => _node?.Identity;
     public KvNode Node => _node ?? throw new InvalidOperationException($"node {Id} is down");
 
+    public bool HasDiskFault =>
+        Disk.StopAtOperation > 0 || Disk.FailAtOperation > 0 || Disk.FailSyncs || Disk.FailNextSync;
+
     /// <summary>The process stands still, its clock goes on.</summary>
     public bool IsFrozen => _freezes > 0;
 
