@@ -119,7 +119,8 @@ def gzip_request():
 
 @check
 def deadline_of_a_call_and_of_a_stream():
-    expect(CODE.DEADLINE_EXCEEDED, lambda: put(kv_pb2.PutRequest(key=b"late", value=b"1"), timeout=0))
+    # A timeout of 0 is rounded up to a millisecond, in which a put can be done.
+    expect(CODE.DEADLINE_EXCEEDED, lambda: put(kv_pb2.PutRequest(key=b"late", value=b"1"), timeout=-1))
     responses, done = watching(b"quiet", timeout=0.2)
     expect(CODE.DEADLINE_EXCEEDED, lambda: list(responses))
     done.set()
