@@ -195,6 +195,17 @@ public sealed class FailureTests
     }
 
     [Fact]
+    public async Task A_unary_attempt_without_an_answer_is_made_again_long_before_the_deadline()
+    {
+        await using var cluster = await FakeCluster.StartAsync(nodes: 1);
+        await using var client =
+            await cluster.ConnectAsync(KvTransport.Unary, o => o.AttemptTimeout = TimeSpan.FromMilliseconds(200));
+        await client.PutAsync("a", "0");
+        cluster.Node(1).Next([Fate.Silence]);
+        Assert.NotNull(await client.GetAsync("a"));
+    }
+
+    [Fact]
     public async Task A_write_that_never_left_fails_definitely()
     {
         await using var cluster = await FakeCluster.StartAsync(nodes: 1);

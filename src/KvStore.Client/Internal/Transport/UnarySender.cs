@@ -11,6 +11,9 @@ namespace KvStore.Client.Internal.Transport;
 /// <summary>Brings each operation to a node by a gRPC call of its own.</summary>
 internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatcher) : IOperationSender
 {
+    private readonly AttemptLimit _limit =
+        new(TimeSpan.FromMilliseconds(dispatcher.UnaryAttemptMilliseconds), TimeProvider.System);
+
     public void Enqueue(Operation operation) => _ = SendAsync(operation);
 
     public void Flush()
@@ -31,19 +34,25 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
             return;
         }
         Failure? failure = null;
+        CallOptions options = default;
         try
         {
             var now = dispatcher.Now;
             if (operation.Sequence == 0 && operation.Session is { } session) operation.Sequence = session.Take();
             operation.SentAt = now;
-            var milliseconds =
-                Math.Min(dispatcher.MillisecondsUntil(operation.Deadline, now), dispatcher.UnaryAttemptMilliseconds);
-            var call =
-                Call(operation,
-                    new CallOptions(operation.Telemetry?.Headers, DateTime.UtcNow.AddMilliseconds(milliseconds)));
+            options = OptionsOf(operation, now);
+            var call = Call(operation, options);
             await call.ConfigureAwait(false);
             Take(operation, call);
             connection.Works();
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Cancelled
+            && options.CancellationToken.IsCancellationRequested)
+        {
+            failure = new Failure(ErrorCode.DeadlineExceeded, $"{connection.Address}: no answer in time")
+            {
+                OutcomeUnknown = true, Cause = e,
+            };
         }
         catch (Exception e) when (e is RpcException or InvalidOperationException or IOException
             or ObjectDisposedException or OperationCanceledException)
@@ -61,6 +70,12 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         }
         dispatcher.Completions.Drain();
     }
+
+    /// <summary>The caller's deadline travels along when it comes before the end of the attempt.</summary>
+    private CallOptions OptionsOf(Operation operation, long now) =>
+        dispatcher.MillisecondsUntil(operation.Deadline, now) is var left && left <= dispatcher.UnaryAttemptMilliseconds
+            ? new CallOptions(operation.Telemetry?.Headers, DateTime.UtcNow.AddMilliseconds(left))
+            : new CallOptions(operation.Telemetry?.Headers, cancellationToken: _limit.Begin());
 
     /// <summary>Starts the call of an operation: a task of its response, which <see cref="Take"/> reads.</summary>
     private Task Call(Operation o, CallOptions options) => o.Kind switch
