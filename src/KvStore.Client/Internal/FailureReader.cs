@@ -1,5 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
+using KvStore.Client.Internal.Transport;
+using KvStore.Protocol;
 using KvStore.Protocol.Tls;
 using KvStore.Protocol.V1;
 
@@ -17,6 +19,8 @@ internal static class FailureReader
             {
                 OutcomeUnknown = true, Cause = exception,
             };
+        if (call.Status.DebugException is SignInException { InnerException: { } refusal })
+            return Read(refusal, address) with { OutcomeUnknown = false };
         if (call.Trailers.Get(ErrorTrailer) is { } trailer)
         {
             try
@@ -48,20 +52,8 @@ internal static class FailureReader
                 new(ErrorCode.ResourceExhausted, message) { Cause = call, OutcomeUnknown = true },
             StatusCode.DeadlineExceeded =>
                 new(ErrorCode.DeadlineExceeded, message) { Cause = call, OutcomeUnknown = true },
-            _ => new(ErrorCode.Unavailable, message) { Cause = call, OutcomeUnknown = !NeverSent(call) },
+            _ => new(ErrorCode.Unavailable, message) { Cause = call, OutcomeUnknown = !NodeChannel.NeverSent(call) },
         };
-    }
-
-    /// <summary>Whether the call failed before any byte of it could reach the node.</summary>
-    private static bool NeverSent(RpcException call)
-    {
-        for (var cause = call.Status.DebugException; cause is not null; cause = cause.InnerException)
-        {
-            if (cause is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError
-                or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError })
-                return true;
-        }
-        return false;
     }
 
     private static string Describe(RpcException call)

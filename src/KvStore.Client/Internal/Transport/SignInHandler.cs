@@ -1,7 +1,3 @@
-using System.Globalization;
-using System.Net;
-using System.Runtime.ExceptionServices;
-using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Protocol.V1;
 
@@ -15,7 +11,7 @@ namespace KvStore.Client.Internal.Transport;
 /// <param name="invoker">To that node, through this handler.</param>
 internal sealed class SignInHandler(Account account, Func<CallInvoker> invoker) : DelegatingHandler
 {
-    private const string SignInPath = "/kvstore.v1.Users/SignIn", StatusHeader = "grpc-status";
+    private const string SignInPath = "/kvstore.v1.Users/SignIn";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
@@ -34,14 +30,11 @@ internal sealed class SignInHandler(Account account, Func<CallInvoker> invoker) 
         }
         catch (RpcException refused)
         {
-            if (refused.Status.DebugException is HttpRequestException cause) ExceptionDispatchInfo.Throw(cause);
-            return AnswerOf(refused);
+            throw new SignInException(refused);
         }
         request.Headers.TryAddWithoutValidation("authorization", authorization);
         var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
-        if (response.Headers.NonValidated.TryGetValues(StatusHeader, out var status)
-            && status.ToString() == TextOf(StatusCode.Unauthenticated))
-            account.Forget(authorization);
+        if (RefusesToken(response)) account.Forget(authorization);
         return response;
     }
 
@@ -56,25 +49,12 @@ internal sealed class SignInHandler(Account account, Func<CallInvoker> invoker) 
                 .SignInAsync(account.Request, deadline: DateTime.UtcNow + Patience).ResponseAsync
                 .ConfigureAwait(false));
 
-    /// <summary>The call ends as signing in has: an exception from here would lose the node's error.</summary>
-    private static HttpResponseMessage AnswerOf(RpcException refused)
-    {
-        var error = refused.Trailers.GetValueBytes(FailureReader.ErrorTrailer)
-            ?? new Error
-            {
-                Code = ErrorCode.Unavailable, Message = $"signing in: {refused.StatusCode}: {refused.Status.Detail}",
-            }.ToByteArray();
-        return new HttpResponseMessage(HttpStatusCode.OK)
-        {
-            Version = HttpVersion.Version20,
-            Content = new ByteArrayContent([]) { Headers = { ContentType = new("application/grpc") } },
-            Headers =
-            {
-                { StatusHeader, TextOf(StatusCode.Unavailable) },
-                { FailureReader.ErrorTrailer, Convert.ToBase64String(error) },
-            },
-        };
-    }
-
-    private static string TextOf(StatusCode code) => ((int)code).ToString(CultureInfo.InvariantCulture);
+    private static bool RefusesToken(HttpResponseMessage response) =>
+        response.Headers.NonValidated.TryGetValues(FailureReader.ErrorTrailer, out var error)
+        && error.ToString() is var text
+        && Error.Parser.ParseFrom(Convert.FromBase64String(text.PadRight((text.Length + 3) / 4 * 4, '='))).Code
+            is ErrorCode.Unauthenticated or ErrorCode.TokenExpired;
 }
+
+/// <summary>A call was not sent, since signing in before it has failed.</summary>
+internal sealed class SignInException(RpcException refusal) : IOException("signing in failed", refusal);
