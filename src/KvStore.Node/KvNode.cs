@@ -202,6 +202,10 @@ public sealed class KvNode : IDisposable
     /// <summary>The node that leads a group as far as this node knows; none when unknown.</summary>
     public NodeId LeaderOf(GroupId group) => _replicas.View.Find(group)?.View.Leader ?? NodeId.None;
 
+    /// <inheritdoc cref="NodeView.NodeToAsk"/>
+    public NodeId NodeToAsk(GroupId group, NodeId hint, int attempt) =>
+        _replicas.View.NodeToAsk(group, Id, hint, attempt);
+
     /// <summary>The newest term of a group that this node knows; none when it has no replica of it.</summary>
     public Term TermOf(GroupId group) => _replicas.View.Find(group)?.View.Term ?? Term.None;
 

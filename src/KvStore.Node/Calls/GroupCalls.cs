@@ -118,7 +118,8 @@ internal sealed class GroupCalls : NodeWorker
         call.HasLostAttempt |= call.SentTo != NodeId.None;
         call.Due = now + ResendAfter;
         call.SentTo = NodeId.None;
-        var target = Target(call);
+        var target = _view().NodeToAsk(call.Group, _self, call.Hint, call.Attempts);
+        call.Hint = NodeId.None;
         if (target == NodeId.None)
         {
             call.Due = now + RetryAfterMax;
@@ -141,21 +142,6 @@ internal sealed class GroupCalls : NodeWorker
 
     private bool KnowsLeader(OutgoingCall call) =>
         call.Hint != NodeId.None || (_view().Find(call.Group)?.View.Leader ?? NodeId.None) != NodeId.None;
-
-    /// <summary>
-    /// The leader as far as anyone here knows. Where no replica runs that would hear of one, the group's nodes in turn,
-    /// for one of them may know; where one does, nobody is asked by guess: what gets no answer may have been proposed.
-    /// </summary>
-    private NodeId Target(OutgoingCall call)
-    {
-        var view = _view();
-        var hint = call.Hint;
-        call.Hint = NodeId.None;
-        if (hint != NodeId.None) return hint;
-        if (view.Find(call.Group) is { StoppedReason: null } replica) return replica.View.Leader;
-        if (view.Map?.Find(call.Group) is not { Replicas: { Count: > 0 } replicas }) return NodeId.None;
-        return replicas[call.Attempts % replicas.Count].Node;
-    }
 
     private void Answered(OutgoingCall call, LogIndex index, CommandResult result, NodeError? error)
     {

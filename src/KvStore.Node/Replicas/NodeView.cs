@@ -28,6 +28,20 @@ internal sealed class NodeView
     public ReplicaApplier? FindApplier(GroupId group) =>
         _replicas.TryGetValue(group, out var found) ? found.Applier : null;
 
+    /// <summary>
+    /// Where a request for a group's leader goes, a caller's and a node's own alike. Where no replica runs that would
+    /// hear of a leader, to the group's other nodes in turn, for one of them may know; where one does, nobody is asked
+    /// by guess: what gets no answer may have been proposed. None: nowhere at the moment.
+    /// </summary>
+    /// <param name="hint">Who leads as the last refusal said; none: it did not say.</param>
+    public NodeId NodeToAsk(GroupId group, NodeId self, NodeId hint, int attempt)
+    {
+        if (hint != NodeId.None) return hint;
+        if (Find(group) is { StoppedReason: null } replica) return replica.View.Leader;
+        return Map?.Find(group)?.Replicas.Where(each => each.Node != self).ToList() is { Count: > 0 } others
+            ? others[attempt % others.Count].Node : NodeId.None;
+    }
+
     public NodeView With(GroupReplica replica, ReplicaApplier? applier) =>
         new(new Dictionary<GroupId, (GroupReplica, ReplicaApplier?)>(_replicas)
         {

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.Time;
+using KvStore.Protocol;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
 
@@ -27,14 +28,8 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
     public NodeId Next(GroupId group, ReplicaWanted wanted = ReplicaWanted.Leader)
     {
         if (_staysHere || node.Leads(group)) return node.Id;
-        var hears = node.Hears(group);
-        if (hears && wanted == ReplicaWanted.Any) return node.Id;
-        var leader = _hint != NodeId.None ? _hint : node.LeaderOf(group);
-        if (leader != NodeId.None && leader != node.Id) return leader;
-        if (!hears
-            && node.Map?.Find(group)?.Replicas.Where(replica => replica.Node != node.Id)
-                .ToList() is { Count: > 0 } others)
-            return others[_refusals % others.Count].Node;
+        if (wanted == ReplicaWanted.Any && node.Hears(group)) return node.Id;
+        if (node.NodeToAsk(group, _hint, _refusals) is var next && next != NodeId.None && next != node.Id) return next;
         throw new NodeException(
             new NodeError(NodeErrorCode.Unavailable,
                 $"group {group} has no leader that this node knows of; nothing was proposed")
@@ -75,18 +70,8 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
             new NodeError(NodeErrorCode.Unavailable,
                 $"the node that was asked cannot be reached: {error.Status.Detail}")
             {
-                OutcomeUnknown = effect == CallEffect.Writes && !NeverSent(error),
+                OutcomeUnknown = effect == CallEffect.Writes && !NodeChannel.NeverSent(error),
             });
-    }
-
-    /// <summary>Whether the call failed before any byte of it could reach the other node.</summary>
-    private static bool NeverSent(RpcException call)
-    {
-        for (var cause = call.Status.DebugException; cause is not null; cause = cause.InnerException)
-            if (cause is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError
-                or HttpRequestError.NameResolutionError })
-                return true;
-        return false;
     }
 }
 
