@@ -3,7 +3,7 @@
 # address and through mapped ports, also with a volume that was made under other addresses.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
-for program in ip nft unshare chroot curl; do
+for program in ip nft unshare chroot curl xz; do
   command -v $program >/dev/null || { echo "skipped container: $program is missing"; exit 0; }
 done
 [ "$(id -u)" -eq 0 ] || { echo "skipped container: only root makes network namespaces"; exit 0; }
@@ -91,6 +91,16 @@ ready
 same "$(at 127.0.0.1:8101 get a)" 1
 same "$(at 10.77.0.2:7101 node list | grep -c 127.0.0.1:8101)" 1
 same "$(at 10.77.0.2:7101 node list | grep -c 10.77.0.2:7201)" 1
+stop
+
+# The volume of the first release's image.
+find "$image/data" -mindepth 1 -delete
+tar xJf "$root/tests/releases/d5f1329/volume.tar.xz" -C "$image/data"
+chown -R "$user" "$image/data"
+run
+ready
+same "$(at 127.0.0.1:8101 get kept)" "since d5f1329"
+same "$(at 127.0.0.1:8101 put kept on)" "revision 2"
 stop
 
 # Beside a Kubernetes service of the same name.
