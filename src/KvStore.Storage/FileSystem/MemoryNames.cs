@@ -34,6 +34,9 @@ internal sealed class MemoryNames
     public void AddDirectory(string path)
     {
         Sync(ParentOf(path));
+        // What was in an earlier directory of that name does not come back in this one.
+        _pending.RemoveAll(change => (change.To ?? change.From!).StartsWith(path + "/", StringComparison.Ordinal));
+        foreach (string earlier in Under(_durable, path).ToArray()) _durable.Remove(earlier);
         _seen[path] = null;
         _durable[path] = null;
     }

@@ -6,6 +6,17 @@ public sealed class MemoryFileSystemTests
 {
     private readonly MemoryFileSystem _fileSystem = new();
 
+    [Fact]
+    public void A_crash_brings_nothing_of_a_deleted_directory_into_the_next_one_of_its_name()
+    {
+        _fileSystem.CreateDirectory("/d");
+        Create("/d/f").Dispose();
+        _fileSystem.SyncDirectory("/d");
+        _fileSystem.DeleteDirectory("/d");
+        _fileSystem.CreateDirectory("/d");
+        for (ulong seed = 0; seed < 20; seed++) Assert.Empty(_fileSystem.CrashClone(seed).List("/d"));
+    }
+
     [Theory]
     [InlineData(1, 2)]
     [InlineData(1, 0)]
