@@ -31,7 +31,7 @@ internal static class LongEntry
         if (entry.Kind != EntryKind.Normal) return false;
         foreach (var batch in EntryPayloadView.Read(entry.Payload.Span).RangeCommands)
         {
-            foreach (var command in RangeCommandsView.Read(batch).CommandBytes)
+            foreach (var command in RangeCommandsView.CommandBytesOf(batch))
                 if (Find(command, TransactionTag, out var transaction) && HasInterval(transaction, 0)) return true;
         }
         return false;

@@ -63,7 +63,10 @@ internal ref struct RangeCommandsView
     public readonly CommandEnumerator Commands => new(CommandBytes);
 
     /// <summary>Each command as it lies in the bytes. Only over a head that was not malformed.</summary>
-    public readonly PartEnumerator CommandBytes => new(_bytes, CommandTag);
+    public readonly PartEnumerator CommandBytes => CommandBytesOf(_bytes);
+
+    /// <summary>The same for who has no use for the head.</summary>
+    public static PartEnumerator CommandBytesOf(ReadOnlySpan<byte> bytes) => new(bytes, CommandTag);
 
     private void ReadRoute(ReadOnlySpan<byte> route)
     {
