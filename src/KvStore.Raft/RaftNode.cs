@@ -51,6 +51,8 @@ public sealed class RaftNode
     /// <see cref="IsRemoved"/>, unless a newer one has it.
     /// </summary>
     public void LearnRemoval(LogIndex committed) => _replica.LearnRemoval(committed);
+    /// <summary>Some configuration of its log or snapshot has this replica.</summary>
+    public bool KnowsOfMembership => _replica.Configurations.NewestWith(_replica.Self) is not null;
     /// <summary>
     /// The term of the entry at an index, or at the end of what was compacted; none where the log holds nothing.
     /// </summary>

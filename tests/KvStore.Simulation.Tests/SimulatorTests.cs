@@ -13,16 +13,9 @@ public class SimulatorTests
     }
 
     [Fact]
-    public void A_new_leader_takes_nobody_for_dead_whom_it_has_not_heard_yet()
+    public void A_removed_replica_is_not_blamed_for_the_lease_of_the_next_one_on_its_node()
     {
-        var outcome = Simulator.Run(3000100, new() { Workload = "counter", Clients = 2, HasSpareNodes = true });
-        Assert.True(outcome.Verdict == SimulationVerdict.Passed, outcome.Message);
-    }
-
-    [Fact]
-    public void A_write_whose_replica_is_removed_while_it_waits_is_answered()
-    {
-        var outcome = Simulator.Run(1000197, new() { OnOneMachine = true });
+        var outcome = Simulator.Run(423, new() { Workload = "counter", Clients = 2, HasSpareNodes = true });
         Assert.True(outcome.Verdict == SimulationVerdict.Passed, outcome.Message);
     }
 

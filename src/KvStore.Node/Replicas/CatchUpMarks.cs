@@ -20,6 +20,7 @@ internal sealed class CatchUpMarks(TimeSpan behindMax)
         (_before, _newest) = (_newest, (last, now));
     }
 
-    public bool IsCloseBehind(LogIndex held, MonotonicTime now) =>
-        held > LogIndex.None && _before is { } before && now < before.At + behindMax * 3 && held >= before.Last;
+    /// <param name="least">Has to be held however young it is.</param>
+    public bool IsCloseBehind(LogIndex held, LogIndex least, MonotonicTime now) =>
+        held >= least && _before is { } before && now < before.At + behindMax * 3 && held >= before.Last;
 }

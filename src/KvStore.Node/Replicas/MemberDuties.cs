@@ -127,7 +127,9 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
         }
         var voters = wanted.Where(member => member.Kind == ReplicaKind.Voter).Select(member => member.Id).ToList();
         var coming = voters.Where(current.IsLearner).Order().ToList();
-        if (coming.Exists(learner => !_marks.IsCloseBehind(followers.Of(learner), now))) return;
+        // A learner that holds no configuration with itself may give itself up.
+        var configured = raft.ConfigurationIndexAt(raft.Commit);
+        if (coming.Exists(learner => !_marks.IsCloseBehind(followers.Of(learner), configured, now))) return;
         // Voters that are to be none any more, and learners that nobody wants.
         var leaving = current.Members().Where(member => !voters.Contains(member)
             && (current.IsVoter(member) || wanted.All(each => each.Id != member))).ToList();

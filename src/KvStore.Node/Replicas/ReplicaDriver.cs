@@ -277,8 +277,8 @@ internal sealed class ReplicaDriver
                 && group.Replicas.Concat(group.Wanted).All(known => known.Id != Replica.Id))
             {
                 _raft.LearnRemoval(new LogIndex(group.ConfigurationIndex));
-                // It was to come, and that was taken back before anybody had added it.
-                isUnwanted = _raft.Configuration.Members().Count == 0;
+                // It was to come, and that was taken back before it heard of being added: so it has no vote.
+                isUnwanted = !_raft.KnowsOfMembership;
             }
         }
         if (_removal != RemovalStep.None || !(isUnwanted || _raft.IsRemoved)) return;

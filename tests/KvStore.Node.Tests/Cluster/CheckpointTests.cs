@@ -158,6 +158,26 @@ public class CheckpointTests
     }
 
     [Fact]
+    public void A_node_sends_two_snapshots_at_a_time()
+    {
+        using var cluster = VirtualCluster.Started(1, configure: options => VirtualCluster.OnOneMachine(options) with
+        {
+            DataGroups = 4, CheckpointLogBytes = 8 << 10, FollowerLagBytesMax = 32 << 10,
+        });
+        cluster.Nodes[2].Crash();
+        for (var i = 0; i < 80; i++) cluster.Put($"{"bjpv"[i % 4]}{i}", new string('x', 8 << 10));
+        HashSet<ulong> sent = [];
+        cluster.Network.Sent = (_, _, frame) => sent.UnionWith(frame.Chunks.Select(chunk => chunk.GroupId));
+        cluster.Network.Filter = (_, _, frame) => frame.Chunks.Count == 0;
+        cluster.Nodes[2].Start();
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        Assert.Equal(2, sent.Count);
+        cluster.Network.Filter = null;
+        cluster.WaitUntilReady();
+        Assert.Equal(4, sent.Count);
+    }
+
+    [Fact]
     public void A_leader_that_heard_nothing_of_an_installation_does_not_send_the_snapshot_for_ever()
     {
         using var cluster = StartedSmall(6);

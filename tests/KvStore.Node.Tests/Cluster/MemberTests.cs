@@ -1,4 +1,5 @@
 using KvStore.Node.Calls;
+using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
@@ -83,6 +84,25 @@ public class MemberTests
     }
 
     [Fact]
+    public void What_comes_late_for_a_removed_replica_is_answered()
+    {
+        using var cluster = Started(seed: 3);
+        var (node, started) = (cluster.WaitForLeaderOf(Group), new StartedReplicas());
+        cluster.Observe = _ => started;
+        node.Kill();
+        node.Start();
+        cluster.WaitUntilReady();
+        var replica = started.Single(each => each.Group == Group);
+        Wish(cluster, replica.Id, Free(cluster));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        NodeError? answer = null;
+        replica.Loop.Post(LoopInput.Propose(replica,
+            new GroupProposal(new GroupCommand(), node.Clock.Now + MoveTime, (_, _, error) => answer = error)));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        Assert.False(answer?.OutcomeUnknown);
+    }
+
+    [Fact]
     public void A_replica_of_a_dead_node_is_replaced()
     {
         using var cluster = Started(seed: 4);
@@ -138,6 +158,26 @@ public class MemberTests
         Assert.Equal("1", cluster.Get("k"));
     }
 
+    /// <summary>Its snapshot is older than the entry that added it, and no entry reaches it.</summary>
+    [Fact]
+    public void A_replica_that_never_heard_of_its_membership_gets_no_vote_and_goes_with_its_move()
+    {
+        using var cluster = Started(seed: 8);
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        var (leader, target) = (cluster.WaitForLeaderOf(Group), cluster.Nodes.Single(node => node.Id == Free(cluster)));
+        cluster.Network.Filter = (_, to, frame) => (to != target.Id) == Held() is { Applied.Value: > 0 }
+            || frame.Messages.All(message => message.GroupId != Group.Value || message.Entries.Count == 0);
+        var follower = cluster.Map.Find(Group)!.Replicas.First(replica => replica.Node != leader.Id);
+        Change(cluster, MoveTo(follower.Id, target.Id));
+        cluster.RunFor(TimeSpan.FromSeconds(3));
+        var coming = cluster.Map.Find(Group)!.Replicas.Single(replica => replica.Node == target.Id);
+        Assert.Equal(ReplicaKind.Learner, coming.Kind);
+        Change(cluster, new() { TakeMoveBack = new() { GroupId = Group.Value, ReplicaId = coming.Id.Value } });
+        cluster.RunUntil(() => Held() is null, MoveTime, () => Describe(cluster));
+
+        ReplicaStatus? Held() => target.Node.Status().Replicas.FirstOrDefault(replica => replica.Group == Group);
+    }
+
     [Fact]
     public void A_node_that_leaves_gets_empty_and_is_taken_out_of_the_map()
     {
@@ -181,6 +221,13 @@ public class MemberTests
         cluster.RunUntil(
             () => cluster.Map.Find(Group)!.Replicas.Count(replica => replica.Kind == ReplicaKind.Voter) == 4, MoveTime,
             () => Describe(cluster));
+        // Nor does a new leader take it for dead before it could hear of it.
+        cluster.WaitForLeaderOf(Group).Node.TransferLeadership(Group, to);
+        cluster.Network.Filter = (from, _, frame) => from != others[0].Node
+            || frame.Messages.All(message => (MessageKind)message.Kind != MessageKind.HeartbeatResponse);
+        cluster.RunFor(TimeSpan.FromMilliseconds(400));
+        Assert.Equal(to, cluster.WaitForLeaderOf(Group).Id);
+        cluster.Network.Filter = null;
         cluster.RunFor(TimeSpan.FromSeconds(5));
         Assert.Contains(cluster.Map.Find(Group)!.Replicas, replica => replica.Id == others[0].Id);
 
@@ -291,5 +338,14 @@ public class MemberTests
         Assert.True(answer.Status == CommandStatus.Ok,
             answer.Response is { } why ? System.Text.Encoding.UTF8.GetString(why) : $"{answer.Status}");
         cluster.RunUntil(() => cluster.Map.Revision > before, TimeSpan.FromSeconds(10));
+    }
+
+    private sealed class StartedReplicas : List<GroupReplica>, IReplicaObserver
+    {
+        void IReplicaObserver.Started(GroupReplica replica, RaftStart start) => Add(replica);
+        public void Logged(GroupReplica replica, IReadOnlyList<Entry> entries) { }
+        public void Reset(GroupReplica replica, LogIndex index, Term term) { }
+        public void Applied(GroupReplica replica, Entry entry, ulong hash) { }
+        public void Switched(GroupReplica replica, LogIndex applied, ulong hash) { }
     }
 }

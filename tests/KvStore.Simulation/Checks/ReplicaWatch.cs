@@ -54,13 +54,13 @@ internal sealed class ReplicaWatch
         _book.Find(live.Group, live.Id) ?? Add(live.Group, live.Id, node);
 
     private ObservedReplica Add(GroupId group, ReplicaId replica, VirtualNode node) =>
-        _book.Add(group, replica, node.Id, () => LeaseLeft(group, node));
+        _book.Add(group, replica, node.Id, () => LeaseLeft(replica, node));
 
-    private TimeSpan LeaseLeft(GroupId group, VirtualNode node)
+    private TimeSpan LeaseLeft(ReplicaId id, VirtualNode node)
     {
         if (!node.IsUp) return TimeSpan.Zero;
         foreach (var (replica, live) in _onNode[(int)node.Id.Value])
-            if (replica.Group.Id == group) return live.LeaseUntil - node.Clock.Now;
+            if (replica.Id == id) return live.LeaseUntil - node.Clock.Now;
         return TimeSpan.Zero;
     }
 
