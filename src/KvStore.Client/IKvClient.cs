@@ -1,6 +1,7 @@
 using KvStore.Client.Elections;
 using KvStore.Client.Leases;
 using KvStore.Client.Locks;
+using KvStore.Client.Users;
 
 namespace KvStore.Client;
 
@@ -22,6 +23,12 @@ public interface IKvClient : IKvOperations, IAsyncDisposable, IDisposable
 
     /// <inheritdoc cref="KvClient.Elections"/>
     IKvElections Elections { get; }
+
+    /// <inheritdoc cref="KvClient.Users"/>
+    IKvUsers Users { get; }
+
+    /// <inheritdoc cref="KvClient.Roles"/>
+    IKvRoles Roles { get; }
 
     /// <inheritdoc cref="KvClient.Keyspace"/>
     IKvKeyspace Keyspace(string name);

@@ -57,6 +57,10 @@ public sealed class StandInTests
 
         public IKvLeases Leases => throw new NotSupportedException();
 
+        public Users.IKvUsers Users => throw new NotSupportedException();
+
+        public Users.IKvRoles Roles => throw new NotSupportedException();
+
         public IKvElections Elections => throw new NotSupportedException();
 
         public IKvKeyspace Keyspace(string name) => throw new NotSupportedException();

@@ -5,7 +5,7 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Users;
 
 /// <summary>The roles of a cluster. Rights, errors and times are as in <see cref="KvUsers"/>.</summary>
-public sealed class KvRoles
+public sealed class KvRoles : IKvRoles
 {
     private readonly UserCalls _calls;
 

@@ -11,7 +11,7 @@ namespace KvStore.Client.Users;
 /// a <see cref="KvNotFoundException"/>; a name that is taken, or the loss of the last administrator, a
 /// <see cref="KvPreconditionFailedException"/>.
 /// </summary>
-public sealed class KvUsers
+public sealed class KvUsers : IKvUsers
 {
     private readonly KvClient _client;
     private readonly UserCalls _calls;
