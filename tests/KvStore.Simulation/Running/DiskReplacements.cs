@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.Node.Calls;
 using KvStore.Raft;
 using KvStore.Simulation.World;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Simulation.Running;
@@ -29,8 +30,7 @@ internal sealed class DiskReplacements(SimulationRun run)
     private void GivePlace(VirtualNode node) => run.Cluster.Clock.After(Look, () =>
     {
         if (run.IsHalted) return;
-        if (node.IsUp && node.Node.Map is { } map && HasCaughtUp(node)
-            && !map.Groups.SelectMany(group => group.Replicas.Concat(group.Wanted)).Any(map.IsLost))
+        if (node.IsUp && node.Node.Map is { } map && HasCaughtUp(node) && IsWhole(map))
         {
             run.Count("disks replaced");
             run.Machines.DiskIsReplaced();
@@ -46,6 +46,11 @@ internal sealed class DiskReplacements(SimulationRun run)
         }
         GivePlace(node);
     });
+
+    /// <summary>Each group would keep its quorum without one more disk.</summary>
+    private static bool IsWhole(ClusterMap map) => map.Groups.All(group =>
+        !group.Replicas.Concat(group.Wanted).Any(map.IsLost)
+        && group.Replicas.Count(replica => replica.Kind == ReplicaKind.Voter) >= 3);
 
     private static bool HasCaughtUp(VirtualNode node) =>
         node.Node.Map!.Find(node.Id)!.LostReplica == node.Node.Identity.JoinedAfter;
