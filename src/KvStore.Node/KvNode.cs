@@ -171,7 +171,7 @@ public sealed class KvNode : IDisposable
     /// The node was removed from its cluster: the replica of the meta group, which goes last, has gone. What it knows
     /// of the others is old.
     /// </summary>
-    public bool HasLeft => _replicas.View.Find(GroupId.Meta) is null && _directory.Removed.HasAny(GroupId.Meta);
+    public bool HasLeft => _replicas.HasLeft;
 
     /// <summary>
     /// The node votes for nothing and holds nothing: it is a founder that not all others know yet, or one that has lost

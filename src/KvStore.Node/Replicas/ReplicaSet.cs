@@ -48,6 +48,8 @@ internal sealed class ReplicaSet
     private NodeView _view = NodeView.Empty;
     /// <summary>The node joined, and has no replica of the meta group, which would bring it the map.</summary>
     private volatile bool _awaitsMeta;
+    /// <summary>Its replica of the meta group goes for another one, not because the node has left.</summary>
+    private volatile bool _renewsMeta;
 
     public ReplicaSet(NodeOptions options, NodeServices services, Startup.DataDirectory directory,
         Startup.PeerIdentities peers, Wal wal, NodeFailure failure, SeededRandom random, ILogger logger)
@@ -124,6 +126,7 @@ internal sealed class ReplicaSet
     public Locks.LockWaits LockWaits { get; } = new();
     public LeaseAdmissions LeaseAdmissions { get; }
     public NodeView View => Volatile.Read(ref _view);
+    public bool HasLeft => !_renewsMeta && View.Find(GroupId.Meta) is null && _directory.Removed.HasAny(GroupId.Meta);
     public IReadOnlyList<ReplicaLoop> Loops => _loops;
 
     /// <summary>
@@ -194,15 +197,8 @@ internal sealed class ReplicaSet
     {
         if (recovered.Damage is { } damage)
         {
-            var stopped =
-                new GroupReplica(recovered.Group, recovered.Id, LoopOf(recovered.Group),
-                    ApplyWorkerOf(recovered.Group),
-                    new ReplicaView(RaftRole.Follower, Term.None, NodeId.None, Configuration.Empty), null)
-            {
-                StoppedReason = damage,
-            };
-            NodeLog.ReplicaStopped(_logger, recovered.Group, stopped.Id, damage);
-            Publish(stopped, null);
+            NodeLog.ReplicaStopped(_logger, recovered.Group, recovered.Id, damage);
+            AddDamaged(recovered.Group, recovered.Id, damage);
             return;
         }
         var machine = new GroupStateMachine(recovered.Group, recovered.Store!, recovered.State!);
@@ -214,6 +210,13 @@ internal sealed class ReplicaSet
             Publish(map);
         }
     }
+
+    private void AddDamaged(GroupId group, ReplicaId id, string damage) => Publish(
+        new GroupReplica(group, id, LoopOf(group), ApplyWorkerOf(group),
+            new ReplicaView(RaftRole.Follower, Term.None, NodeId.None, Configuration.Empty), null)
+        {
+            StoppedReason = damage,
+        }, null);
 
     private void Run(GroupId group, ReplicaId id, GroupStore store, GroupStateMachine machine, RaftStart start)
     {
@@ -241,6 +244,7 @@ internal sealed class ReplicaSet
         };
         _services.Observer?.Started(replica, start);
         Publish(replica, applier);
+        if (group == GroupId.Meta) _renewsMeta = false;
         replica.Loop.Post(LoopInput.Add(driver));
     }
 
@@ -269,6 +273,10 @@ internal sealed class ReplicaSet
         Publish(map);
         _services.Transport.SetPeers(
             map.Nodes.Where(node => node.Id != _options.Id).ToDictionary(node => node.Id, PeerAddressOf));
+        // Damaged along with the meta group's, so that the start had no map to tell who they are.
+        foreach (var nameless in View.Replicas.Where(replica => replica.Id == ReplicaId.None))
+            AddDamaged(nameless.Group, Startup.Recovery.FoundingReplica(map.Find(nameless.Group), _options.Id),
+                nameless.StoppedReason!);
         CreateMissing(map.Groups);
         _background.Wake();
         _addressNotice.Compare(map);
@@ -318,8 +326,9 @@ internal sealed class ReplicaSet
 
     private void RepairMeta(GroupReplica stopped, NodeId from, Peer.PeerFrame frame)
     {
-        if (CalledByMetaLeader(frame) is { } called)
-            _background.Post(() => _damaged.MetaLeaderCalls(stopped, called, from, _services.Time.Now));
+        if (CalledByMetaLeader(frame) is not { } called) return;
+        if (called > stopped.Id) _renewsMeta = true;
+        _background.Post(() => _damaged.MetaLeaderCalls(stopped, called, from, _services.Time.Now));
     }
 
     /// <summary>

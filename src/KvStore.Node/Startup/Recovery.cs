@@ -43,12 +43,8 @@ internal static class Recovery
         [
             .. recovered.Where(replica => !replica.IsRemoved).Select(
                 replica => replica.Damage is null || replica.Id != ReplicaId.None ? replica
-                    : replica with { Id = Founding(replica.Group) }),
+                    : replica with { Id = FoundingReplica(Described(replica.Group), directory.Identity.Node) }),
         ];
-
-        // A damaged replica that does not say who it is was there from the first start on.
-        ReplicaId Founding(GroupId group) => Described(group)?.Replicas.FirstOrDefault(
-            replica => replica.Node == directory.Identity.Node && !replica.Joins)?.Id ?? ReplicaId.None;
 
         // Without a map, FirstStart refuses other founders than those of the first start.
         GroupDescriptor? Described(GroupId group) =>
@@ -64,6 +60,10 @@ internal static class Recovery
             Action One(int i) => () => replicas[i] = Recover(directory, parts[i], services, logger);
         }
     }
+
+    /// <summary>A damaged replica that does not say who it is was there from the first start on.</summary>
+    public static ReplicaId FoundingReplica(GroupDescriptor? group, NodeId node) =>
+        group?.Replicas.FirstOrDefault(replica => replica.Node == node && !replica.Joins)?.Id ?? ReplicaId.None;
 
     /// <summary>The node ended between the tombstone and the end of the files.</summary>
     private static void FinishRemoval(DataDirectory directory, Wal wal, RecoveredReplica removed)

@@ -67,6 +67,19 @@ public class UnreadableStoreTests
         }
     }
 
+    [Fact]
+    public void A_node_all_of_whose_replicas_are_damaged_gets_new_ones_and_never_takes_itself_for_removed()
+    {
+        using var cluster = VirtualCluster.Started(1, configure: options => options with { DataGroups = 1 });
+        var victim = cluster.Nodes[2];
+        victim.Kill();
+        foreach (var group in cluster.Map.Groups)
+            Node.Startup.DurableFile.Write(victim.Disk, $"/data/3/groups/{group.Id}", "CURRENT", "damage"u8.ToArray());
+        victim.Start();
+        cluster.RunUntil(() => victim.Node.HasLeft || victim.Node.NotReadyReason is null, TimeSpan.FromSeconds(5));
+        Assert.False(victim.Node.HasLeft);
+    }
+
     /// <summary>Damage that shows while the node runs, and damage that keeps a store from being opened.</summary>
     [Theory, InlineData(false), InlineData(true)]
     public void A_damaged_replica_is_fetched_anew_from_the_others(bool restarts)
