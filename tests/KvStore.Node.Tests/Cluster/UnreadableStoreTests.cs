@@ -43,7 +43,7 @@ public class UnreadableStoreTests
     public void A_replica_that_cannot_be_opened_is_fetched_anew_even_that_of_the_meta_group(ulong number)
     {
         var group = new GroupId(number);
-        for (var (step, wasCut) = (1, true); wasCut; step += 3)
+        for (var (step, wasCut) = (1, true); wasCut; step++)
         {
             using var cluster = VirtualCluster.Started(1, configure: options => options with { DataGroups = 1 });
             cluster.Put("k", "1");
