@@ -53,8 +53,9 @@ publish() {
     output=$root/artifacts/$(basename "$project")
     for variant in ${linker:+"--use-current-runtime -p:PublishAot=true -p:CppCompilerAndLinker=$linker"} "--use-current-runtime --no-self-contained -p:PublishReadyToRun=true" ""; do
       rm -rf "$output"
+      # In folders of its own: else it and the ordinary build would compile everything anew after each other.
       # shellcheck disable=SC2086
-      dotnet publish "$root/$project" -c $configuration $variant -o "$output" -v q -nologo >"$log" 2>&1 && continue 2
+      dotnet publish "$root/$project" -c $configuration $variant --artifacts-path "$root/artifacts/publishing" -o "$output" -v q -nologo >"$log" 2>&1 && continue 2
       # What this machine or the registry lacks leads on to the next variant, what is wrong with the code does not.
       if [ -z "$variant" ] || grep -qE 'error (CS|CA|IL|IDE|RS)[0-9]+' "$log"; then break; fi
       echo "$project: $(grep -m 1 -oE 'error [^[]*' "$log"); it is built to run on the runtime." >&2
