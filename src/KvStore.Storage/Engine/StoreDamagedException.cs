@@ -7,7 +7,7 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 public sealed class StoreDamagedException(string path, string what)
     : IOException($"{path}: {what}; keep its directory, without which the node does not start. "
-        + $"Repair: {WalFormat.RepairCommand}")
+        + $"Repair: the cluster copies it anew; where it does not, {WalFormat.RepairCommand}")
 {
     public string Path { get; } = path;
 }
