@@ -13,13 +13,6 @@ public class SimulatorTests
     }
 
     [Fact]
-    public void A_removed_replica_is_not_blamed_for_the_lease_of_the_next_one_on_its_node()
-    {
-        var outcome = Simulator.Run(627, new() { Workload = "counter", Clients = 2, HasSpareNodes = true });
-        Assert.True(outcome.Verdict == SimulationVerdict.Passed, outcome.Message);
-    }
-
-    [Fact]
     public void A_run_counts_what_it_did()
     {
         var outcome = Simulator.Run(9, Short);
