@@ -3,7 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Replicas;
 
 /// <summary>
-/// What a replica takes from its leader while the disk is so full that the log must not come to its end.
+/// What a replica takes from its leader while the log must not grow: the disk is nearly full, or the log is at its
+/// target.
 /// </summary>
 internal static class FullDisk
 {

@@ -29,6 +29,9 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
 
     public bool IsEmpty => _batches.Count == 0 && _groupCommands.Count == 0 && _appended.Count == 0;
 
+    /// <summary>Batches wait, up to their deadline. Group commands go on: they keep leases alive.</summary>
+    public bool HoldsBatches { get; set; }
+
     public void Add(WriteBatch batch) => _batches.Enqueue(batch);
 
     public void Add(GroupProposal proposal) => _groupCommands.Enqueue(proposal);
@@ -63,12 +66,13 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
                 batch.Failed(NotProposedInTime());
                 continue;
             }
+            if (HoldsBatches) break;
             if (batches.Count > 0 && writer.Length + batch.Commands.Bytes.Length > entryBytesMax) break;
             writer.Add(_batches.Dequeue().Commands.Bytes.Span);
             batches.Add(batch);
         }
         FoldGroupCommands(commands, now);
-        if (batches.Count == 0 && commands.Count == 0) return true;
+        if (batches.Count == 0 && commands.Count == 0) return false;
         if (replica.Machine is { Owned.IsHeld: true }) writer.Date((ulong)wallClock().ToUnixTimeSeconds());
 
         var result = raft.Propose(writer.Finish(), now);

@@ -145,7 +145,7 @@ internal sealed class ReplicaDriver
         if (decoded.Kind == MessageKind.HeartbeatResponse && Replica.Group == GroupId.Meta)
             _versions.Observe(from, message.ClusterVersion);
         _followers.ObserveDisk(decoded.From, message.DiskNearlyFull, now);
-        if (!_services.Wal.HasRoomForOthers)
+        if (!_services.Wal.HasRoomForOthers || _services.Wal.AwaitsCheckpoint)
         {
             if (FullDisk.Reduce(decoded, _raft) is not { } reduced) return;
             decoded = reduced;
@@ -254,9 +254,11 @@ internal sealed class ReplicaDriver
         Applied(index, turn.Now);
         var slowest = _raft.Role == RaftRole.Leader
             ? _followers.Slowest(_raft.Configuration, Replica.Id) : (LogIndex?)null;
-        var until =
-            _tail.Checkpointed(index, slowest, _services.IndexToForget(Replica.Group), _returning.HeldByAll(turn.Now));
-        if (until > index || until < _raft.FirstIndex) return;
+        var toForget = _services.IndexToForget(Replica.Group);
+        var until = _tail.Checkpointed(index, slowest, toForget, _returning.HeldByAll(turn.Now));
+        // The WAL may hold entries from before the core's log (Recovery.Start).
+        var least = toForget == LogIndex.None ? _raft.FirstIndex : _raft.FirstIndex.Previous;
+        if (until > index || until < least || until == LogIndex.None) return;
         turn.Wal.Records.Add(WalRecord.Compacted(Replica.Group, until, _raft.TermAt(until)));
         _raft.Compact(until);
         NodeLog.Checkpointed(_services.Logger, Replica.Group, index, _raft.FirstIndex);
@@ -338,6 +340,7 @@ internal sealed class ReplicaDriver
         if (_raft.Role == RaftRole.Leader && Replica.Machine is { } machine)
             _fences.Run(machine.Locks.Removals, turn.Now);
         _renewals.MoveTo(_proposals, turn.Now);
+        _proposals.HoldsBatches = _services.Wal.AwaitsCheckpoint;
         _proposals.Fold(_raft, _clock, turn.Now);
         _reads.Begin(_raft, turn.Now);
         while (_raft.HasReady)

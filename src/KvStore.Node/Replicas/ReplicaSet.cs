@@ -74,7 +74,7 @@ internal sealed class ReplicaSet
         _removal = new ReplicaRemoval(
             directory, _background, _maintenance, _receiver, () => WalWriter!, group => View.FindApplier(group), Gone,
             logger);
-        WalWriter = new WalWriter(wal, services.Time, failure, services.Measures, TryCheckpoint);
+        WalWriter = new WalWriter(wal, services.Time, failure, services.Measures, () => View, TryCheckpoint);
         _loops = [
             .. Enumerable.Range(0, options.ReplicaLoops).Select(
                 i => new ReplicaLoop(i, services.Time, services.Transport, WalWriter, options.HeartbeatInterval,

@@ -39,7 +39,7 @@ internal sealed class NodeMetrics : IDisposable
         Gauge("kvstore_ready", () => node.NotReadyReason is null ? 1 : 0,
             "1 when the node serves. Bad: 0 for minutes; `/readyz` says why.");
         Gauge("kvstore_wal_bytes", () => node.Status().WalBytes,
-            "Write-ahead log on disk. Bad: above `WalTargetMebibytes`; checkpoints do not keep up.");
+            "Write-ahead log on disk. Bad: at `WalTargetMebibytes`; writes wait for checkpoints.");
         Gauge("kvstore_disk_free_bytes", disk.Free,
             "Free on the data directory's file system. Bad: near `kvstore_disk_reserve_bytes`.");
         Gauge("kvstore_disk_reserve_bytes", () => disk.Reserve,

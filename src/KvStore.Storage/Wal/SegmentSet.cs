@@ -9,15 +9,15 @@ namespace KvStore.Storage.Wal;
 /// </summary>
 internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : IDisposable
 {
+    /// <summary>
+    /// Of the target, or two segments if that is more: what is written until the log has become smaller.
+    /// </summary>
+    private const int MarginPart = 4;
+
     /// <summary>Live segments, ascending and without a hole; the last is being written.</summary>
     private readonly List<SegmentFile> _live = [];
     private readonly List<SegmentFile> _free = [];
     private int _highestNumber;
-    /// <summary>
-    /// The most that was live at once: so much will be needed again, and new files cost the disk more than old ones do
-    /// (docs/internals/decisions/files.md).
-    /// </summary>
-    private long _liveBytesMax;
 
     public SegmentFile Current => _live[^1];
     private SegmentFile Oldest => _live[0];
@@ -26,21 +26,30 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     /// <summary>The first segment of the newer half.</summary>
     public uint Middle => _live[_live.Count / 2].Segment;
 
+    /// <summary>Two segments are always there, the one that is written and the one before it; then one more.</summary>
+    private long TargetBytes => Math.Max(options.TargetBytes, 3L * options.SegmentBytes);
+
+    public bool IsNearTarget =>
+        LiveBytes > Math.Max(2L * options.SegmentBytes,
+            TargetBytes - Math.Max(2L * options.SegmentBytes, TargetBytes / MarginPart));
+
+    public bool IsAtTarget => LiveBytes + options.SegmentBytes > TargetBytes;
+
+    /// <summary>New files cost the disk more than old ones do (docs/internals/decisions/files.md).</summary>
+    private bool HasRoomForFreeFile => LiveBytes + (_free.Count + 1L) * options.SegmentBytes <= TargetBytes;
+
     public void AddLive(SegmentFile file)
     {
         Invariant.That(file.Segment != 0 && (_live.Count == 0 || file.Segment == Current.Segment + 1));
         _live.Add(file);
         LiveBytes += file.Length;
-        _liveBytesMax = Math.Max(_liveBytesMax, LiveBytes);
         _highestNumber = Math.Max(_highestNumber, file.Number);
     }
 
     public void AddFree(SegmentFile file)
     {
         _highestNumber = Math.Max(_highestNumber, file.Number);
-        bool enough = _free.Count > 0
-            && LiveBytes + (_free.Count + 1L) * options.SegmentBytes > Math.Max(options.TargetBytes, _liveBytesMax);
-        if (file.Length == options.SegmentBytes && !enough) _free.Add(file);
+        if (file.Length == options.SegmentBytes && HasRoomForFreeFile) _free.Add(file);
         else Delete(file);
     }
 
@@ -50,7 +59,6 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     public bool GiveBack()
     {
         if (_free.Count <= 1) return false;
-        _liveBytesMax = 0;
         for (int i = 1; i < _free.Count; i++) Delete(_free[i]);
         _free.RemoveRange(1, _free.Count - 1);
         return true;
@@ -100,7 +108,7 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     public void PrepareFreshSpace()
     {
         Fresh!.PrepareFreshSpace();
-        if (!HasFreshSpace && _free.Count == 0
+        if (!HasFreshSpace && _free.Count == 0 && HasRoomForFreeFile
             && fileSystem.AvailableBytes(options.Directory) >= options.ReserveBytes + options.SegmentBytes)
             CreateSpare();
     }

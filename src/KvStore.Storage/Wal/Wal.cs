@@ -25,10 +25,6 @@ public sealed class Wal : IDisposable
     private static readonly TimeSpan QuietDelay = TimeSpan.FromMilliseconds(100);
     private const int PartBytesMax = 4 << 20;
     /// <summary>
-    /// Of the target, or two segments if that is more: what is written until the log has become smaller.
-    /// </summary>
-    private const int MarginPart = 4;
-    /// <summary>
     /// With less than so many times the reserve available, checkpoints and others on the disk need the room more than
     /// the WAL's next segments do.
     /// </summary>
@@ -214,7 +210,7 @@ public sealed class Wal : IDisposable
     /// </summary>
     public GroupId? GroupToCheckpoint
     {
-        get { lock (_gate) return IsTooLarge ? _pinning : null; }
+        get { lock (_gate) return _segments.IsNearTarget ? _pinning : null; }
     }
 
     /// <summary>
@@ -224,14 +220,15 @@ public sealed class Wal : IDisposable
     public LogIndex IndexToForget(GroupId group)
     {
         lock (_gate)
-            return IsTooLarge && _groups.TryGetValue(group, out GroupLog? log)
+            return _segments.IsNearTarget && _groups.TryGetValue(group, out GroupLog? log)
                 ? log.LastBelow(_segments.Middle) : LogIndex.None;
     }
 
-    /// <summary>The segment that is written and the one before it are always there.</summary>
-    private bool IsTooLarge =>
-        _segments.LiveBytes > Math.Max(2L * _options.SegmentBytes,
-            _options.TargetBytes - Math.Max(2L * _options.SegmentBytes, _options.TargetBytes / MarginPart));
+    /// <summary>The segment that is written is the last one that the target has room for.</summary>
+    public bool IsAtTarget
+    {
+        get { lock (_gate) return _segments.IsAtTarget; }
+    }
 
     /// <summary>
     /// False when there is too little room left: the node refuses proposals with RESOURCE_EXHAUSTED and reads go on.
@@ -283,7 +280,8 @@ public sealed class Wal : IDisposable
         }
     }
 
-    internal LogIndex FirstIndexOf(GroupId group)
+    /// <summary>The oldest entry of a group that has a log here.</summary>
+    public LogIndex FirstIndexOf(GroupId group)
     {
         lock (_gate) return _groups[group].FirstIndex;
     }

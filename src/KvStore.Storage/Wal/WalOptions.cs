@@ -5,7 +5,8 @@ public sealed record WalOptions
     public required string Directory { get; init; }
     public int SegmentBytes { get; init; } = 64 << 20;
     /// <summary>
-    /// What the live log takes at most: near this size the group that pins the oldest segment is asked to checkpoint.
+    /// What the segment files take at most, three of them at least. Near this size the group that pins the oldest
+    /// segment is asked to checkpoint; at it, whoever writes has to wait for that.
     /// </summary>
     public long TargetBytes { get; init; } = 1536L << 20;
     /// <summary>Writes are refused (disk full) when fewer bytes than this are available.</summary>

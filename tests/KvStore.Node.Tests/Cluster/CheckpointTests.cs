@@ -50,26 +50,6 @@ public class CheckpointTests
             Assert.StartsWith(i < 50 ? "two" : "one", cluster.Get($"a{i}"), StringComparison.Ordinal);
     }
 
-    /// <summary>
-    /// Though a group writes less than the log between two checkpoints that its setting asks for, and the meta group
-    /// nothing at all.
-    /// </summary>
-    [Fact]
-    public void The_write_ahead_log_takes_no_more_than_its_target_under_steady_writes()
-    {
-        const long TargetBytes = 1 << 20;
-        using var cluster =
-            VirtualCluster.Started(6,
-                configure: options => options with { WalSegmentBytes = 64 << 10, WalTargetBytes = TargetBytes });
-        var most = 0L;
-        for (var i = 0; i < 40; i++)
-        {
-            Fill(cluster, 100, 1000, $"{i}");
-            most = Math.Max(most, cluster.Nodes.Max(node => node.Node.Status().WalBytes));
-        }
-        Assert.InRange(most, TargetBytes / 4, TargetBytes);
-    }
-
     [Fact]
     public void A_follower_that_is_far_behind_gets_a_snapshot()
     {

@@ -31,6 +31,8 @@ internal sealed record ClusterShape
         var segment = 64 << (10 + random.Next(2));
         // Less log than a follower misses in a short absence: many snapshots.
         if (random.Chance(50)) lag = random.Between(2 << 10, 16 << 10);
+        // With the smallest log writes wait for checkpoints all the time.
+        var segments = seed % 16 == 0 ? 3L : 10L;
         return new ClusterShape
         {
             Nodes = nodes,
@@ -42,7 +44,7 @@ internal sealed record ClusterShape
             {
                 DataGroups = groups, ReplicasPerGroup = replicas, CheckpointLogBytes = checkpoint,
                 FollowerLagBytesMax = lag, SessionTimeToLive = session, HistoryKept = history,
-                WalSegmentBytes = segment, WalTargetBytes = 10L * segment, DiskReserveBytes = 1 << 20,
+                WalSegmentBytes = segment, WalTargetBytes = segments * segment, DiskReserveBytes = 1 << 20,
                 MoveBackAfter = TimeSpan.FromSeconds(2), ReplaceSilentAfter = TimeSpan.FromSeconds(8),
                 CheckpointsEachMap = seed % 4 == 3,
             },

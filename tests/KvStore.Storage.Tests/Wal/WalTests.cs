@@ -96,9 +96,9 @@ public sealed class WalTests
     }
 
     [Fact]
-    public void Files_that_were_needed_at_once_are_kept_for_that_until_others_need_the_room()
+    public void Files_within_the_target_are_kept_for_reuse_until_others_need_the_room()
     {
-        using Storage.Wal.Wal wal = Open(_fileSystem, Options(targetBytes: 64 << 10, reserveBytes: 1 << 20));
+        using Storage.Wal.Wal wal = Open(_fileSystem, Options(targetBytes: 2 << 20, reserveBytes: 1 << 20));
         ulong last = 0;
         IReadOnlyList<string> FilesAfter(int cycles)
         {
@@ -117,6 +117,18 @@ public sealed class WalTests
         wal.Write(Batch(Append(1, ++last, last)));
         Assert.InRange(_fileSystem.List(WalDirectory).Count, 2, 5);
         Assert.True(wal.HasRoom);
+    }
+
+    [Fact]
+    public void Files_beyond_the_target_go_when_their_entries_do()
+    {
+        using Storage.Wal.Wal wal = Open(_fileSystem, Options(targetBytes: 320 << 10));
+        wal.Write(Batch(Append(1, 1, 100, bytes: 8000)).Vote(1, 1));
+        Assert.True(wal.IsAtTarget);
+        wal.Write(Batch(Compacted(1, 100)));
+        wal.Seal();
+        Assert.False(wal.IsAtTarget);
+        Assert.Equal(5, _fileSystem.List(WalDirectory).Count(name => name.EndsWith(".wal", StringComparison.Ordinal)));
     }
 
     [Fact]
