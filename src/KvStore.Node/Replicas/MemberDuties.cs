@@ -67,7 +67,11 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
 
     private void Advance(RaftNode raft, Configuration current, GroupDescriptor group, MonotonicTime now)
     {
-        if (group.Wanted.Count > 0)
+        if (current.Members().FirstOrDefault(IsStray) is { Value: > 0 } stray)
+        {
+            Propose(raft, [(StepKind.Remove, stray)], now);
+        }
+        else if (group.Wanted.Count > 0)
         {
             // What has left the group does not come back: the map is about to hear of it.
             if (group.Wanted.All(wanted => current.Contains(wanted.Id)
@@ -83,6 +87,9 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
         {
             raft.TransferLeadership(heir, now);
         }
+
+        // Its wish was taken back before the map heard that it came. The map takes no copy with it.
+        bool IsStray(ReplicaId member) => NodeOf(member) == NodeId.None.Value && !MayLive(member, now);
     }
 
     /// <summary>

@@ -158,6 +158,34 @@ public class MemberTests
         Assert.Equal("1", cluster.Get("k"));
     }
 
+    /// <summary>The map never heard that it came, and a restart forgets the wish.</summary>
+    [Fact]
+    public void A_member_whose_node_nobody_knows_any_more_goes()
+    {
+        using var cluster = Started(seed: 9);
+        var target = cluster.Nodes.Single(node => node.Id == Free(cluster));
+        var before = cluster.Map.Find(Group)!.Replicas;
+        var spare = cluster.Nodes.Single(node => node != target && before.All(replica => replica.Node != node.Id));
+        cluster.WaitForLeaderOf(GroupId.Meta).Node.TransferLeadership(GroupId.Meta, spare.Id);
+        cluster.RunUntil(() => spare.Node.Leads(GroupId.Meta), MoveTime);
+        cluster.Network.Filter = (_, _, frame) =>
+            frame.Calls.All(call => call.Command.ChangeClusterMap?.CopyReplicas is null);
+        Change(cluster, MoveTo(before[2].Id, target.Id));
+        cluster.RunFor(TimeSpan.FromSeconds(3));
+        target.Crash();
+        Change(cluster,
+            new() { TakeMoveBack = new() { GroupId = Group.Value, ReplicaId = cluster.Map.LastReplica.Value } });
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        foreach (var node in cluster.Up.ToList())
+        {
+            node.Kill();
+            node.Start();
+        }
+        cluster.Network.Filter = null;
+        cluster.RunUntil(() => cluster.Map.Find(Group) is { Wanted.Count: 0, Replicas.Count: 3 } group
+            && !group.Replicas.Contains(before[2]), MoveTime, () => Describe(cluster));
+    }
+
     /// <summary>Its snapshot is older than the entry that added it, and no entry reaches it.</summary>
     [Fact]
     public void A_replica_that_never_heard_of_its_membership_gets_no_vote_and_goes_with_its_move()
