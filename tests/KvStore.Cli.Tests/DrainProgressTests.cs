@@ -22,6 +22,15 @@ public sealed class DrainProgressTests
     }
 
     [Fact]
+    public void A_live_node_that_cannot_be_removed_names_the_dead_one()
+    {
+        var (map, progress) = (Map(Group(0, leader: 1, [1, 2, 3])), new DrainProgress(2));
+        Assert.Equal("node 2 waits for node 3, which does not answer: start, replace or remove that one",
+            progress.WhyItStays(map, [Says(1), Says(2), Silent(3)]));
+        Assert.Null(progress.WhyItStays(map, [Says(1), Says(2), Says(3)]));
+    }
+
+    [Fact]
     public void The_end_is_told_once_there_is_a_rate()
     {
         var progress = new DrainProgress(2);

@@ -50,8 +50,16 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
 
     public async Task GoneAsync(CancellationToken cancellationToken)
     {
-        while ((await MapAsync(cancellationToken).ConfigureAwait(false)).Nodes.Any(each => each.Id == node))
+        Cli.Waiting.Silenced = true;
+        string? told = null;
+        while (await MapAsync(cancellationToken).ConfigureAwait(false) is var map
+            && map.Nodes.Any(each => each.Id == node))
+        {
+            var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
+            if (new DrainProgress(node).WhyItStays(map, states) is { } reason && reason != told)
+                Say(told = reason, ExitCode.Ok);
             await Task.Delay(LookInterval, cancellationToken).ConfigureAwait(false);
+        }
         Say($"node {node} has left the cluster: its process can be stopped, and its data removed", ExitCode.Ok);
     }
 

@@ -31,22 +31,37 @@ internal sealed class DrainProgress(ulong node)
             $"{text}, {rate:0} keys/s, until about {now + TimeSpan.FromSeconds(keys / rate):HH:mm:ss}");
     }
 
+    /// <summary>What keeps an empty node in the cluster; null when it is about to leave.</summary>
+    public string? WhyItStays(KvClusterMap map, IReadOnlyList<NodeState> states)
+    {
+        var voters = map.Groups.Where(group => group.Id == MetaGroup).SelectMany(group => group.Replicas)
+            .Where(replica => replica.Kind == KvReplicaKind.Voter);
+        return Answers(node, states) && WaitsFor(voters, states) is { } silent
+            ? $"node {node} {silent}: start, replace or remove that one" : null;
+    }
+
     /// <summary>The meta group's replica stays for as long as the node is in the cluster.</summary>
     private IEnumerable<KvGroup> Left(KvClusterMap map) => map.Groups.Where(
         group => group.Id != MetaGroup && group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == node));
 
     private string Reason(KvGroup group, IReadOnlyList<NodeState> states)
     {
-        var silent =
-            group.Replicas.Where(replica => replica.Node != node
-                && states.All(state => state.Node.Id != replica.Node || state.Status is null))
-                .Select(replica => replica.Node).Distinct().ToList();
-        if (silent.Count > 0) return $"waits for node {string.Join(" and ", silent)}, which does not answer";
+        if (WaitsFor(group.Replicas, states) is { } silent) return silent;
         var coming =
             group.Wanted.FirstOrDefault(wanted => !group.Replicas.Any(
                 replica => replica.Id == wanted.Id && replica.Kind == KvReplicaKind.Voter));
         if (coming is null) return group.Wanted.Count > 0 ? "is about to leave" : "waits for its turn";
-        return states.Any(state => state.Node.Id == coming.Node && state.Status is not null)
+        return Answers(coming.Node, states)
             ? $"is copied to node {coming.Node}" : $"waits for node {coming.Node}, which does not answer";
     }
+
+    private string? WaitsFor(IEnumerable<KvReplica> replicas, IReadOnlyList<NodeState> states)
+    {
+        var silent = replicas.Select(replica => replica.Node).Distinct()
+            .Where(other => other != node && !Answers(other, states)).ToList();
+        return silent.Count == 0 ? null : $"waits for node {string.Join(" and ", silent)}, which does not answer";
+    }
+
+    private static bool Answers(ulong id, IReadOnlyList<NodeState> states) =>
+        states.Any(state => state.Node.Id == id && state.Status is not null);
 }

@@ -17,37 +17,59 @@ internal sealed class DamagedReplicas(
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(10);
 
     private readonly SortedDictionary<ReplicaId, MonotonicTime> _asked = [];
+    private readonly HashSet<GroupId> _named = [];
 
     /// <returns>When to look again; null: not before the cluster's members may change.</returns>
     public MonotonicTime? Look(MonotonicTime now)
     {
         var known = view();
         if (known.Map is not { ClusterVersion: >= ClusterVersions.ChangingMap } map) return null;
-        foreach (var replica in known.Replicas)
-            if (replica.StoppedReason is not null && replica.Group != GroupId.Meta
-                && map.Find(replica.Group) is { } group && group.Replicas.Any(each => each.Id == replica.Id))
-                Ask(replica, NodeId.None, now);
+        foreach (var group in map.Groups)
+        {
+            var held = known.Find(group.Id);
+            if (held is not null) Name(held);
+            if (group.Id == GroupId.Meta) continue;
+            if (held is { StoppedReason: not null } && !directory.Removed.Has(held.Id))
+                Repair(held, group, map.LastReplica, now);
+            // It was deleted as unwanted, and a leader with an older map had made it a voter.
+            foreach (var kept in group.Wanted.Count > 0 ? group.Wanted : group.Replicas)
+                if (kept.Kind == ReplicaKind.Voter && directory.Removed.Has(kept.Id))
+                    Ask(group.Id, kept.Id, NodeId.None, now);
+        }
         return now + Interval;
     }
 
     /// <summary>
     /// With its replica of the meta group a node loses the news of the map. That group's leader stands in for them: it
-    /// calls the damaged replica until it has added the next one.
+    /// calls the damaged replica, and the next one only when that has left the group.
     /// </summary>
-    public void MetaLeaderCalls(GroupReplica stopped, ReplicaId called, NodeId leader, MonotonicTime now)
+    public void MetaLeaderCalls(GroupReplica held, ReplicaId called, NodeId leader, MonotonicTime now)
     {
-        if (stopped.Id == ReplicaId.None) return;
-        if (called == stopped.Id) Ask(stopped, leader, now);
-        else if (called > stopped.Id) removal.Begin(stopped);
+        if (held.Id == ReplicaId.None || directory.Removed.Has(held.Id)) return;
+        if (called == held.Id) Ask(GroupId.Meta, held.Id, leader, now);
+        else if (called > held.Id) removal.Begin(held);
+    }
+
+    /// <summary>Once members change, the map may not say any more whose files a founder's directory holds.</summary>
+    private void Name(GroupReplica held)
+    {
+        if (held.Id != ReplicaId.None && _named.Add(held.Group)) directory.Name(held.Group, held.Id);
+    }
+
+    /// <summary>What has stopped does not hear of its removal from the group: the map tells.</summary>
+    private void Repair(GroupReplica stopped, GroupDescriptor group, ReplicaId lastGiven, MonotonicTime now)
+    {
+        if (stopped.Id == ReplicaId.None || stopped.Id > lastGiven) return;
+        if (group.Replicas.Any(each => each.Id == stopped.Id)) Ask(group.Id, stopped.Id, NodeId.None, now);
+        else if (group.Wanted.All(each => each.Id != stopped.Id)) removal.Begin(stopped);
     }
 
     /// <summary>What cannot be now is asked for again.</summary>
-    private void Ask(GroupReplica replica, NodeId leader, MonotonicTime now)
+    private void Ask(GroupId group, ReplicaId replica, NodeId leader, MonotonicTime now)
     {
-        if (directory.Removed.Has(replica.Id)) return;
-        if (_asked.TryGetValue(replica.Id, out var asked) && now - asked < AskAgainAfter) return;
-        _asked[replica.Id] = now;
-        var reseed = new ReseedReplica { GroupId = replica.Group.Value, ReplicaId = replica.Id.Value };
+        if (_asked.TryGetValue(replica, out var asked) && now - asked < AskAgainAfter) return;
+        _asked[replica] = now;
+        var reseed = new ReseedReplica { GroupId = group.Value, ReplicaId = replica.Value };
         calls.Call(
             GroupId.Meta, new GroupCommand { ChangeClusterMap = new ChangeClusterMap { ReseedReplica = reseed } },
             now + AskAgainAfter, CallRetry.UntilAnswered, static (_, _, _) => { }, leader);

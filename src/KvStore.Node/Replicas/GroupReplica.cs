@@ -105,6 +105,9 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     /// </summary>
     public bool HasCaughtUp => FreshSince.Nanoseconds != long.MinValue;
 
+    /// <summary>Until then it takes no snapshot: a start reads a state without a term as lost votes.</summary>
+    public bool HasStoredTerm { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Group time minus this node's own time, microseconds, as the loop last saw it.</summary>
     public long GroupTimeOffset { get => Volatile.Read(ref _groupTimeOffset); set =>
         Volatile.Write(ref _groupTimeOffset, value); }

@@ -67,16 +67,17 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
 
     private void Advance(RaftNode raft, Configuration current, GroupDescriptor group, MonotonicTime now)
     {
-        if (current.Members().FirstOrDefault(IsStray) is { Value: > 0 } stray)
+        if (current.Members().FirstOrDefault(member => NodeOf(member) == NodeId.None.Value) is { Value: > 0 } stray)
         {
-            Propose(raft, [(StepKind.Remove, stray)], now);
+            // Its wish was taken back before the map heard that it came. The map takes no copy with it.
+            if (!MayLive(stray, now)) Propose(raft, [(StepKind.Remove, stray)], now);
         }
         else if (group.Wanted.Count > 0)
         {
             // What has left the group does not come back: the map is about to hear of it.
             if (group.Wanted.All(wanted => current.Contains(wanted.Id)
                 || group.Replicas.All(known => known.Id != wanted.Id)))
-                Advance(raft, current, group.Wanted, GivenUp(current, group), now);
+                Advance(raft, current, group.Wanted, now);
         }
         else if (group.Id != GroupId.Meta && current.Learners.Count > 0)
         {
@@ -87,9 +88,6 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
         {
             raft.TransferLeadership(heir, now);
         }
-
-        // Its wish was taken back before the map heard that it came. The map takes no copy with it.
-        bool IsStray(ReplicaId member) => NodeOf(member) == NodeId.None.Value && !MayLive(member, now);
     }
 
     /// <summary>
@@ -106,29 +104,20 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
     }
 
     /// <summary>
-    /// A member whose node is to hold another replica in its place, and gives up its data as soon as that one is added;
-    /// none when there is none.
-    /// </summary>
-    private static ReplicaId GivenUp(Configuration current, GroupDescriptor group) =>
-        group.Replicas.FirstOrDefault(known => current.Contains(known.Id)
-            && group.Wanted.Any(wanted => wanted.Node == known.Node && !current.Contains(wanted.Id)))?.Id
-        ?? ReplicaId.None;
-
-    /// <summary>
     /// Learners first; when they are close behind, the swap in one change, after the leadership of a leader that leaves
     /// was given away.
     /// </summary>
     private void Advance(
-        RaftNode raft, Configuration current, IReadOnlyList<ReplicaDescriptor> wanted, ReplicaId givenUp,
-        MonotonicTime now)
+        RaftNode raft, Configuration current, IReadOnlyList<ReplicaDescriptor> wanted, MonotonicTime now)
     {
+        if (current.Members().FirstOrDefault(member => IsInTheWay(member, wanted)) is { Value: > 0 } old)
+        {
+            MakeWay(raft, current, old, now);
+            return;
+        }
         var missing = wanted.Select(member => member.Id).Where(id => !current.Contains(id)).Order().ToList();
         if (missing.Count > 0)
         {
-            // What lives is given up only where everybody else lives, and not by the leader.
-            if (givenUp != ReplicaId.None && MayLive(givenUp, now)
-                && (current.Voters.Any(voter => !IsLive(voter, now)) || HandOver(raft, givenUp, now)))
-                return;
             Propose(raft, missing.Select(id => (StepKind.AddLearner, id)), now);
             return;
         }
@@ -165,8 +154,23 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
             now);
     }
 
-    private bool HandOver(RaftNode raft, ReplicaId leaving, MonotonicTime now) =>
-        leaving == replica.Id && raft.TransferLeadership(followers.Furthest(raft.Configuration, leaving), now);
+    /// <summary>Its node is to hold a later replica of the group, and has room for one.</summary>
+    private bool IsInTheWay(ReplicaId member, IReadOnlyList<ReplicaDescriptor> wanted) =>
+        wanted.All(each => each.Id != member)
+        && wanted.Any(each => each.Id > member && each.Node.Value == NodeOf(member));
+
+    /// <summary>
+    /// It leaves the group before its successor is added, so that no node deletes what a quorum counts on. A voter that
+    /// lives goes only where everybody else lives.
+    /// </summary>
+    private void MakeWay(RaftNode raft, Configuration current, ReplicaId old, MonotonicTime now)
+    {
+        if (current.IsVoter(old) && MayLive(old, now)
+            && (current.Voters.Count == 1 || current.Voters.Any(voter => !IsLive(voter, now))))
+            return;
+        if (old == replica.Id) raft.TransferLeadership(followers.Furthest(current, old), now);
+        else Propose(raft, [(StepKind.Remove, old)], now);
+    }
 
     private bool IsLive(ReplicaId id, MonotonicTime now) =>
         id == replica.Id || followers.IsHeard(id, now, services.Options.ElectionTimeoutMax);

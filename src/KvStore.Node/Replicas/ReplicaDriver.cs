@@ -35,7 +35,7 @@ internal sealed class ReplicaDriver
     private int _submissionsInFlight;
     private bool _stopped;
     private RemovalStep _removal;
-    private ClusterMap? _mapSeen;
+    private readonly RemovalNews _removalNews = new();
     private MonotonicTime? _transferUntil;
     /// <summary>The replica's own read after its start, or the newest attempt at it; null before the first.</summary>
     private ReadWaiter? _catchingUp;
@@ -264,26 +264,9 @@ internal sealed class ReplicaDriver
         NodeLog.Checkpointed(_services.Logger, Replica.Group, index, _raft.FirstIndex);
     }
 
-    /// <summary>
-    /// The core has heard that this replica was removed, or the map says so: what is left here is in nobody's way, but
-    /// of no use.
-    /// </summary>
     private void NoticeRemoval()
     {
-        var isUnwanted = false;
-        // One that has a greater id than the map has given is wanted by a newer map than this node has.
-        if (_services.Map() is { } map && map != _mapSeen && Replica.Id <= map.LastReplica)
-        {
-            _mapSeen = map;
-            if (map.Find(Replica.Group) is { } group
-                && group.Replicas.Concat(group.Wanted).All(known => known.Id != Replica.Id))
-            {
-                _raft.LearnRemoval(new LogIndex(group.ConfigurationIndex));
-                // It was to come, and that was taken back before it heard of being added: so it has no vote.
-                isUnwanted = !_raft.KnowsOfMembership;
-            }
-        }
-        if (_removal != RemovalStep.None || !(isUnwanted || _raft.IsRemoved)) return;
+        if (_removal != RemovalStep.None || !_removalNews.IsRemoved(Replica, _raft, _services.Map())) return;
         _removal = RemovalStep.Told;
         _services.Removal.Begin(Replica);
     }
@@ -319,6 +302,7 @@ internal sealed class ReplicaDriver
             _proposals.Logged(durable.Last, turn.Now);
         }
         if (durable.HardState is { } state) _raft.HardStatePersisted(state);
+        if (durable.HardState is not null) Replica.HasStoredTerm = true;
         Publish(turn.Now);
         Send(durable.Messages, turn);
     }

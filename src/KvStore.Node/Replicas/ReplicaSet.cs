@@ -232,7 +232,7 @@ internal sealed class ReplicaSet
                 new ReplicaView(raft.Role, raft.Term, NodeId.None, raft.Configuration), machine)
         {
             Commit = raft.Commit, Applied = machine.Applied, Last = raft.LastIndex, First = raft.FirstIndex,
-            Durable = raft.LastIndex,
+            Durable = raft.LastIndex, HasStoredTerm = start.HardState.Term > Term.None,
             Statistics = new ReplicaStatistics(machine.Applied, machine.Hash, machine.Sessions, null),
         };
         var clock = new Time.GroupClock(machine.GroupTimeMicroseconds, now);
@@ -310,25 +310,31 @@ internal sealed class ReplicaSet
     /// A node without a map learns of its replica of the meta group from that group's leader, which sends it what the
     /// others have.
     /// </summary>
-    private void JoinMeta(Peer.PeerFrame frame)
+    private void JoinMeta(ReplicaId called)
     {
-        if (CalledByMetaLeader(frame) is not { } called) return;
         var own = new ReplicaDescriptor(called, _options.Id, ReplicaKind.Learner) { Joins = true };
         if (!IsToBeHere(own)) return;
         _awaitsMeta = false;
         CreateMissing([new GroupDescriptor(GroupId.Meta, [own])]);
     }
 
-    private static ReplicaId? CalledByMetaLeader(Peer.PeerFrame frame) =>
-        frame.Messages.Where(each => each.GroupId == GroupId.Meta.Value
-            && (MessageKind)each.Kind is MessageKind.AppendEntries or MessageKind.Heartbeat)
-            .Max(each => (ReplicaId?)new ReplicaId(each.To));
-
-    private void RepairMeta(GroupReplica stopped, NodeId from, Peer.PeerFrame frame)
+    /// <summary>Asked of every frame.</summary>
+    private static ReplicaId? CalledByMetaLeader(Peer.PeerFrame frame)
     {
-        if (CalledByMetaLeader(frame) is not { } called) return;
-        if (called > stopped.Id) _renewsMeta = true;
-        _background.Post(() => _damaged.MetaLeaderCalls(stopped, called, from, _services.Time.Now));
+        ulong called = 0;
+        for (var i = 0; i < frame.Messages.Count; i++)
+            if (frame.Messages[i] is var each && each.GroupId == GroupId.Meta.Value
+                && (MessageKind)each.Kind is MessageKind.AppendEntries or MessageKind.Heartbeat)
+                called = Math.Max(called, each.To);
+        return called == 0 ? null : new ReplicaId(called);
+    }
+
+    private void RenewMeta(ReplicaId called, NodeId leader)
+    {
+        if (View.Find(GroupId.Meta) is not { } held) return;
+        if (called > held.Id) _renewsMeta = true;
+        else if (held.StoppedReason is null) return;
+        _background.Post(() => _damaged.MetaLeaderCalls(held, called, leader, _services.Time.Now));
     }
 
     /// <summary>
@@ -439,8 +445,11 @@ internal sealed class ReplicaSet
     {
         if (_peers.IsOutdated(from)) return;
         _greetings.Received(from, frame);
-        if (_awaitsMeta) JoinMeta(frame);
-        else if (View.Find(GroupId.Meta) is { StoppedReason: not null } stopped) RepairMeta(stopped, from, frame);
+        if (CalledByMetaLeader(frame) is { } called)
+        {
+            if (_awaitsMeta) JoinMeta(called);
+            else RenewMeta(called, from);
+        }
         if (frame.Messages.Count > 0)
         {
             if (_loops.Length == 1) _loops[0].PostFrame(from, frame);
@@ -453,7 +462,7 @@ internal sealed class ReplicaSet
                 applier.Replica.ApplyWorker.Post(ApplyJob.Compare(applier, hash));
         foreach (var chunk in frame.Chunks)
             if (View.FindApplier(new GroupId(chunk.GroupId)) is { } applier && applier.Replica.Id.Value == chunk.To
-                && applier.Replica.StoppedReason is null)
+                && applier.Replica is { StoppedReason: null, HasStoredTerm: true })
                 _background.Post(() => _receiver.Take(chunk, applier, from));
         if (frame.Calls.Count + frame.Replies.Count > 0) Calls.Received(from, frame);
         foreach (var acknowledgement in frame.Acknowledgements) _background.Post(() => _sender.Take(acknowledgement));

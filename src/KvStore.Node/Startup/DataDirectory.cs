@@ -121,20 +121,33 @@ internal sealed class DataDirectory : IDisposable
     }
 
     /// <summary>
-    /// Says whose files will be there, before anything else of them is: a state that cannot be read does not.
+    /// Says whose files will be there, before anything else of them is: a state that cannot be read does not. A copy
+    /// lies outside the group's directory, all of which may be damaged.
     /// </summary>
     public void Name(GroupId group, ReplicaId replica)
     {
-        _fileSystem.CreateDirectory(Group(group));
-        DurableFile.Write(_fileSystem, Group(group), ReplicaName, ChecksummedText.Encode(ReplicaLine, [$"{replica}"]));
+        if (!_fileSystem.DirectoryExists(Group(group))) _fileSystem.CreateDirectory(Group(group));
+        WriteName(Path, $"{ReplicaName}-{group}", replica);
+        WriteName(Group(group), ReplicaName, replica);
     }
 
-    /// <summary>None of a replica that was there from the first start on, and when the file is damaged too.</summary>
-    public ReplicaId NameOf(GroupId group)
+    /// <summary>None of a founder's replica while members cannot change, and when both files are damaged.</summary>
+    public ReplicaId NameOf(GroupId group) =>
+        ReadName(Group(group), ReplicaName) is { Value: > 0 } name ? name
+        // The copy outlives its replica, and not every release writes one for the next.
+        : ReadName(Path, $"{ReplicaName}-{group}") is var copy && !Removed.Has(copy) ? copy : ReplicaId.None;
+
+    private void WriteName(string directory, string file, ReplicaId replica)
+    {
+        if (ReadName(directory, file) != replica)
+            DurableFile.Write(_fileSystem, directory, file, ChecksummedText.Encode(ReplicaLine, [$"{replica}"]));
+    }
+
+    private ReplicaId ReadName(string directory, string file)
     {
         try
         {
-            return DurableFile.Read(_fileSystem, $"{Group(group)}/{ReplicaName}") is { } content
+            return DurableFile.Read(_fileSystem, $"{directory}/{file}") is { } content
                 ? new ReplicaId(ulong.Parse(ChecksummedText.Decode(ReplicaLine, content)[0][0],
                     CultureInfo.InvariantCulture)) : ReplicaId.None;
         }

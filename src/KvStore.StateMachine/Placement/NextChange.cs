@@ -22,7 +22,7 @@ internal static class NextChange
         var data = map.Groups.Where(group => group.Id != GroupId.Meta).ToList();
         if (data.Count(group => group.Wanted.Count > 0) < GroupsAtOnce && Move(map, data, silence) is { } move)
             return new ChangeClusterMap { MoveReplica = move };
-        return map.Nodes.Where(node => node.State == NodeState.Leaving).Select(node => Leave(map, node))
+        return map.Nodes.Where(node => node.State == NodeState.Leaving).Select(node => Leave(map, node, silence))
             .FirstOrDefault(each => each is not null);
     }
 
@@ -34,13 +34,15 @@ internal static class NextChange
     {
         foreach (var group in map.Groups)
             foreach (var wanted in group.Wanted)
-                if (IsGone(wanted) && (!ReplicaChanges.HasCome(group, wanted)
-                    || group.Wanted.All(each => ReplicaChanges.HasCome(group, each))))
+                if (IsGone(wanted) && (!ReplicaChanges.HasCome(group, wanted) || IsRemovalNext(group)))
                     return new TakeMoveBack { GroupId = group.Id.Value, ReplicaId = wanted.Id.Value };
         return null;
 
         bool IsGone(ReplicaDescriptor wanted) => map.IsLost(wanted)
             || (wanted.Kind == ReplicaKind.Voter && silence.Of(wanted.Node) >= silence.MoveBackAfter);
+
+        bool IsRemovalNext(GroupDescriptor group) => group.Wanted.All(each => ReplicaChanges.HasCome(group, each)
+            || group.Replicas.Any(old => old.Node == each.Node && old.Id < each.Id && !map.IsLost(old)));
     }
 
     /// <summary>What a group has lost comes before what is only better elsewhere.</summary>
@@ -110,12 +112,16 @@ internal static class NextChange
     }
 
     /// <summary>The meta group's replica goes last, since it brings the node its map.</summary>
-    private static ChangeClusterMap? Leave(ClusterMap map, NodeDescriptor node)
+    private static ChangeClusterMap? Leave(ClusterMap map, NodeDescriptor node, NodeSilence silence)
     {
         var held = map.Groups.Where(
             group => group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == node.Id)).ToList();
         if (held.Count == 0) return new ChangeClusterMap { RemoveNode = node.Id.Value };
         if (held is not [{ Id: var only, Wanted.Count: 0 } meta] || only != GroupId.Meta) return null;
+        // The wish would only be taken back, and keep the silent one from leaving.
+        if (silence.IsLive(node.Id)
+            && meta.Replicas.Any(replica => replica.Kind == ReplicaKind.Voter && !silence.IsLive(replica, map)))
+            return null;
         return new ChangeClusterMap { MoveReplica = new MoveReplica { GroupId = only.Value,
             FromReplica = meta.Replicas.First(replica => replica.Node == node.Id).Id.Value } };
     }

@@ -39,8 +39,8 @@ internal static class ReplicaChanges
     }
 
     /// <summary>
-    /// Another replica on the same node. That node gives up the data of the old one when the group's leader has added
-    /// the new one; not before, since only a group with a quorum can fill it.
+    /// Another replica on the same node. That node gives up the data of the old one when the group's leader has taken
+    /// it out; not before, since only a group with a quorum can fill the new one.
     /// </summary>
     public static MapChange Reseed(ClusterMap map, ReseedReplica command)
     {

@@ -186,6 +186,29 @@ public class MemberTests
             && !group.Replicas.Contains(before[2]), MoveTime, () => Describe(cluster));
     }
 
+    /// <summary>A start takes a state without a term for a replica whose votes are lost.</summary>
+    [Fact]
+    public void A_new_replica_installs_no_snapshot_before_it_has_stored_a_term()
+    {
+        using var cluster = Started(seed: 8);
+        var target = cluster.MachineOf(Free(cluster));
+        var (held, offered) = (cluster.Map.Find(Group)!.Replicas, false);
+        cluster.Network.Filter = (_, to, frame) =>
+        {
+            offered |= frame.Chunks.Count > 0;
+            return to != target.Id || frame.Messages.All(message => message.GroupId != Group.Value);
+        };
+        Change(cluster, MoveTo(held[2].Id, target.Id));
+        cluster.RunFor(TimeSpan.FromMilliseconds(200));
+        target.Workers.Stalled = "wal";
+        for (var i = 0; i < 30; i++) cluster.Put("k", new string('x', 2000));
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        Assert.True(offered);
+        target.Kill();
+        target.Start();
+        Assert.Null(cluster.StatusOf(target, Group).StoppedReason);
+    }
+
     /// <summary>Its snapshot is older than the entry that added it, and no entry reaches it.</summary>
     [Fact]
     public void A_replica_that_never_heard_of_its_membership_gets_no_vote_and_goes_with_its_move()
@@ -329,7 +352,7 @@ public class MemberTests
         WaitUntilSettled(cluster);
     }
 
-    private static ChangeClusterMap MoveTo(ReplicaId from, NodeId to) =>
+    internal static ChangeClusterMap MoveTo(ReplicaId from, NodeId to) =>
         new() { MoveReplica = new MoveReplica { GroupId = Group.Value, FromReplica = from.Value, ToNode = to.Value } };
 
     private static void WaitUntilSettled(VirtualCluster cluster) =>

@@ -28,6 +28,17 @@ public class NextChangeTests
     }
 
     [Fact]
+    public void A_live_node_that_waits_to_leave_lets_the_dead_one_go_first()
+    {
+        var map = Finished(Changed(Finished(First, 1, [1, 2]), Move(group: 2, from: 4, to: 1)), 2, [9]);
+        map = Leaving(Leaving(map, 3), 4);
+        Assert.Equal(Move(group: 0, from: 8, to: 0), Next(map, silent: 4));
+
+        static ClusterMap Leaving(ClusterMap map, ulong node) =>
+            Changed(map, new() { SetNodeState = new() { NodeId = node, State = (uint)NodeState.Leaving } });
+    }
+
+    [Fact]
     public void A_node_without_its_disk_gets_the_meta_groups_replica_first_and_the_others_when_it_answers()
     {
         var map = Changed(First, new ChangeClusterMap { ReplaceNode = new ReplaceNode { NodeId = 3,
@@ -136,6 +147,13 @@ public class NextChangeTests
         var map = Finished(Changed(First, Move(group: 1, from: 1, to: 4)), 1, [1, 2, 3], learners: [9]);
         map = Changed(map, new ChangeClusterMap { ReseedReplica = new ReseedReplica { GroupId = 1, ReplicaId = 9 } });
         Assert.Equal([2ul, 3, 10], map.Find(new GroupId(1))!.Wanted.Select(wanted => wanted.Id.Value));
+    }
+
+    [Fact]
+    public void A_reseed_that_waits_for_a_dead_node_is_taken_back_so_that_this_can_be_replaced()
+    {
+        var map = Changed(First, new() { ReseedReplica = new() { GroupId = 1, ReplicaId = 1 } });
+        Assert.Equal(new TakeMoveBack { GroupId = 1, ReplicaId = 2 }, Next(map, silent: 2)?.TakeMoveBack);
     }
 
     [Fact]

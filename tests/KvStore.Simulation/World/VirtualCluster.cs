@@ -26,6 +26,7 @@ internal sealed class VirtualCluster : IDisposable
     private readonly VirtualContext _context = new();
     private readonly SynchronizationContext? _before = SynchronizationContext.Current;
     private readonly IReadOnlyList<Founder> _founders;
+    /// <summary>All that there ever were, in the order of their ids.</summary>
     private readonly List<VirtualNode> _nodes;
     /// <summary>How many workers of each node may run, as <see cref="CountRunnable"/> last found.</summary>
     private readonly List<int> _runnable;
@@ -43,6 +44,7 @@ internal sealed class VirtualCluster : IDisposable
                 i => new Founder(new NodeId((ulong)i), $"10.0.0.{i}:7100", $"10.0.0.{i}:7200"))];
         _nodes = [.. _founders.Select(founder => new VirtualNode(this, founder.Id))];
         _runnable = [.. _nodes.Select(_ => 0)];
+        Nodes = [.. _nodes];
     }
 
     /// <summary>A machine more, with an empty disk. Its node has to be given its place before it starts.</summary>
@@ -51,7 +53,18 @@ internal sealed class VirtualCluster : IDisposable
         var node = new VirtualNode(this, new NodeId((ulong)_nodes.Count + 1));
         _nodes.Add(node);
         _runnable.Add(0);
+        PutInService(node);
         return node;
+    }
+
+    public VirtualNode MachineOf(NodeId id) => _nodes[(int)id.Value - 1];
+
+    public void PutInService(VirtualNode node) => Nodes = [.. Nodes, node];
+
+    public void TakeOutOfService(VirtualNode node)
+    {
+        if (node.IsUp) node.Kill();
+        Nodes = [.. Nodes.Where(other => other != node)];
     }
 
     public ulong Seed { get; }
@@ -61,8 +74,9 @@ internal sealed class VirtualCluster : IDisposable
         DateTimeOffset.UnixEpoch.AddYears(50).AddTicks(Clock.Now.Nanoseconds / TimeSpan.NanosecondsPerTick);
     public TraceLog Trace { get; }
     public VirtualNetwork Network { get; }
-    public IReadOnlyList<VirtualNode> Nodes => _nodes;
-    public IEnumerable<VirtualNode> Up => _nodes.Where(node => node.IsUp);
+    /// <summary>Those in service. Replaced whole: the world may go on in the middle of a loop over them.</summary>
+    public IReadOnlyList<VirtualNode> Nodes { get; private set; }
+    public IEnumerable<VirtualNode> Up => Nodes.Where(node => node.IsUp);
     public MonotonicTime SoonEnough => Clock.Now + TimeSpan.FromSeconds(5);
 
     /// <summary>Changes what <see cref="OptionsOf"/> gives to every node.</summary>
