@@ -66,7 +66,7 @@ internal sealed class LiveCopiesCheck : ReplicaCheck
     private void Judge(ObservedReplica leader, IReadOnlyList<ReplicaId> before, Configuration next)
     {
         var now = _cluster.Clock.Now;
-        if (now - _cluster.Nodes.First(node => node.Id == leader.Node).StoodStill < Notice) return;
+        if (now - _cluster.MachineOf(leader.Node).StoodStill < Notice) return;
         var silent = before.FirstOrDefault(voter => next.Voters.Contains(voter) && SilenceOf(voter) > Notice);
         var live = before.FirstOrDefault(voter => !next.Voters.Contains(voter) && SilenceOf(voter) < Heard);
         if (silent != ReplicaId.None && live != ReplicaId.None)

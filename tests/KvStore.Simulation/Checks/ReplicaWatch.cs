@@ -13,15 +13,14 @@ internal sealed class ReplicaWatch
 {
     private readonly ReplicaBook _book;
     /// <summary>By the node's id; only looked up.</summary>
-    private readonly List<(ObservedReplica Replica, GroupReplica Live)>[] _onNode;
+    private readonly List<List<(ObservedReplica Replica, GroupReplica Live)>> _onNode = [];
 
     public ReplicaWatch(VirtualCluster cluster, ReplicaBook book)
     {
         _book = book;
-        _onNode = [
-            .. Enumerable.Range(0, cluster.Nodes.Count + 1).Select(_ => new List<(ObservedReplica, GroupReplica)>())];
         cluster.Observe = node =>
         {
+            while (_onNode.Count <= (int)node.Id.Value) _onNode.Add([]);
             _onNode[(int)node.Id.Value].Clear();
             return new NodeObserver(this, node);
         };

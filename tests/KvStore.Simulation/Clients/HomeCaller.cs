@@ -44,7 +44,7 @@ internal sealed class HomeCaller(SimulatedClient client)
                 }
                 _silent = reply.IsLost ? node : null;
                 _node = reply.Error is { } refused && refused.LeaderNode != NodeId.None
-                    ? Run.Cluster.Nodes[(int)refused.LeaderNode.Value - 1] : null;
+                    ? Run.Cluster.MachineOf(refused.LeaderNode) : null;
                 if (reply.Error is { Code: NodeErrorCode.LeaseNotFound or NodeErrorCode.LockNotFound
                     or NodeErrorCode.Fenced or NodeErrorCode.SessionExpired })
                     return reply;

@@ -212,7 +212,7 @@ internal sealed class SimulatedClient
     {
         _leaders.Remove(group);
         if (error is { } named && named.LeaderNode != NodeId.None)
-            _leaders[group] = _run.Cluster.Nodes[(int)named.LeaderNode.Value - 1];
+            _leaders[group] = _run.Cluster.MachineOf(named.LeaderNode);
         return _run.Cluster.DelayAsync(Random.Between(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(60)));
     }
 

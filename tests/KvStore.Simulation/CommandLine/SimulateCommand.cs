@@ -28,7 +28,7 @@ internal static class SimulateCommand
           --clients C     so many clients
           --without F     leaves out faults of the plan by number, such as 3,5-9
           --one-machine   all nodes have the address of one machine
-          --spare-nodes   five nodes with three replicas a group, which move; else one seed in eight has them
+          --spare-nodes   four to six nodes that come, go and lose disks, with three replicas a group, which move
           --world W       cluster, or one Raft group alone of a kind: {1}
           --plant NAME    the cluster has that planted bug (docs/internals/decisions/proof.md); unknown names are answered by the list
           --plants WHICH  searches for planted bugs: all, NAME[,NAME], or pinned (at the seeds where they are known to show);

@@ -23,7 +23,8 @@ internal static class PlantSearch
         for (var seed = 1; Environment.CpuUsage.TotalTime - start < limit; seed++)
             foreach (var each in WorldsOf(bug, world))
             {
-                if (Find(bug, each, seed) is { } found)
+                // A seed that fails without the bug shows nothing about it.
+                if (Find(bug, each, seed) is { } found && Judge(each, seed) is null)
                     return found with { Time = Environment.CpuUsage.TotalTime - start };
                 if (Environment.CpuUsage.TotalTime - start >= limit) return null;
             }
@@ -48,7 +49,7 @@ internal static class PlantSearch
     }
 
     /// <summary>One seed with the bugs that are in force, if any; null when nothing is wrong.</summary>
-    public static (SimulationVerdict Verdict, string Check, string Message)? Judge(string world, int seed) => 
+    public static (SimulationVerdict Verdict, string Check, string Message)? Judge(string world, int seed) =>
         RandomFaults.Kinds.ContainsKey(world)
             ? GroupRun.Find(world, seed) : FindInCluster(seed, world == Cluster ? null : world);
 

@@ -20,28 +20,27 @@ internal sealed class Machines(SimulationRun run)
     /// <summary>Nodes whose files were damaged by a fault: they may refuse to start for good, or stop.</summary>
     private readonly HashSet<NodeId> _damaged = [];
 
-    private bool _isReplacingDisk;
+    public VirtualNode? UnderRepair { get; private set; }
+
+    /// <summary>The last node that was to leave: nobody repairs it.</summary>
+    public VirtualNode? Leaving { get; set; }
 
     public void MarkDamaged(VirtualNode node) => _damaged.Add(node.Id);
 
     /// <summary>Only one node a run, so that what is committed has whole copies elsewhere.</summary>
-    public bool MayDamage(VirtualNode node) => !_isReplacingDisk && (_damaged.Count == 0 || IsDamaged(node));
+    public bool MayDamage(VirtualNode node) => UnderRepair is null && (_damaged.Count == 0 || IsDamaged(node));
 
     public bool IsDamaged(VirtualNode node) => _damaged.Contains(node.Id);
 
-    /// <summary>The node starts with an empty directory; false while copies are missing already.</summary>
-    public bool TryReplaceDisk(VirtualNode node)
+    /// <summary>The node is to lose copies, and to get others; false while copies are missing already.</summary>
+    public bool TryBeginRepair(VirtualNode node)
     {
-        if (_damaged.Count > 0 || node.HasDiskFault) return false;
-        _isReplacingDisk = true;
-        run.Cluster.Trace.Line(() => $"node {node.Id} loses its disk");
-        node.Kill();
-        node.Disk.DeleteDirectory(run.Cluster.OptionsOf(node.Id).DataDirectory);
-        Start(node);
+        if (_damaged.Count > 0 || node.HasDiskFault || node == Leaving) return false;
+        UnderRepair = node;
         return true;
     }
 
-    public void DiskIsReplaced() => _isReplacingDisk = false;
+    public void EndRepair() => UnderRepair = null;
 
     public void CutPower(VirtualNode node)
     {
@@ -53,7 +52,7 @@ internal sealed class Machines(SimulationRun run)
     /// <summary>Starts the node if it is down and can start.</summary>
     public void Start(VirtualNode node)
     {
-        if (node.IsUp || run.IsHalted) return;
+        if (node.IsUp || run.IsHalted || !run.Cluster.Nodes.Contains(node)) return;
         try
         {
             node.Start();
@@ -61,6 +60,7 @@ internal sealed class Machines(SimulationRun run)
             // is off.
             if (node.Disk.IsStopped) throw new MachineStoppedException();
             run.Cluster.Trace.Line(() => $"node {node.Id} starts");
+            CheckReplicas(node);
             node.Node.Failed += reason => run.Cluster.Clock.After(TimeSpan.Zero, () => Stopped(node, reason));
         }
         catch (Exception refused) when (refused is not SimulationException)
@@ -68,6 +68,15 @@ internal sealed class Machines(SimulationRun run)
             node.Kill();
             CouldNotStart(node, refused);
         }
+    }
+
+    /// <summary>The cluster would repair a replica that a crash has damaged, and so hide it.</summary>
+    private void CheckReplicas(VirtualNode node)
+    {
+        if (IsDamaged(node) || node == UnderRepair) return;
+        foreach (var replica in node.Node.Status().Replicas)
+            if (replica.StoppedReason is { } reason && !reason.Contains("injected", StringComparison.Ordinal))
+                run.Findings.Report(Name, $"node {node.Id} starts without group {replica.Group}: {reason}");
     }
 
     private void CouldNotStart(VirtualNode node, Exception refused)

@@ -23,13 +23,15 @@ internal sealed class Recovery(SimulationRun run)
         var cluster = run.Cluster;
         cluster.Network.Heal();
         foreach (var node in cluster.Nodes) Cure(node);
+        Wait(() => run.Operator.Unfinished.Count == 0,
+            () => $"{string.Join(", ", run.Operator.Unfinished)}; {DescribeMembers()}");
         var healed = PickMajority();
         cluster.Trace.Line(() => $"nodes {string.Join(", ", healed.Select(node => node.Id))} are healed");
         foreach (var node in cluster.Nodes.Except(healed))
         {
             if (_random.Chance(50) && node.IsUp) run.Machines.CutPower(node);
-            else
-                cluster.Network.Isolate(node.Id, cluster.Nodes.Where(other => other != node).Select(other => other.Id));
+            // Also without power: the late end of a fault may start it again.
+            cluster.Network.Isolate(node.Id, cluster.Nodes.Where(other => other != node).Select(other => other.Id));
         }
         WaitUntilWhole(healed);
         cluster.Network.Heal();
@@ -79,13 +81,16 @@ internal sealed class Recovery(SimulationRun run)
         if (run.IsHalted) return;
         // A replica on a damaged node is waited for, for good, unless there is another place for it.
         if (nodes.Count == run.Cluster.Nodes.Count || run.Shape.HasSpareNodes)
-            Wait(() => nodes.All(HasSettled), () => string.Join("; ", run.Cluster.Map.Groups.Select(DescribeMembers)));
+            Wait(() => nodes.All(HasSettled), DescribeMembers);
         foreach (var range in run.Cluster.Map.Ranges.ToList()) Commit(range);
         foreach (var group in run.Cluster.Map.Groups) Converge(group.Id, nodes);
     }
 
-    private static string DescribeMembers(GroupDescriptor group) =>
-        $"group {group.Id}: {string.Join(", ", group.Replicas)}, wanted: {string.Join(", ", group.Wanted)}";
+    private string DescribeMembers() => string.Join("; ", run.Operator.Map.Groups.Select(
+        group => $"group {group.Id}: {Describe(group.Replicas)}, wanted: {Describe(group.Wanted)}"));
+
+    private static string Describe(IEnumerable<ReplicaDescriptor> replicas) =>
+        string.Join(", ", replicas.Select(replica => $"{replica.Kind} {replica.Id} on {replica.Node}"));
 
     /// <summary>
     /// The node has heard that no group's replicas are to change any more, and holds those that it is to have. Every
@@ -102,7 +107,7 @@ internal sealed class Recovery(SimulationRun run)
             .Replicas.Any(replica => replica.Group == group.Id));
 
     private NodeSilence Silence => new(
-        id => run.Machines.IsDamaged(run.Cluster.Nodes[(int)id.Value - 1]) ? TimeSpan.MaxValue : TimeSpan.Zero,
+        id => run.Machines.IsDamaged(run.Cluster.MachineOf(id)) ? TimeSpan.MaxValue : TimeSpan.Zero,
         TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1));
 
     public void WaitUntilReady(IReadOnlyList<VirtualNode> nodes) =>

@@ -37,6 +37,7 @@ internal sealed class SimulationRun : IDisposable
         };
         Findings = new Findings(() => Cluster.IsHalted = true);
         Machines = new Machines(this);
+        Operator = new Operator(this);
         ClientNetwork = new ClientNetwork(Cluster);
         Freshness = new FreshnessCheck(Cluster.Clock, Findings) { TrustsLeases = TrustsLeases };
         SessionAnswers = new SessionAnswersCheck(Findings);
@@ -44,7 +45,7 @@ internal sealed class SimulationRun : IDisposable
         _book = new ReplicaBook(
         [
             .. CheckList.Make(Findings, TrustsLeases,
-                replica => Machines.IsDamaged(Cluster.Nodes[(int)replica.Node.Value - 1])),
+                replica => Machines.IsDamaged(Cluster.MachineOf(replica.Node))),
             new LiveCopiesCheck(Findings, Cluster),
         ]);
         new ReplicaWatch(Cluster, _book);
@@ -59,6 +60,7 @@ internal sealed class SimulationRun : IDisposable
     public VirtualCluster Cluster { get; }
     public Findings Findings { get; }
     public Machines Machines { get; }
+    public Operator Operator { get; }
     public ClientNetwork ClientNetwork { get; }
     public FreshnessCheck Freshness { get; }
     public SessionAnswersCheck SessionAnswers { get; }
@@ -95,19 +97,18 @@ internal sealed class SimulationRun : IDisposable
     public void Count(string what, long times = 1) => _counts[what] = _counts.GetValueOrDefault(what) + times;
 
     /// <summary>The group that decides on a lock; null before any map is known.</summary>
-    public GroupId? HomeOf(string name)
-    {
-        RangeOf("");
-        return KnownMap?.Resolve(KeyspaceId.System, LockKeys.KeyOf(name))?.Group;
-    }
+    public GroupId? HomeOf(string name) => NewestMap()?.Resolve(KeyspaceId.System, LockKeys.KeyOf(name))?.Group;
+
+    public RangeDescriptor? RangeOf(string key) =>
+        NewestMap()?.Resolve(KeyspaceId.Default, Encoding.UTF8.GetBytes(key));
 
     /// <summary>The newest map that any node had; clients remember it when no node is up.</summary>
-    public RangeDescriptor? RangeOf(string key)
+    public ClusterMap? NewestMap()
     {
         foreach (var node in Cluster.Nodes)
             if (node.IsUp && node.Node.Map is { } map && (KnownMap is null || map.Revision > KnownMap.Revision))
                 KnownMap = map;
-        return KnownMap?.Resolve(KeyspaceId.Default, Encoding.UTF8.GetBytes(key));
+        return KnownMap;
     }
 
     public ClusterMap? KnownMap { get; private set; }
@@ -158,7 +159,11 @@ internal sealed class SimulationRun : IDisposable
         {
             _nemesis.Start();
             if (Shape.HasSpareNodes) new ReplicaMoves(this).Start();
-            if (Options.HasSpareNodes) new DiskReplacements(this).Start();
+            if (Options.HasSpareNodes)
+            {
+                Watch(new Repairs(this).RunAsync());
+                Watch(new NodeTurnover(this).RunAsync());
+            }
         }
         Cluster.RunFor(Options.Duration);
         _nemesis.EndAll();

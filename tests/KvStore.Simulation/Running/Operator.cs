@@ -1,0 +1,69 @@
+using Google.Protobuf;
+using KvStore.Node.Calls;
+using KvStore.Node.Startup;
+using KvStore.Raft;
+using KvStore.Simulation.World;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Simulation.Running;
+
+/// <summary>Somebody who asks any node for a change of the map, again and again, until it has come about.</summary>
+internal sealed class Operator(SimulationRun run)
+{
+    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(300);
+
+    private readonly VirtualRandom _random = VirtualRandom.Stream(run.Seed, "operator");
+    private readonly List<string> _unfinished = [];
+
+    /// <summary>All of it has to come about when the faults are over.</summary>
+    public IReadOnlyList<string> Unfinished => _unfinished;
+
+    public ClusterMap Map => run.NewestMap()!;
+
+    /// <summary>Waits for some time; false when the faults are over.</summary>
+    public async Task<bool> PauseAsync(TimeSpan most)
+    {
+        var end = run.Cluster.Clock.Now + _random.Between(Look, most);
+        while (run.Cluster.Clock.Now < end && !run.IsOver) await run.Cluster.DelayAsync(Look);
+        return !run.IsOver;
+    }
+
+    public async Task UntilAsync(string what, Func<bool> isDone, Func<ChangeClusterMap?>? change = null)
+    {
+        run.Cluster.Trace.Line(() => $"wanted: {what}");
+        _unfinished.Add(what);
+        while (!isDone())
+        {
+            if (change?.Invoke() is { } next) Ask(next);
+            await run.Cluster.DelayAsync(Look);
+        }
+        _unfinished.Remove(what);
+        run.Cluster.Trace.Line(() => $"done: {what}");
+    }
+
+    /// <summary>What the host does for <c>Join</c>: an empty directory gets a place, then its node starts.</summary>
+    public async Task JoinAsync(VirtualNode node, Func<ByteString, ChangeClusterMap> askWith)
+    {
+        run.Cluster.TakeOutOfService(node);
+        var path = run.Cluster.OptionsOf(node.Id).DataDirectory;
+        using (var directory = JoiningDirectory.Open(path, node.Disk, _random.Next())!)
+        {
+            var incarnation = ByteString.CopyFrom(directory.Incarnation.Span);
+            await UntilAsync($"node {node.Id} gets a place",
+                () => Map.Find(node.Id)?.Incarnation.Span.SequenceEqual(incarnation.Span) is true,
+                () => askWith(incarnation));
+            directory.Take(Map.ClusterId, node.Id, Map.Find(node.Id)!.LostReplica);
+        }
+        node.Configure = options => options with { Id = NodeId.None, Founders = [] };
+        run.Cluster.PutInService(node);
+        run.Machines.Start(node);
+    }
+
+    private void Ask(ChangeClusterMap change)
+    {
+        if (_random.Pick(run.Cluster.Nodes) is not { MayRun: true } asked) return;
+        asked.Node.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, asked.Clock.Now + Look,
+            CallRetry.UntilAnswered, static (_, _, _) => { });
+    }
+}

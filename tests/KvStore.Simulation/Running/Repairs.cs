@@ -1,0 +1,87 @@
+using Google.Protobuf;
+using KvStore.Node.Startup;
+using KvStore.Simulation.World;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Simulation.Running;
+
+/// <summary>
+/// A node loses its disk or one replica, whatever moves at that moment. The next loss comes when this one is made good,
+/// which has to come about.
+/// </summary>
+internal sealed class Repairs(SimulationRun run)
+{
+    private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(15);
+
+    private readonly VirtualRandom _random = VirtualRandom.Stream(run.Seed, "repairs");
+
+    private ClusterMap Map => run.Operator.Map;
+
+    public async Task RunAsync()
+    {
+        while (await run.Operator.PauseAsync(PauseMax))
+        {
+            var node = _random.Pick(run.Cluster.Nodes);
+            if (!node.MayRun || node.Disk.CapacityBytes < VirtualNode.DiskBytes || !IsWhole()
+                || !run.Machines.TryBeginRepair(node))
+                continue;
+            await (_random.Chance(50) ? ReplaceDiskAsync(node) : ReseedAsync(node));
+            await run.Operator.UntilAsync("every group is whole", IsWhole);
+            run.Machines.EndRepair();
+        }
+    }
+
+    /// <summary>A founder comes back at once with its old settings; any other node asks for its place first.</summary>
+    private async Task ReplaceDiskAsync(VirtualNode node)
+    {
+        var isFounder = node.Configure is null;
+        node.Kill();
+        node.Disk.DeleteDirectory(run.Cluster.OptionsOf(node.Id).DataDirectory);
+        if (isFounder) run.Machines.Start(node);
+        else await run.Operator.JoinAsync(node, Replace);
+        await run.Operator.UntilAsync($"node {node.Id} is back after the loss of its disk",
+            () => node.IsUp && node.Node.Map?.Find(node.Id) is { } own
+                && own.LostReplica == node.Node.Identity.JoinedAfter,
+            AskForPlace);
+        run.Count("disks replaced");
+
+        ChangeClusterMap? AskForPlace()
+        {
+            if (!node.MayRun || !node.Node.AwaitsPlace) return null;
+            var (incarnation, place) = (node.Node.Identity.Incarnation, Map.Find(node.Id)!);
+            // The host passes the answer on, unless another founder was quicker to tell.
+            if (place.Incarnation.Span.SequenceEqual(incarnation.Span)) node.Node.TakePlace(place.LostReplica);
+            return Replace(ByteString.CopyFrom(incarnation.Span));
+        }
+
+        ChangeClusterMap Replace(ByteString incarnation) =>
+            new() { ReplaceNode = new ReplaceNode { NodeId = node.Id.Value, Incarnation = incarnation } };
+    }
+
+    /// <summary>By hand, or by itself because its store cannot be opened.</summary>
+    private async Task ReseedAsync(VirtualNode node)
+    {
+        if (node.Node.Status().Replicas.ToList() is not { Count: > 0 } held) return;
+        var old = _random.Pick(held);
+        var isDamaged = _random.Chance(50);
+        if (isDamaged)
+        {
+            node.Kill();
+            DurableFile.Write(node.Disk, $"{run.Cluster.OptionsOf(node.Id).DataDirectory}/groups/{old.Group}",
+                "CURRENT", "damage"u8.ToArray());
+            run.Machines.Start(node);
+        }
+        var reseed = new ReseedReplica { GroupId = old.Group.Value, ReplicaId = old.Replica.Value };
+        await run.Operator.UntilAsync(
+            $"{(isDamaged ? "damaged " : "")}replica {old.Replica} of group {old.Group} on node {node.Id} goes",
+            () => Map.Find(old.Group)!.Replicas.All(replica => replica.Id != old.Replica) && node.IsUp
+                && node.Node.Status().Replicas.All(each => each.Replica != old.Replica && each.StoppedReason is null),
+            () => isDamaged ? null : new ChangeClusterMap { ReseedReplica = reseed });
+        run.Count("replicas reseeded");
+    }
+
+    /// <summary>Each group would keep its quorum without one more disk.</summary>
+    private bool IsWhole() => Map.Groups.All(group => !group.Replicas.Concat(group.Wanted).Any(Map.IsLost)
+        && group.Replicas.Count(replica => replica.Kind == ReplicaKind.Voter) >= 3);
+}
