@@ -1,6 +1,7 @@
 using KvStore.Node;
 using KvStore.Raft;
 using KvStore.Simulation.World;
+using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Wal;
@@ -28,14 +29,20 @@ internal sealed class Machines(SimulationRun run)
     public void MarkDamaged(VirtualNode node) => _damaged.Add(node.Id);
 
     /// <summary>Only one node a run, so that what is committed has whole copies elsewhere.</summary>
-    public bool MayDamage(VirtualNode node) => UnderRepair is null && (_damaged.Count == 0 || IsDamaged(node));
+    public bool MayDamage(VirtualNode node) =>
+        IsDamaged(node) || (_damaged.Count == 0 && UnderRepair is null && HaveCopiesToSpare);
+
+    /// <summary>Each group would keep its quorum without one more disk.</summary>
+    public bool HaveCopiesToSpare => run.NewestMap() is { } map && map.Groups.All(group =>
+        !group.Replicas.Concat(group.Wanted).Any(map.IsLost)
+        && group.Replicas.Count(replica => replica.Kind == ReplicaKind.Voter) >= 3);
 
     public bool IsDamaged(VirtualNode node) => _damaged.Contains(node.Id);
 
     /// <summary>The node is to lose copies, and to get others; false while copies are missing already.</summary>
     public bool TryBeginRepair(VirtualNode node)
     {
-        if (_damaged.Count > 0 || node.HasDiskFault || node == Leaving) return false;
+        if (_damaged.Count > 0 || node.HasDiskFault || node == Leaving || !HaveCopiesToSpare) return false;
         UnderRepair = node;
         return true;
     }

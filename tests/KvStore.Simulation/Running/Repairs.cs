@@ -23,11 +23,10 @@ internal sealed class Repairs(SimulationRun run)
         while (await run.Operator.PauseAsync(PauseMax))
         {
             var node = _random.Pick(run.Cluster.Nodes);
-            if (!node.MayRun || node.Disk.CapacityBytes < VirtualNode.DiskBytes || !IsWhole()
-                || !run.Machines.TryBeginRepair(node))
+            if (!node.MayRun || node.Disk.CapacityBytes < VirtualNode.DiskBytes || !run.Machines.TryBeginRepair(node))
                 continue;
             await (_random.Chance(50) ? ReplaceDiskAsync(node) : ReseedAsync(node));
-            await run.Operator.UntilAsync("every group is whole", IsWhole);
+            await run.Operator.UntilAsync("every group is whole", () => run.Machines.HaveCopiesToSpare);
             run.Machines.EndRepair();
         }
     }
@@ -80,8 +79,4 @@ internal sealed class Repairs(SimulationRun run)
             () => isDamaged ? null : new ChangeClusterMap { ReseedReplica = reseed });
         run.Count("replicas reseeded");
     }
-
-    /// <summary>Each group would keep its quorum without one more disk.</summary>
-    private bool IsWhole() => Map.Groups.All(group => !group.Replicas.Concat(group.Wanted).Any(Map.IsLost)
-        && group.Replicas.Count(replica => replica.Kind == ReplicaKind.Voter) >= 3);
 }
