@@ -3,6 +3,7 @@ using KvStore.Node.Startup;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.FileSystem;
 
 namespace KvStore.Node.Replicas;
 
@@ -53,7 +54,16 @@ internal sealed class DamagedReplicas(
     /// <summary>Once members change, the map may not say any more whose files a founder's directory holds.</summary>
     private void Name(GroupReplica held)
     {
-        if (held.Id != ReplicaId.None && _named.Add(held.Group)) directory.Name(held.Group, held.Id);
+        if (held.Id == ReplicaId.None || !_named.Add(held.Group)) return;
+        try
+        {
+            directory.Name(held.Group, held.Id);
+        }
+        catch (DiskFullException)
+        {
+            // A full disk still serves reads; the next look tries again.
+            _named.Remove(held.Group);
+        }
     }
 
     /// <summary>What has stopped does not hear of its removal from the group: the map tells.</summary>

@@ -154,7 +154,7 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
             now);
     }
 
-    /// <summary>Its node is to hold a later replica of the group, and has room for one.</summary>
+    /// <summary>Its node is to hold a later replica of the group, and holds one at a time.</summary>
     private bool IsInTheWay(ReplicaId member, IReadOnlyList<ReplicaDescriptor> wanted) =>
         wanted.All(each => each.Id != member)
         && wanted.Any(each => each.Id > member && each.Node.Value == NodeOf(member));

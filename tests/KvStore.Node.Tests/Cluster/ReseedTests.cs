@@ -86,6 +86,21 @@ public class ReseedTests
         WaitUntilWhole(cluster, without: old);
     }
 
+    [Fact]
+    public void A_missing_name_waits_for_room_on_the_disk()
+    {
+        using var cluster = Started(nodes: 3);
+        var node = cluster.Nodes[2];
+        node.Kill();
+        node.Disk.DeleteFile("/data/3/REPLICA-1");
+        node.Start();
+        node.Disk.CapacityBytes = 1;
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        Assert.Null(node.Node.Failure);
+        node.Disk.CapacityBytes = VirtualNode.DiskBytes;
+        cluster.RunUntil(() => node.Disk.FileExists("/data/3/REPLICA-1"), Limit);
+    }
+
     private static VirtualCluster Started(int nodes)
     {
         var cluster = VirtualCluster.Started(seed: 1, nodes, options => options with { DataGroups = 1 });
