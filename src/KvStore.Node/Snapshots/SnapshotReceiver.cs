@@ -51,6 +51,8 @@ internal sealed class SnapshotReceiver
 
     public void Take(SnapshotChunk chunk, ReplicaApplier applier, NodeId from)
     {
+        // It may have been removed since the chunk arrived, and its directory be another replica's.
+        if (applier.Replica.StoppedReason is not null) return;
         var group = applier.Replica.Group;
         if (ChunkChecksum.Of(chunk) != chunk.Crc)
         {
@@ -171,6 +173,8 @@ internal sealed class SnapshotReceiver
 
     private void Drop(IncomingSnapshot stream, GroupReplica replica)
     {
+        // A removal drops it while it waits for its turn to be installed.
+        if (_streams.GetValueOrDefault(replica.Group).Stream != stream) return;
         _streams.Remove(replica.Group);
         replica.Receiving = null;
         stream.Dispose();

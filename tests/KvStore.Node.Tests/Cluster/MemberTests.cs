@@ -209,6 +209,27 @@ public class MemberTests
         Assert.Null(cluster.StatusOf(target, Group).StoppedReason);
     }
 
+    [Fact]
+    public void A_snapshot_that_is_complete_while_its_replica_is_removed_is_dropped_once()
+    {
+        using var cluster =
+            VirtualCluster.Started(8, nodes: 4, options => options with { DataGroups = 1, ApplyWorkers = 2 });
+        var target = cluster.MachineOf(Free(cluster));
+        cluster.Network.Filter = (_, _, frame) => frame.Chunks.Count == 0;
+        Change(cluster, MoveTo(cluster.Map.Find(Group)!.Replicas[2].Id, target.Id));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        target.Workers.Stalled = "apply-1";
+        Change(cluster,
+            new() { TakeMoveBack = new() { GroupId = Group.Value, ReplicaId = cluster.Map.LastReplica.Value } });
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        cluster.Network.Filter = null;
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        target.Workers.Stalled = null;
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        Assert.Null(target.Node.Failure);
+        Assert.False(target.Disk.DirectoryExists($"/data/{target.Id}/groups/{Group}"));
+    }
+
     /// <summary>Its snapshot is older than the entry that added it, and no entry reaches it.</summary>
     [Fact]
     public void A_replica_that_never_heard_of_its_membership_gets_no_vote_and_goes_with_its_move()
