@@ -102,6 +102,22 @@ public sealed class LocalTests : IDisposable
     }
 
     [Fact]
+    public void A_node_runs_while_one_program_replaces_another_in_its_process()
+    {
+        const string Again = """exec /bin/sh -c "$1" "$0" "$1" """;
+        using var process = Process.Start("/bin/sh", ["-c", Again, "node.json", Again]);
+        var node = new LocalNode(1, process.Id, "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "node.json", "log");
+        try
+        {
+            for (var look = 0; look < 2000; look++) Assert.Equal(ProcessState.Running, NodeProcess.StateOf(node));
+        }
+        finally
+        {
+            process.Kill();
+        }
+    }
+
+    [Fact]
     public async Task A_damaged_state_file_is_one_line()
     {
         await File.WriteAllTextAsync(Path.Combine(_directory, "cluster.json"), "{");

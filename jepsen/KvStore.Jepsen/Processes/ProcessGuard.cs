@@ -9,16 +9,18 @@ namespace KvStore.Jepsen.Processes;
 /// </summary>
 internal sealed class ProcessGuard : IDisposable
 {
+    /// <summary>The moment of its start tells a process from one that got its number later.</summary>
     private const string Script = """
-        watched=" "
+        name() { echo "$1:$(sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d ' ' -f 20)"; }
+        watched=
         while read -r what id; do
           case $what in
-            watch) watched="$watched$id ";;
-            forget) before=${watched%%" $id "*}; after=${watched#*" $id "}; if [ "$before" != "$watched" ]; then watched="$before $after"; fi;;
+            watch) watched="$watched $(name "$id")";;
+            forget) watched=$(printf '%s\n' $watched | grep -v "^$id:");;
           esac
         done
-        for id in $watched; do
-          if grep -q KvStore.Server "/proc/$id/cmdline" 2>/dev/null; then kill -9 "$id" 2>/dev/null; fi
+        for each in $watched; do
+          if [ "$(name "${each%:*}")" = "$each" ]; then kill -9 "${each%:*}" 2>/dev/null; fi
         done
         """;
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Runtime.InteropServices;
 
 namespace KvStore.Cli.Local;
@@ -20,6 +21,8 @@ internal static class NodeProcess
     public const int SignalTerminate = 15;
     public const int SignalContinue = 18;
     public const int SignalStop = 19;
+    /// <summary>For the system to load a program.</summary>
+    private static readonly TimeSpan LoadingMax = TimeSpan.FromSeconds(10);
 
     /// <summary>Starts a node in a session of its own, its output appended to its log.</summary>
     public static Process Start(string server, LocalNode node)
@@ -92,25 +95,38 @@ internal static class NodeProcess
         }
     }
 
-    /// <summary>Its command line names the node's configuration file.</summary>
+    /// <summary>
+    /// Its command line names the node's configuration file. A process has none while it loads a program, which one
+    /// that starts does three times.
+    /// </summary>
     private static bool IsOurs(LocalNode node)
     {
-        try
-        {
-            return File.ReadAllText($"/proc/{node.ProcessId}/cmdline").Split('\0').Contains(node.ConfigFile);
-        }
-        catch (IOException)
-        {
-            return false;
-        }
+        string? line = null;
+        SpinWait.SpinUntil(
+            () => (line = Read(node.ProcessId, "cmdline")) is not "" || !CanLoadAProgram(node.ProcessId), LoadingMax);
+        return line is not null && line.Split('\0').Contains(node.ConfigFile);
     }
 
-    private static char? StatusLetter(int processId)
+    private static bool CanLoadAProgram(int processId)
+    {
+        const int FlagsField = 6;
+        const uint Ending = 0x4, KernelThread = 0x20_0000;
+        return Status(processId) is { } fields
+            && (uint.Parse(fields[FlagsField], CultureInfo.InvariantCulture) & (Ending | KernelThread)) == 0;
+    }
+
+    private static char? StatusLetter(int processId) => Status(processId)?[0][0];
+
+    /// <summary>The fields behind the program's name, which may hold anything.</summary>
+    private static string[]? Status(int processId) =>
+        Read(processId, "stat") is { } stat ? stat[(stat.LastIndexOf(')') + 2)..].Split(' ') : null;
+
+    /// <summary>Null when there is no such process.</summary>
+    private static string? Read(int processId, string file)
     {
         try
         {
-            var stat = File.ReadAllText($"/proc/{processId}/stat");
-            return stat[stat.LastIndexOf(')') + 2];
+            return File.ReadAllText($"/proc/{processId}/{file}");
         }
         catch (IOException)
         {
