@@ -84,6 +84,16 @@ same $code 5 "lock without a command, lost"
 
 # In a terminal: Ctrl-C reaches the command and not kvctl, and the command can read.
 if command -v script >/dev/null; then
+  # On one processor that nobody takes from it, the command runs before kvctl goes on.
+  if printf '%s\n' "glibc 2.35" "$(getconf GNU_LIBC_VERSION)" | sort -CV; then
+    processor=$(grep -oP '^Cpus_allowed_list:\s*\K\d+' /proc/self/status)
+    script -qec "exec taskset -c $processor chrt --batch 0 '$kvctl' lock job -- cat /proc/self/stat >'$directory/out'" /dev/null </dev/null >"$directory/err"
+    read -r _ _ _ _ group _ _ foreground _ <"$directory/out"
+    same "$foreground" "$group" "the terminal's foreground when a command begins"
+  fi
+  code=0; script -qec "exec '$kvctl' lock job -- no-such-program" /dev/null </dev/null >"$directory/out" || code=$?
+  same $code 127 "a missing command in a terminal"
+
   mkfifo "$directory/keys"
   cat >"$directory/typed" <<'JOB'
 trap 'echo interrupted >>"$directory/said"' INT
@@ -94,15 +104,12 @@ exit 3
 JOB
   script -qec "exec '$kvctl' lock job -- sh '$directory/typed'" /dev/null <"$directory/keys" >"$directory/out" 2>"$directory/err" & pid=$!
   exec 5>"$directory/keys"
-  said() { until grep -q "^$1$" "$directory/said" 2>/dev/null; do kill -0 $pid || fail "the terminal's command ended before it said $1"; sleep 0.05; done; }
-  said ready
-  printf '\003' >&5
-  said interrupted
-  printf 'hello\n' >&5
-  said hello
-  exec 5>&-
+  until [ -s "$directory/said" ]; do kill -0 $pid || fail "the terminal's command ended by itself"; sleep 0.05; done
+  printf '\003hello\n' >&5
   code=0; wait $pid || code=$?
+  exec 5>&-
   same $code 3 "a command in a terminal"
+  same "$(paste -sd ' ' "$directory/said")" "ready interrupted hello" "a command in a terminal"
 
   # The terminal goes while the job is stopped by Ctrl-Z: kvctl has to wake up, and to end it.
   cat >"$directory/stopped" <<'JOB'

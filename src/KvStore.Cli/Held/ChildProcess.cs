@@ -16,8 +16,8 @@ internal enum ProcessGroup
 /// </summary>
 internal sealed class ChildProcess
 {
-    /// <summary>More than the C libraries' structures for attributes and sets of signals take.</summary>
-    private const int AttributesBytes = 1024, SignalsBytes = 256;
+    /// <summary>More than the C libraries' structures for attributes, actions and sets of signals take.</summary>
+    private const int AttributesBytes = 1024, ActionsBytes = 256, SignalsBytes = 256;
     private const int BrokenPipe = 13, BackgroundWrite = 22;
 
     private readonly TaskCompletionSource<int> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -33,15 +33,17 @@ internal sealed class ChildProcess
     /// <param name="command">Program and arguments.</param>
     /// <param name="variables">Added to its environment.</param>
     /// <param name="group">Its process group.</param>
+    /// <param name="terminal">Given to that group.</param>
     /// <param name="stopped">Called with the signal each time that it was stopped.</param>
     /// <param name="error">0 when it runs.</param>
     public static ChildProcess? Start(
         IReadOnlyList<string> command, IEnumerable<(string Name, string Value)> variables, ProcessGroup group,
-        Action<ChildProcess, int> stopped, out int error)
+        Terminal? terminal, Action<ChildProcess, int> stopped, out int error)
     {
         foreach (var (name, value) in variables) _ = ProcessCalls.SetVariable(Terminated(name), Terminated(value), 1);
         var words = new nint[command.Count + 1];
         var attributes = Marshal.AllocHGlobal(AttributesBytes);
+        var actions = Marshal.AllocHGlobal(ActionsBytes);
         var signals = Marshal.AllocHGlobal(SignalsBytes);
         try
         {
@@ -53,9 +55,13 @@ internal sealed class ChildProcess
             _ = ProcessCalls.SetDefaultSignals(attributes, signals);
             var grouped = group == ProcessGroup.Own ? ProcessCalls.SpawnInOwnGroup : (short)0;
             _ = ProcessCalls.SetFlags(attributes, (short)(ProcessCalls.SpawnWithDefaultSignals | grouped));
-            error = ProcessCalls.Spawn(out var id, Terminated(command[0]), 0, attributes, words, Environment());
+            _ = ProcessCalls.NewActions(actions);
+            var isGiven = terminal?.GiveAtStart(actions) ?? false;
+            error = ProcessCalls.Spawn(out var id, Terminated(command[0]), actions, attributes, words, Environment());
+            _ = ProcessCalls.EndActions(actions);
             _ = ProcessCalls.EndAttributes(attributes);
             if (error != 0) return null;
+            if (!isGiven) terminal?.GiveTo(id);
             var child = new ChildProcess(id);
             new Thread(() => child.Wait(stopped)) { IsBackground = true, Name = "command" }.Start();
             return child;
@@ -64,6 +70,7 @@ internal sealed class ChildProcess
         {
             foreach (var word in words) Marshal.FreeHGlobal(word);
             Marshal.FreeHGlobal(attributes);
+            Marshal.FreeHGlobal(actions);
             Marshal.FreeHGlobal(signals);
         }
     }

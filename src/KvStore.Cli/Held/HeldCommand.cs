@@ -39,7 +39,7 @@ internal sealed class HeldCommand(
         // signals kvctl's group finds it.
         var group = terminal is not null || !OperatingSystem.IsLinux() ? ProcessGroup.Own : ProcessGroup.Shared;
         var child = ChildProcess.Start(
-            command, variables, group,
+            command, variables, group, terminal,
             (process, signal) => terminal?.Stopped(process.Id, signal, () => tenure.SafeFor() > tenure.Last),
             out var error);
         if (child is null)
@@ -48,7 +48,6 @@ internal sealed class HeldCommand(
             return new HeldOutcome(error == ProcessCalls.ErrorNoEntry ? NotFound : CannotRun, HeldEnd.ByItself);
         }
         if (group == ProcessGroup.Own) _group = child.Id;
-        terminal?.GiveTo(child.Id);
         var end = await WaitAsync(child, interrupted).ConfigureAwait(false);
         if (!await TerminateAsync(end).ConfigureAwait(false)) end = HeldEnd.Lost;
         var code = await child.Ended.ConfigureAwait(false);

@@ -14,6 +14,7 @@ internal static class ProcessCalls
     public const short SpawnInOwnGroup = 0x2;
     public const short SpawnWithDefaultSignals = 0x4;
     private const int SetChildSubreaper = 36;
+    private const string ForegroundAction = "posix_spawn_file_actions_addtcsetpgrp_np";
 
     [DllImport("libc", EntryPoint = "waitpid", SetLastError = true)]
     public static extern int Wait(int processId, out int status, int options);
@@ -51,6 +52,19 @@ internal static class ProcessCalls
     [DllImport("libc", EntryPoint = "posix_spawnp")]
     public static extern int Spawn(out int processId, byte[] file, nint actions, nint attributes, nint[] arguments,
         nint environment);
+
+    [DllImport("libc", EntryPoint = "posix_spawn_file_actions_init")]
+    public static extern int NewActions(nint actions);
+
+    [DllImport("libc", EntryPoint = "posix_spawn_file_actions_destroy")]
+    public static extern int EndActions(nint actions);
+
+    /// <summary>Whether the C library has <see cref="SpawnInForeground"/>: glibc from 2.35 on.</summary>
+    public static bool CanSpawnInForeground =>
+        NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), ForegroundAction, out _);
+
+    [DllImport("libc", EntryPoint = ForegroundAction)]
+    public static extern int SpawnInForeground(nint actions, SafeHandle terminal);
 
     [DllImport("libc", EntryPoint = "posix_spawnattr_init")]
     public static extern int NewAttributes(nint attributes);

@@ -38,6 +38,13 @@ internal sealed class Terminal : IDisposable
         return null;
     }
 
+    /// <summary>
+    /// Lets a command take the terminal before its first instruction, so that no key that is meant for it reaches
+    /// kvctl. False where the system cannot do that.
+    /// </summary>
+    public bool GiveAtStart(nint spawnActions) =>
+        ProcessCalls.CanSpawnInForeground && ProcessCalls.SpawnInForeground(spawnActions, _handle) == 0;
+
     /// <summary>What was stopped because it did not have the terminal yet goes on.</summary>
     public void GiveTo(int group)
     {
@@ -74,5 +81,10 @@ internal sealed class Terminal : IDisposable
             _ = ProcessCalls.SetForegroundGroup(_handle, ProcessCalls.OwnGroup());
     }
 
-    public void Dispose() => _handle.Dispose();
+    public void Dispose()
+    {
+        // From a command that took it and could not be run.
+        TakeBack(group: 0);
+        _handle.Dispose();
+    }
 }
