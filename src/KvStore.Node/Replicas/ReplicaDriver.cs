@@ -217,6 +217,8 @@ internal sealed class ReplicaDriver
             LogTerm = installed.Metadata.Term,
             Configuration = installed.Metadata.Configuration,
         }, now);
+        Invariant.That(
+            _raft.Holds(installed.Metadata.Index, installed.Metadata.Term), "the log is not behind what is applied");
     }
 
     /// <summary>A node to lead instead of this one, if it has a voter here.</summary>
