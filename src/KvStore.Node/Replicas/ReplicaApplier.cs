@@ -187,6 +187,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private void Apply(ApplyJob.Committed job)
     {
         var next = 0;
+        // By a snapshot that was installed meanwhile, whose members may be newer than those of these entries.
+        var isCovered = job.Entries[^1].Index <= _machine.Applied;
         try
         {
             foreach (var entry in job.Entries)
@@ -208,7 +210,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
                     new NodeError(NodeErrorCode.Unavailable, damage.Message) { OutcomeUnknown = true });
             throw;
         }
-        if (job.ConfigurationAtEnd is { } configuration)
+        if (!isCovered && job.ConfigurationAtEnd is { } configuration)
         {
             _machine.Configuration = configuration;
             _configurationApplied = true;
