@@ -15,6 +15,9 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
     /// <summary>Each time that a quorum was lost for good, oldest first. Their number is the cluster's epoch.</summary>
     public IReadOnlyList<KvRecovery> Recoveries { get; init; } = [];
 
+    /// <summary>How many replicas a group with data is to have; 0 in cluster version 1.</summary>
+    public int ReplicasPerGroup { get; init; }
+
     internal static KvClusterMap From(ClusterMap map) => new(
         map.ClusterId,
         map.Revision,
@@ -32,6 +35,7 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
             .OrderBy(r => r.Keyspace, StringComparer.Ordinal).ThenBy(r => Convert.ToHexString(r.Keys.Start.Memory.Span),
                 StringComparer.Ordinal)])
     {
+        ReplicasPerGroup = (int)map.ReplicasPerGroup,
         Recoveries = [.. map.Recoveries.Select(
             r => new KvRecovery(DateTimeOffset.FromUnixTimeMilliseconds(r.UnixTimeMs), [.. r.LostNodes]))],
     };

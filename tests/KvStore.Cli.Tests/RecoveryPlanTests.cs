@@ -38,6 +38,19 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
+    public void A_survivor_whose_replica_does_not_run_makes_no_quorum()
+    {
+        const string Refusal = "group 7 has no quorum without node 2, where its replica is damaged or gone: stop that, "
+            + "and name it in --lost too. Nothing has changed";
+        var (three, five) = (new KvGroup(7, 0, 0, Replicas(1, 2, 3)), new KvGroup(7, 0, 0, Replicas(1, 2, 3, 4, 5)));
+        var (whole, damaged, wiped) = (Node(1, Replica(7, 11)), Node(2, Replica(7, 12, role: "stopped")), Node(2));
+        Assert.Equal(Refusal,
+            Assert.Throws<CommandException>(() => RecoveryPlan.Of(Map(three), [3], [whole, damaged])).Message);
+        Assert.Equal(Refusal,
+            Assert.Throws<CommandException>(() => RecoveryPlan.Of(Map(five), [3, 4, 5], [whole, wiped])).Message);
+    }
+
+    [Fact]
     public void The_plan_says_since_when_and_how_many_writes_may_be_lost()
     {
         var map = Map(new KvGroup(7, 0, 0, Replicas(1, 2, 3)), new KvGroup(8, 0, 0, Replicas(1, 2, 3)));

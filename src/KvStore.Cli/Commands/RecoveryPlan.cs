@@ -36,7 +36,8 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
     /// <param name="map">As a survivor knows it.</param>
     /// <param name="lost">The nodes that never come back.</param>
     /// <param name="survivors">What each other node says about itself.</param>
-    /// <exception cref="CommandException">A group has no replica left.</exception>
+    /// <exception cref="CommandException">A group has no replica left, or no quorum of those that would stay.
+    /// </exception>
     public static RecoveryPlan Of(KvClusterMap map, IReadOnlyCollection<ulong> lost,
         IReadOnlyCollection<KvNodeStatus> survivors)
     {
@@ -60,8 +61,17 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
             .OrderByDescending(one => one.Replica.LastTerm).ThenByDescending(one => one.Replica.LastIndex).ToList();
         if (left.Count == 0) return new Step(group.Id, 0, "is lost", null);
         var (node, newest) = left[0];
-        return voters.Count(voter => !lost.Contains(voter.Node)) > voters.Count / 2
-            ? new Step(group.Id, 0, "keeps its quorum", newest)
+        var staying = voters.Select(voter => voter.Node).Except(lost).ToList();
+        var keepsQuorum = staying.Count > voters.Count / 2;
+        var dead = staying.Where(each => !RunsReplica(each)).ToList();
+        if (staying.Count - dead.Count <= (keepsQuorum ? voters.Count : staying.Count) / 2)
+            throw new CommandException(ExitCode.Error,
+                $"group {group.Id} has no quorum without node {string.Join(" and ", dead)}, where its replica is "
+                + "damaged or gone: stop that, and name it in --lost too. Nothing has changed");
+        return keepsQuorum ? new Step(group.Id, 0, "keeps its quorum", newest)
             : new Step(group.Id, node, string.Create(CultureInfo.InvariantCulture, $"goes on with node {node}"), newest);
+
+        bool RunsReplica(ulong id) => survivors.Any(status => status.NodeId == id
+            && status.Replicas.Any(replica => replica.Group == group.Id && replica.Role != "stopped"));
     }
 }

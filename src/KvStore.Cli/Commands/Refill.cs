@@ -21,7 +21,7 @@ internal static class Refill
             if (map.Nodes.FirstOrDefault(each => each.Id == node) is not { } known)
                 throw new CommandException(ExitCode.Error, $"node {node} has left the cluster");
             var state = await NodeStates.AskAsync(client, known, cancellationToken).ConfigureAwait(false);
-            var left = map.Groups.Count(group => IsAwaited(group, state));
+            var left = GroupsLeft(map, state);
             if (left == 0 && state.Serves) break;
             if (toldAt is { } at && time.GetElapsedTime(at) < TellInterval) continue;
             var detail = toldAt is null || state.Serves ? "" : $"; {state.Status?.NotReadyReason ?? "no answer"}";
@@ -30,6 +30,14 @@ internal static class Refill
         }
         progress.WriteLine($"kvctl: node {node} serves");
     }
+
+    public static int GroupsLeft(KvClusterMap map, NodeState state) =>
+        map.Groups.Count(group => IsAwaited(group, state) || IsNextToCome(group, state.Node, map.ReplicasPerGroup));
+
+    /// <summary>After a recovery groups have too few replicas, and the map wishes for one after the other.</summary>
+    private static bool IsNextToCome(KvGroup group, KvNode node, int replicasPerGroup) =>
+        group.Id != MetaGroup && node.State is not (KvNodeState.Draining or KvNodeState.Leaving)
+        && group.Replicas.Count < replicasPerGroup && group.Replicas.All(replica => replica.Node != node.Id);
 
     private static bool IsAwaited(KvGroup group, NodeState state)
     {

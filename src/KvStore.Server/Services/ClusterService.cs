@@ -48,6 +48,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
         {
             ClusterId = Convert.ToHexStringLower(map.ClusterId.Span), Revision = map.Revision,
             ClusterVersion = map.ClusterVersion, Recoveries = { map.Recoveries.Select(ToProto) },
+            ReplicasPerGroup = (uint)map.ReplicasPerGroup,
         };
         var authority = ClientAddresses.AuthorityOf(context);
         foreach (var n in map.Nodes)
