@@ -48,19 +48,23 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
         }
     }
 
-    public async Task GoneAsync(CancellationToken cancellationToken)
+    public async Task<ExitCode> GoneAsync(CancellationToken cancellationToken)
     {
         Cli.Waiting.Silenced = true;
         string? told = null;
+        var begin = TimeProvider.System.GetTimestamp();
         while (await MapAsync(cancellationToken).ConfigureAwait(false) is var map
-            && map.Nodes.Any(each => each.Id == node))
+            && map.Nodes.FirstOrDefault(each => each.Id == node) is { } known)
         {
+            // At first the node that gave the map may not have applied the removal.
+            if (known.State == KvNodeState.Active && TimeProvider.System.GetElapsedTime(begin) >= TellInterval)
+                return Say($"node {node} stays in the cluster: somebody took its removal back", ExitCode.Error);
             var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
             if (new DrainProgress(node).WhyItStays(map, states) is { } reason && reason != told)
                 Say(told = reason, ExitCode.Ok);
             await Task.Delay(LookInterval, cancellationToken).ConfigureAwait(false);
         }
-        Say($"node {node} has left the cluster: its process can be stopped, and its data removed", ExitCode.Ok);
+        return Say($"node {node} has left the cluster: its process can be stopped, and its data removed", ExitCode.Ok);
     }
 
     /// <summary>The newest map that any node gave: a node that has left answers with its last one.</summary>

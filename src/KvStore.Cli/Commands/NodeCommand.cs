@@ -119,7 +119,7 @@ internal static class NodeCommand
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         await client.Cluster.RemoveNodeAsync(node, cancellationToken).ConfigureAwait(false);
-        if (waits) await new Departure(client, context, node).GoneAsync(cancellationToken).ConfigureAwait(false);
-        return ExitCode.Ok;
+        return waits ? await new Departure(client, context, node).GoneAsync(cancellationToken).ConfigureAwait(false)
+            : ExitCode.Ok;
     }
 }

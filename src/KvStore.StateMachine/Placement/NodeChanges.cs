@@ -121,6 +121,8 @@ internal static class NodeChanges
         if (map.Find(id) is not { } node) return MapChange.Refused($"there is no node {id}");
         if (!Enum.IsDefined(state)) return MapChange.Refused($"node state {command.State} is not known");
         if (node.State == state) return MapChange.None();
+        if ((node.State, state) is (NodeState.Leaving, NodeState.Draining))
+            return MapChange.Refused($"node {id} is being removed: kvctl node undrain {id} takes that back");
         if (node.State == NodeState.Active && NoRoomElsewhere(map, id) is { } problem)
             return MapChange.Refused(problem);
         return With(map, node with { State = state });
@@ -133,7 +135,7 @@ internal static class NodeChanges
     private static string? NoRoomElsewhere(ClusterMap map, NodeId id)
     {
         var others = map.Nodes.Count(node => node.Id != id
-            && node is { State: NodeState.Active, IsExpected: false });
+            && node is { State: NodeState.Active, IsExpected: false, IsGivenUp: false });
         if (others == 0) return $"node {id} is the last one that may hold replicas: add a node first";
         foreach (var group in map.Groups)
         {

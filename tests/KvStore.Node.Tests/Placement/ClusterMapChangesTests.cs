@@ -178,6 +178,16 @@ public class ClusterMapChangesTests
             nodes: [.. First.Nodes.Select(
             node => node with { State = node.Id.Value == 3 ? NodeState.Active : NodeState.Draining })]);
         Assert.Equal("node 3 is the last one that may hold replicas: add a node first", Refusal(alone, drain));
+        var recovered = Changed(First, new() { GiveUpNodes = new() { LostNodes = { 1, 2, 4 } } });
+        Assert.Equal("node 3 is the last one that may hold replicas: add a node first", Refusal(recovered, drain));
+    }
+
+    [Fact]
+    public void A_drain_does_not_take_a_removal_back()
+    {
+        var leaving = Changed(First, new() { SetNodeState = new() { NodeId = 3, State = (uint)NodeState.Leaving } });
+        Assert.Equal("node 3 is being removed: kvctl node undrain 3 takes that back",
+            Refusal(leaving, new() { SetNodeState = new() { NodeId = 3, State = (uint)NodeState.Draining } }));
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using Grpc.Core;
 using KvStore.Client;
 using KvStore.Node;
 using KvStore.Server.Configuration;
@@ -123,6 +124,25 @@ public sealed class JoinTests : IAsyncLifetime
             $"the cluster at {_first.Endpoint} does not take this node: {_first.Options.PeerAddress} is the address of "
             + "node 1", await RefusalAsync(taken));
         await using var client = await _first.ConnectAsync();
+        Assert.Single((await client.Cluster.MapAsync()).Nodes);
+    }
+
+    [Theory]
+    [InlineData("99.0.0", 2, "nodes of two major versions cannot be in one cluster")]
+    [InlineData("", 1, "the node's release knows 1 at most")]
+    public async Task A_node_of_a_release_that_does_not_fit_is_refused(string release, uint version, string reason)
+    {
+        await using var client = await _first.ConnectAsync();
+        using var channel = Protocol.NodeChannel.Open(_first.Endpoint);
+        var request = new Protocol.V1.AddNodeRequest
+        {
+            ClientAddress = _second.Options.ClientAddress, PeerAddress = _second.Options.PeerAddress,
+            Release = release, ClusterVersion = version,
+        };
+        var refusal = await Assert.ThrowsAsync<RpcException>(
+            () => new Protocol.V1.Members.MembersClient(channel).AddNodeAsync(request).ResponseAsync);
+        Assert.Equal(StatusCode.FailedPrecondition, refusal.StatusCode);
+        Assert.Contains(reason, refusal.Status.Detail, StringComparison.Ordinal);
         Assert.Single((await client.Cluster.MapAsync()).Nodes);
     }
 
