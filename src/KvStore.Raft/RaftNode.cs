@@ -57,8 +57,6 @@ public sealed class RaftNode
     /// The term of the entry at an index, or at the end of what was compacted; none where the log holds nothing.
     /// </summary>
     public Term TermAt(LogIndex index) => _replica.Log.TermAt(index);
-    /// <summary>The committed entry (index, term) is in the log, or covered by its start.</summary>
-    public bool Holds(LogIndex index, Term term) => index <= Commit || _replica.Log.Matches(index, term);
     /// <summary>Bytes appended and not yet committed.</summary>
     public long UncommittedBytes => _replica.Log.UncommittedBytes;
 
@@ -249,8 +247,7 @@ public sealed class RaftNode
     {
         // The host has switched to the snapshot, whatever this replica became meanwhile, and takes no second one of
         // that index: a log that stayed behind it would not be mended while nothing more is committed.
-        if (message.Kind == MessageKind.InstallSnapshot && _replica.Role is not Follower
-            && !Holds(message.Index, message.LogTerm))
+        if (message.Kind == MessageKind.InstallSnapshot && _replica.Role is not Follower && message.Index > Commit)
             _replica.BecomeFollower(_replica.Term, ReplicaId.None);
         switch (message.Kind)
         {

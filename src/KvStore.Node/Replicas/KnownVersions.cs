@@ -9,11 +9,12 @@ namespace KvStore.Node.Replicas;
 /// would stop. Every node has a replica of the meta group, and says with its answers to heartbeats which cluster
 /// version it knows.
 /// </summary>
-internal sealed class KnownVersions(NodeId self)
+internal sealed class KnownVersions(NodeId self, TimeSpan silenceMax)
 {
-    private readonly SortedDictionary<NodeId, uint> _known = [];
+    private readonly SortedDictionary<NodeId, (uint Version, MonotonicTime SaidAt)> _known = [];
 
-    public void Observe(NodeId node, uint version) => _known[node] = Math.Max(version, ClusterVersions.First);
+    public void Observe(NodeId node, uint version, MonotonicTime now) =>
+        _known[node] = (Math.Max(version, ClusterVersions.First), now);
 
     /// <summary>The newest that all of these nodes know; null while one of them has said nothing.</summary>
     public uint? CommonTo(IEnumerable<NodeId> nodes)
@@ -22,7 +23,7 @@ internal sealed class KnownVersions(NodeId self)
         foreach (var node in nodes.Where(node => node != self))
         {
             if (!_known.TryGetValue(node, out var known)) return null;
-            common = Math.Min(common, known);
+            common = Math.Min(common, known.Version);
         }
         return common;
     }
@@ -31,7 +32,8 @@ internal sealed class KnownVersions(NodeId self)
     /// <param name="change">The change.</param>
     /// <param name="map">What it changes.</param>
     /// <param name="members">The nodes that have a replica of the meta group.</param>
-    public string? Refusal(ChangeClusterMap change, ClusterMap map, IEnumerable<NodeId> members)
+    /// <param name="now">The time.</param>
+    public string? Refusal(ChangeClusterMap change, ClusterMap map, IEnumerable<NodeId> members, MonotonicTime now)
     {
         if (change.ChangeCase != ChangeClusterMap.ChangeOneofCase.RaiseClusterVersion)
         {
@@ -45,8 +47,10 @@ internal sealed class KnownVersions(NodeId self)
         {
             if (!_known.TryGetValue(node, out var known))
                 return $"node {node} has not said which cluster version it knows";
-            if (known < change.RaiseClusterVersion)
-                return $"node {node} knows cluster version {known} only: it runs an earlier release";
+            if (known.Version < change.RaiseClusterVersion)
+                return $"node {node} knows cluster version {known.Version} only: it runs an earlier release";
+            if (change.RaiseClusterVersion > map.ClusterVersion && now - known.SaidAt > silenceMax)
+                return $"node {node} does not answer: it may come back with an earlier release";
         }
         return null;
     }

@@ -51,7 +51,7 @@ internal sealed class ReplicaDriver
         _services = services;
         _proposals = new(replica, services.PayloadWriter, services.Options.EntryBytesMax, services.WallClock);
         _reads = new ReadRounds(replica, services.Random.Next(), services.Options);
-        _versions = new KnownVersions(services.Options.Id);
+        _versions = new KnownVersions(services.Options.Id, services.Options.ElectionTimeoutMax);
         _duties = new LeaderDuties(replica, services, _versions);
         _members = new MemberDuties(replica, services, _followers);
         _placement = new PlacementDuties(replica, services, _followers);
@@ -114,7 +114,7 @@ internal sealed class ReplicaDriver
 
     private NodeError? Problem(ChangeClusterMap change, MonotonicTime now) =>
         _services.Map() is not { } map ? new NodeError(NodeErrorCode.Unavailable, "there is no cluster map yet")
-            : _versions.Refusal(change, map, _raft.Configuration.Members().Select(NodeOf)) is { } refusal
+            : _versions.Refusal(change, map, _raft.Configuration.Members().Select(NodeOf), now) is { } refusal
             ? new NodeError(NodeErrorCode.FailedPrecondition, refusal) : _placement.Refusal(change, map, now);
 
     public void Read(ReadWaiter waiter)
@@ -143,7 +143,7 @@ internal sealed class ReplicaDriver
         _followers.ObserveHeartbeat(decoded, _raft.Term, message.GroupsLed, now);
         _returning.Observe(decoded, _raft.Term, _raft.Commit, now);
         if (decoded.Kind == MessageKind.HeartbeatResponse && Replica.Group == GroupId.Meta)
-            _versions.Observe(from, message.ClusterVersion);
+            _versions.Observe(from, message.ClusterVersion, now);
         _followers.ObserveDisk(decoded.From, message.DiskNearlyFull, now);
         if (!_services.Wal.HasRoomForOthers || _services.Wal.AwaitsCheckpoint)
         {
@@ -217,8 +217,7 @@ internal sealed class ReplicaDriver
             LogTerm = installed.Metadata.Term,
             Configuration = installed.Metadata.Configuration,
         }, now);
-        Invariant.That(
-            _raft.Holds(installed.Metadata.Index, installed.Metadata.Term), "the log is not behind what is applied");
+        Invariant.That(_raft.Commit >= installed.Metadata.Index, "the log is not behind what is applied");
     }
 
     /// <summary>A node to lead instead of this one, if it has a voter here.</summary>

@@ -57,6 +57,11 @@ public class MemberTests
 
         isOld = false;
         cluster.RunFor(TimeSpan.FromSeconds(1));
+        cluster.Nodes[2].Kill();
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        Assert.Equal("node 3 does not answer: it may come back with an earlier release", Refusal(cluster, raise));
+        cluster.Nodes[2].Start();
+        cluster.WaitUntilReady();
         Change(cluster, raise);
         Assert.Equal(ClusterVersions.ChangingMap, cluster.Map.ClusterVersion);
     }
