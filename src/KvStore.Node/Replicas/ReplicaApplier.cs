@@ -42,6 +42,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private LongApplyWorker? _longApplyWorker;
     private string? _stopsWith;
     private bool _configurationApplied;
+    /// <summary>Of the last snapshot. Until more is applied, the WAL may still hold the log that it replaces.</summary>
+    private LogIndex? _installedAt;
 
     public GroupReplica Replica { get; } = replica;
 
@@ -293,6 +295,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     {
         var state = _machine.CaptureState();
         state.ReplicaId = Replica.Id.Value;
+        state.Installed = _machine.Applied == _installedAt;
         return state;
     }
 
@@ -312,6 +315,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         Invariant.That(machine.Applied >= _machine.Applied, "an installed snapshot never takes back what was applied");
         (_store, _machine, _detached) = (store, machine, false);
         _bytesSinceCheckpoint = 0;
+        _installedAt = machine.Applied;
         Replica.Machine = machine;
         Replica.Applied = machine.Applied;
         services.Observer?.Switched(Replica, machine.Applied, machine.Hash);
@@ -360,8 +364,10 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             return false;
         }
         Replica.StoppedReason = reason;
-        Abandon(Replica.StoppedError());
         Replica.Loop.Post(LoopInput.StopReplica(Replica));
+        // Inspections run in a stopped replica too: a removal or a snapshot waits for them.
+        DoHeld();
+        Abandon(Replica.StoppedError());
         return true;
     }
 }

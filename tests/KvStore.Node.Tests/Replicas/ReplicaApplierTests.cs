@@ -1,31 +1,72 @@
+using Google.Protobuf;
 using KvStore.Node.Replicas;
 using KvStore.Node.Tests.StateMachine;
+using KvStore.Node.Tests.StateMachine.Transactions;
+using KvStore.Node.Workers;
 using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Node.Tests.Replicas;
 
-public sealed class ReplicaApplierTests
+/// <summary>Jobs in orders that take a narrow window between workers; none of these runs here.</summary>
+public sealed class ReplicaApplierTests : IDisposable
 {
+    private readonly GroupHarness _group = GroupHarness.WithRange(out _);
+    private readonly ReplicaApplier _applier;
+
+    public ReplicaApplierTests()
+    {
+        var failure = new NodeFailure(NullLogger.Instance);
+        var options = new NodeOptions { Id = new NodeId(1), DataDirectory = "/data", Founders = [], Token = "token" };
+        var replica = new GroupReplica(new GroupId(1), new ReplicaId(1),
+            new ReplicaLoop(0, null!, null!, null!, options.HeartbeatInterval, failure), null!,
+            new ReplicaView(RaftRole.Follower, new Term(1), NodeId.None, Configuration.Empty), _group.Machine);
+        _applier = new ReplicaApplier(replica, null!, _group.Machine,
+            new ApplierServices(options, null!, null!, null!, NullLogger.Instance)
+            {
+                Time = null!, MapApplied = null!, Checkpointed = null!, LockWaits = new(),
+                StartLongApplyWorker = group => new LongApplyWorker(group, failure),
+            });
+    }
+
+    public void Dispose() => _group.Dispose();
+
     /// <summary>They were on their way while it was installed. The next checkpoint would keep the old ones.</summary>
     [Fact]
     public void Entries_that_a_snapshot_covers_do_not_bring_their_members_back()
     {
         var (earlier, installed) = (new Configuration([new(1), new(2)]), new Configuration([new(1), new(3)]));
-        using var group = GroupHarness.WithRange(out _);
-        group.Machine.Configuration = installed;
-        var replica = new GroupReplica(new GroupId(1), new ReplicaId(1), null!, null!,
-            new ReplicaView(RaftRole.Follower, new Term(1), NodeId.None, installed), group.Machine);
-        var options = new NodeOptions { Id = new NodeId(1), DataDirectory = "/data", Founders = [], Token = "token" };
-        var applier = new ReplicaApplier(replica, null!, group.Machine,
-            new ApplierServices(options, null!, null!, null!, NullLogger.Instance)
-            {
-                Time = null!, MapApplied = null!, StartLongApplyWorker = null!, LockWaits = null!, Checkpointed = null!,
-            });
-
-        var change = new Entry(new Term(1), new LogIndex(1), EntryKind.ConfigurationChange, earlier.Encode());
-        applier.Do(ApplyJob.Apply(applier, new ApplyJob.Committed([change], [], earlier)));
-
-        Assert.Equal(installed, group.Machine.Configuration);
+        _group.Machine.Configuration = installed;
+        Apply(new Entry(new Term(1), new LogIndex(1), EntryKind.ConfigurationChange, earlier.Encode()), earlier);
+        Assert.Equal(installed, _group.Machine.Configuration);
     }
+
+    /// <summary>Else a crash before the WAL has dropped the log that it replaces would look like damage.</summary>
+    [Fact]
+    public void A_checkpoint_says_that_it_is_of_a_snapshot_until_more_is_applied()
+    {
+        _applier.Detach();
+        _applier.Attach(null!, _group.Machine);
+        Assert.True(_applier.CaptureState().Installed);
+        Apply(new Entry(new Term(1), _group.Machine.Applied.Next, EntryKind.TermStart, default));
+        Assert.False(_applier.CaptureState().Installed);
+    }
+
+    /// <summary>A removal that waited for it would keep all groups of the node from their checkpoints.</summary>
+    [Fact]
+    public void An_inspection_runs_though_the_replica_stops_during_a_long_entry()
+    {
+        var scan = new EntryPayload { Ranges = { GroupHarness.Batch(Txn.Command(Txn.Of(Txn.GetAll("a", "b")))) } };
+        Apply(new Entry(new Term(1), _group.Machine.Applied.Next, EntryKind.Normal, scan.ToByteArray()));
+        var isInspected = false;
+        _applier.Do(ApplyJob.Inspect(_applier, _ => isInspected = true));
+        _applier.Retire();
+        Assert.False(isInspected);
+        _applier.Do(ApplyJob.Return(_applier));
+        Assert.True(isInspected);
+    }
+
+    private void Apply(Entry entry, Configuration? members = null) =>
+        _applier.Do(ApplyJob.Apply(_applier, new ApplyJob.Committed([entry], [], members)));
 }
