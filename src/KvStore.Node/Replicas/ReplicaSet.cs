@@ -32,6 +32,7 @@ internal sealed class ReplicaSet
     private readonly NodeFailure _failure;
     private readonly BackgroundWorker _background;
     private readonly MaintenanceQueue _maintenance;
+    private readonly DiskRoom _room;
     private readonly ReplicaAddresses _addresses = new();
     private readonly AddressNotice _addressNotice;
     private readonly SnapshotReceiver _receiver;
@@ -65,9 +66,10 @@ internal sealed class ReplicaSet
         _sender = new SnapshotSender(
             _background, services.Transport, services.Time, new CopyPace(options.CopyBytesPerSecondMax), random,
             logger);
+        _room = new DiskRoom(services.FileSystem, options);
+        _background.AddTimer(_room.Look);
         _receiver = new SnapshotReceiver(
-            _background, services.Transport, services.Time, _maintenance, BeginInstall, () => WalWriter!.HasRoom,
-            logger)
+            _background, services.Transport, services.Time, _maintenance, BeginInstall, _room, logger)
         {
             Replaced = group => services.RecordStoresOf(group).Replaced(),
         };
@@ -153,7 +155,7 @@ internal sealed class ReplicaSet
         foreach (var replica in meta.Replicas) _addresses.Learn(GroupId.Meta, replica.Id, replica.Node);
         _services.Transport.SetPeers(
             _options.Founders.Where(founder => founder.Id != _options.Id).ToDictionary(founder => founder.Id,
-                founder => founder.PeerAddress));
+                IReadOnlyList<string> (founder) => [founder.PeerAddress]));
         // What has voted before goes on by itself: its map is in the log.
         if (View.Find(GroupId.Meta) is not null || _directory.Removed.HasAny(GroupId.Meta)) return;
         var others = _options.Founders.Select(founder => founder.Id).Where(id => id != _options.Id).ToList();
@@ -271,8 +273,8 @@ internal sealed class ReplicaSet
     {
         _addresses.Learn(map);
         Publish(map);
-        _services.Transport.SetPeers(
-            map.Nodes.Where(node => node.Id != _options.Id).ToDictionary(node => node.Id, PeerAddressOf));
+        _services.Transport.SetPeers(map.Nodes.Where(node => node.Id != _options.Id)
+            .ToDictionary(node => node.Id, node => PeerAddressesOf(node, map)));
         // Damaged along with the meta group's, so that the start had no map to tell who they are.
         foreach (var nameless in View.Replicas.Where(replica => replica.Id == ReplicaId.None))
             AddDamaged(nameless.Group, Startup.Recovery.FoundingReplica(map.Find(nameless.Group), _options.Id),
@@ -282,8 +284,11 @@ internal sealed class ReplicaSet
         _addressNotice.Compare(map);
     }
 
-    private string PeerAddressOf(NodeDescriptor node) =>
-        _options.Founders.FirstOrDefault(founder => founder.Id == node.Id)?.PeerAddress ?? node.PeerAddress;
+    /// <summary>The map decides once it can change. Nodes that moved all at once meet by their configuration.</summary>
+    private IReadOnlyList<string> PeerAddressesOf(NodeDescriptor node, ClusterMap map) =>
+        _options.Founders.FirstOrDefault(founder => founder.Id == node.Id) is not { } configured ? [node.PeerAddress]
+        : map.ClusterVersion < ClusterVersions.ChangingMap ? [configured.PeerAddress]
+        : [node.PeerAddress, configured.PeerAddress];
 
     /// <summary>Makes the replicas that this node is to have and has not, on the background worker.</summary>
     private void CreateMissing(IEnumerable<GroupDescriptor> groups)
@@ -299,7 +304,7 @@ internal sealed class ReplicaSet
             {
                 if (View.Find(group.Id) is not null || !_creating.Add(group.Id)) continue;
             }
-            _background.Post(() => Create(group, own));
+            _background.Post(() => _room.WhenEmptyStoreFits(() => Create(group, own)));
         }
     }
 

@@ -40,6 +40,9 @@ internal sealed class IncomingSnapshot : IDisposable
     public Term Term => new(LastChunk.Term);
     public LogIndex Index => new(State.AppliedIndex);
 
+    /// <summary>Of records that were announced.</summary>
+    public long BytesLeft => Math.Max(0, _bytesExpected - _bytes);
+
     /// <summary>True when this was the last chunk.</summary>
     public bool Add(SnapshotChunk chunk, MonotonicTime now)
     {

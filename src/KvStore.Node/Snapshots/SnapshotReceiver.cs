@@ -31,7 +31,7 @@ internal sealed class SnapshotReceiver
     private readonly ITimeSource _time;
     private readonly MaintenanceQueue _maintenance;
     private readonly Func<ReplicaApplier, SnapshotInstall> _beginInstall;
-    private readonly Func<bool> _hasRoom;
+    private readonly DiskRoom _room;
     private readonly ILogger _logger;
     private readonly SortedDictionary<GroupId, (IncomingSnapshot Stream, GroupReplica Replica)> _streams = [];
 
@@ -41,11 +41,10 @@ internal sealed class SnapshotReceiver
     public Action<GroupId>? Replaced { get; init; }
 
     public SnapshotReceiver(BackgroundWorker background, ITransport transport, ITimeSource time,
-        MaintenanceQueue maintenance, Func<ReplicaApplier, SnapshotInstall> beginInstall, Func<bool> hasRoom,
-        ILogger logger)
+        MaintenanceQueue maintenance, Func<ReplicaApplier, SnapshotInstall> beginInstall, DiskRoom room, ILogger logger)
     {
-        (_background, _transport, _time, _maintenance, _beginInstall, _hasRoom, _logger) = (background, transport, time,
-            maintenance, beginInstall, hasRoom, logger);
+        (_background, _transport, _time, _maintenance, _beginInstall, _room, _logger) = (background, transport, time,
+            maintenance, beginInstall, room, logger);
         background.AddTimer(Look);
     }
 
@@ -85,6 +84,12 @@ internal sealed class SnapshotReceiver
             Acknowledge(chunk, from, stream.Expected, Verdict.Held);
             return;
         }
+        if (!HasRoom(group, stream.BytesLeft))
+        {
+            Drop(stream, applier.Replica);
+            Acknowledge(chunk, from, stream.Expected, Verdict.Refused);
+            return;
+        }
         try
         {
             var isWhole = chunk.Number == stream.Expected && stream.Add(chunk, _time.Now);
@@ -104,12 +109,21 @@ internal sealed class SnapshotReceiver
     private IncomingSnapshot? Begin(SnapshotChunk chunk, ReplicaApplier applier, NodeId from)
     {
         var group = applier.Replica.Group;
-        if (chunk.Number != 0 || chunk.State is null || !_hasRoom() || IsHeld(chunk, applier)) return null;
+        if (chunk.Number != 0 || chunk.State is null || IsHeld(chunk, applier)) return null;
         if (_streams.TryGetValue(group, out var before)) Drop(before.Stream, before.Replica);
+        if (!HasRoom(group, (long)chunk.RecordBytes)) return null;
         var stream = new IncomingSnapshot(chunk, from, _beginInstall(applier), _time.Now);
         _streams.Add(group, (stream, applier.Replica));
         NodeLog.SnapshotArriving(_logger, group, stream.Index, stream.Progress);
         return stream;
+    }
+
+    /// <summary>The new store lies beside the old one until it is whole.</summary>
+    private bool HasRoom(GroupId group, long bytes)
+    {
+        if (_room.TakesRecords(bytes)) return true;
+        NodeLog.SnapshotRefused(_logger, group, $"the disk has no room for {(bytes >> 20) + 1} MiB beside its reserve");
+        return false;
     }
 
     /// <summary>False for a chunk that does not say which entry the snapshot is of.</summary>

@@ -15,8 +15,8 @@ public interface ITransport
     /// Sets who receives; called once before the first frame. Calls may come from any thread and must return quickly.
     /// </summary>
     void Receive(IFrameReceiver receiver);
-    /// <summary>The nodes that can be reached and where ("host:port"); replaces the list before.</summary>
-    void SetPeers(IReadOnlyDictionary<NodeId, string> peers);
+    /// <summary>The nodes and where they may be ("host:port"), the likeliest first; replaces the list before.</summary>
+    void SetPeers(IReadOnlyDictionary<NodeId, IReadOnlyList<string>> peers);
 }
 
 public interface IFrameReceiver

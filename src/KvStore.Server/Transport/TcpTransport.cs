@@ -29,7 +29,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     private readonly LinkedList<Socket> _strangers = [];
     // Replaced whole under _lock; read without it on every send.
     private volatile IReadOnlyDictionary<NodeId, PeerLink> _published = new Dictionary<NodeId, PeerLink>();
-    private IReadOnlyDictionary<NodeId, string> _peers = new Dictionary<NodeId, string>();
+    private IReadOnlyDictionary<NodeId, IReadOnlyList<string>> _peers = new Dictionary<NodeId, IReadOnlyList<string>>();
     /// <summary>
     /// Nodes that dialled this one, and where they say that they are, for as long as their connection stands: they may
     /// be newer than the list.
@@ -120,7 +120,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
 
     public void Send(NodeId to, PeerFrame frame) => LinkTo(to)?.Send(frame);
 
-    public void SetPeers(IReadOnlyDictionary<NodeId, string> peers)
+    public void SetPeers(IReadOnlyDictionary<NodeId, IReadOnlyList<string>> peers)
     {
         lock (_lock)
         {
@@ -214,8 +214,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     {
         var addresses = new List<string>();
         if (_callers.TryGetValue(node, out var caller) && caller.Address.Length > 0) addresses.Add(caller.Address);
-        if (_peers.TryGetValue(node, out var known) && !addresses.Contains(known)) addresses.Add(known);
-        return addresses;
+        return [.. addresses.Union(_peers.GetValueOrDefault(node, []))];
     }
 
     private void Accept()

@@ -1,3 +1,5 @@
+using KvStore.StateMachine.Placement;
+
 namespace KvStore.Node.Tests.Cluster;
 
 public class FullDiskTests
@@ -64,6 +66,39 @@ public class FullDiskTests
         follower.Disk.CapacityBytes = VirtualNode.DiskBytes;
         cluster.WaitUntilReady();
         cluster.WaitUntilConverged(group);
+    }
+
+    [Fact]
+    public void A_snapshot_that_does_not_fit_waits_for_room()
+    {
+        using var cluster = VirtualCluster.Started(3,
+            configure: options => options with { CheckpointLogBytes = 1 << 20, FollowerLagBytesMax = 1 << 20 });
+        var group = cluster.RangeOf("apple").Group;
+        var follower = cluster.Nodes.First(node => node != cluster.WaitForLeaderOf(group));
+        follower.Kill();
+        for (var i = 0; i < 200; i++) cluster.PutUntilAcknowledged($"apple{i}", new string('x', 50_000));
+        follower.Disk.CapacityBytes = follower.Disk.UsedBytes + 4 * ReserveBytes;
+        follower.Start();
+        cluster.RunFor(TimeSpan.FromSeconds(5));
+        Assert.Null(follower.Node.Failure);
+        Assert.Equal(0, cluster.StatusOf(follower, group).Keys);
+        follower.Disk.CapacityBytes = VirtualNode.DiskBytes;
+        cluster.WaitUntilConverged(group);
+    }
+
+    [Fact]
+    public void A_new_replica_waits_for_room()
+    {
+        using var cluster = VirtualCluster.Started(8, nodes: 4, options => options with { DataGroups = 1 });
+        var group = cluster.Map.Find(new Raft.GroupId(1))!;
+        var target = cluster.Nodes.Single(node => group.Replicas.All(replica => replica.Node != node.Id));
+        target.Disk.CapacityBytes = target.Disk.UsedBytes;
+        MemberTests.Change(cluster, MemberTests.MoveTo(group.Replicas[2].Id, target.Id));
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        Assert.Null(target.Node.Failure);
+        target.Disk.CapacityBytes = VirtualNode.DiskBytes;
+        cluster.RunUntil(() => cluster.Map.Find(group.Id)!.Replicas.Any(
+            replica => replica.Node == target.Id && replica.Kind == ReplicaKind.Voter), TimeSpan.FromSeconds(30));
     }
 
     /// <summary>

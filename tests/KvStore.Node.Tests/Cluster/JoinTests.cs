@@ -160,6 +160,8 @@ public class JoinTests
         cluster.RunUntil(() => cluster.Up.All(node =>
             node.Node.Map?.Find(moved.Id) is { ClientAddress: "two.test:7100", PeerAddress: "two.test:7200" } known
             && node.Node.WithAddresses(known) == known), JoinTime);
+        var other = cluster.Nodes[0];
+        Assert.Equal(["two.test:7200", cluster.OptionsOf(other.Id).Founders[1].PeerAddress], other.Peers![moved.Id]);
     }
 
     private static string Refusal(VirtualCluster cluster, ulong node, ByteString incarnation) =>

@@ -44,7 +44,8 @@ public sealed class OutgoingFramesTests : ITransport
 
     void ITransport.Receive(IFrameReceiver receiver) => throw new NotSupportedException();
 
-    void ITransport.SetPeers(IReadOnlyDictionary<NodeId, string> peers) => throw new NotSupportedException();
+    void ITransport.SetPeers(IReadOnlyDictionary<NodeId, IReadOnlyList<string>> peers) =>
+        throw new NotSupportedException();
 
     private IEnumerable<ulong> IndexesTo(NodeId node) =>
         _sent.Where(sent => sent.To == node).SelectMany(sent => sent.Frame.Messages).Select(message => message.Index);

@@ -56,7 +56,8 @@ internal sealed class End : IFrameReceiver, IDisposable
     public void Start(End[] ends)
     {
         Transport.Start(_identity, Refuse);
-        Transport.SetPeers(ends.ToDictionary(e => e._identity.Node, e => e.EndPoint.ToString()));
+        Transport.SetPeers(
+            ends.ToDictionary(e => e._identity.Node, IReadOnlyList<string> (e) => [e.EndPoint.ToString()]));
     }
 
     public PeerFrame Take() =>

@@ -145,7 +145,8 @@ public sealed class TcpTransportTests
         mute.Start();
         var a = new End(1, "cluster");
         a.Start([a]);
-        a.Transport.SetPeers(new Dictionary<NodeId, string> { [new NodeId(2)] = mute.LocalEndpoint.ToString()! });
+        a.Transport.SetPeers(
+            new Dictionary<NodeId, IReadOnlyList<string>> { [new NodeId(2)] = [mute.LocalEndpoint.ToString()!] });
         using var dialled = await mute.AcceptSocketAsync();
         Assert.NotEqual(0, await dialled.ReceiveAsync(new byte[1]));
         await Task.Run(a.Dispose).WaitAsync(Patience);
@@ -188,7 +189,8 @@ public sealed class TcpTransportTests
         });
         b.Start([]);
         a.Start([a]);
-        a.Transport.SetPeers(new Dictionary<NodeId, string> { [new NodeId(2)] = $"two.test:{b.EndPoint.Port}" });
+        a.Transport.SetPeers(
+            new Dictionary<NodeId, IReadOnlyList<string>> { [new NodeId(2)] = [$"two.test:{b.EndPoint.Port}"] });
         a.SendUntilReceived(b);
         Assert.Equal("two.test", asked.First());
     }

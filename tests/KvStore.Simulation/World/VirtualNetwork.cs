@@ -208,8 +208,6 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
 
         public void Receive(IFrameReceiver receiver) => Receiver = receiver;
 
-        public void SetPeers(IReadOnlyDictionary<NodeId, string> peers)
-        {
-        }
+        public void SetPeers(IReadOnlyDictionary<NodeId, IReadOnlyList<string>> peers) => life.Node.Peers = peers;
     }
 }

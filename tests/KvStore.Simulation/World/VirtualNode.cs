@@ -57,6 +57,9 @@ internal sealed class VirtualNode
     /// <summary>Puts something between the node and its record stores, from the next start on.</summary>
     public Func<IRecordStoreFactory, IRecordStoreFactory> RecordStores { get; set; } = static stores => stores;
 
+    /// <summary>Where it would dial the others; this network needs no addresses.</summary>
+    public IReadOnlyDictionary<NodeId, IReadOnlyList<string>>? Peers { get; set; }
+
     public void Start()
     {
         Workers = new VirtualWorkerHost(Clock);
