@@ -40,14 +40,16 @@ public sealed class RecoveryPlanTests
     [Fact]
     public void A_survivor_whose_replica_does_not_run_makes_no_quorum()
     {
-        const string Refusal = "group 7 has no quorum without node 2, where its replica is damaged or gone: stop that, "
-            + "and name it in --lost too. Nothing has changed";
+        const string Obstacle = "group 7 has no quorum without node 2, whose replica is damaged or gone: stop such a "
+            + "node once its other groups have copies elsewhere, and name it in --lost too";
         var (three, five) = (new KvGroup(7, 0, 0, Replicas(1, 2, 3)), new KvGroup(7, 0, 0, Replicas(1, 2, 3, 4, 5)));
-        var (whole, damaged, wiped) = (Node(1, Replica(7, 11)), Node(2, Replica(7, 12, role: "stopped")), Node(2));
-        Assert.Equal(Refusal,
-            Assert.Throws<CommandException>(() => RecoveryPlan.Of(Map(three), [3], [whole, damaged])).Message);
-        Assert.Equal(Refusal,
-            Assert.Throws<CommandException>(() => RecoveryPlan.Of(Map(five), [3, 4, 5], [whole, wiped])).Message);
+        var (whole, wiped, refilled) = (Node(1, Replica(7, 11)), Node(2), Node(2, Replica(7, 22)));
+        Assert.Equal(Obstacle, RecoveryPlan.Of(Map(three), [3], [whole, refilled]).Obstacle);
+        Assert.Equal(Obstacle, RecoveryPlan.Of(Map(five), [3, 4, 5], [whole, wiped]).Obstacle);
+
+        var damaged = Node(2, Replica(7, 12, role: "stopped"), Replica(8, 12));
+        var plan = RecoveryPlan.Of(Map(three, new KvGroup(8, 0, 0, Replicas(2, 3, 4))), [3, 4], [whole, damaged]);
+        Assert.Equal((Obstacle, 8UL), (plan.Obstacle, Assert.Single(plan.TakeOvers).Group));
     }
 
     [Fact]

@@ -57,7 +57,7 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
             && map.Nodes.FirstOrDefault(each => each.Id == node) is { } known)
         {
             // At first the node that gave the map may not have applied the removal.
-            if (known.State == KvNodeState.Active && TimeProvider.System.GetElapsedTime(begin) >= TellInterval)
+            if (known.State != KvNodeState.Leaving && TimeProvider.System.GetElapsedTime(begin) >= TellInterval)
                 return Say($"node {node} stays in the cluster: somebody took its removal back", ExitCode.Error);
             var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
             if (new DrainProgress(node).WhyItStays(map, states) is { } reason && reason != told)

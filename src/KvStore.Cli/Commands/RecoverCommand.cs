@@ -7,6 +7,7 @@ namespace KvStore.Cli.Commands;
 /// <summary>After the loss of a quorum: lets the survivors go on without the lost nodes.</summary>
 internal static class RecoverCommand
 {
+    private const ulong MetaGroup = 0;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
@@ -51,6 +52,10 @@ internal static class RecoverCommand
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         var survivors = await SurvivorsAsync(client, map, options.Lost, cancellationToken).ConfigureAwait(false);
         var plan = RecoveryPlan.Of(map, options.Lost, survivors);
+        // No group is taken over before the meta group has marked the recovery.
+        if (plan.Obstacle is not null
+            && (!plan.TakeOvers.Any() || plan.Steps.Any(step => step is { Group: MetaGroup, IsStuck: true })))
+            throw new CommandException(ExitCode.Error, $"{plan.Obstacle}. Nothing has changed");
         if (!plan.TakeOvers.Any())
             throw new CommandException(ExitCode.Error,
                 "every group has a quorum: kvctl node replace or kvctl node drain loses nothing. Nothing has changed");
@@ -77,7 +82,7 @@ internal static class RecoverCommand
                 Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
             error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} serves again"));
         }
-        return ExitCode.Ok;
+        return plan.Obstacle is { } obstacle ? throw new CommandException(ExitCode.Error, obstacle) : ExitCode.Ok;
     }
 
     /// <summary>All nodes but the lost ones have to answer, and those must not.</summary>

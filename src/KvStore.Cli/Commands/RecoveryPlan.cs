@@ -12,10 +12,19 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
     /// <param name="Node">Who takes it over; 0: nobody.</param>
     /// <param name="Does">In words.</param>
     /// <param name="Replica">What that node has of it; null: nothing.</param>
-    internal sealed record Step(ulong Group, ulong Node, string Does, KvReplicaStatus? Replica);
+    internal sealed record Step(ulong Group, ulong Node, string Does, KvReplicaStatus? Replica)
+    {
+        /// <summary>It stays without a quorum, since survivors that it counts on have no replica that runs.</summary>
+        public bool IsStuck { get; init; }
+    }
 
     /// <summary>The groups that change.</summary>
     public IEnumerable<Step> TakeOvers => Steps.Where(step => step.Node != 0);
+
+    /// <summary>Which groups this plan cannot help, and what would; null: there is none.</summary>
+    public string? Obstacle => !Steps.Any(step => step.IsStuck) ? null
+        : string.Join("; ", Steps.Where(step => step.IsStuck).Select(step => $"group {step.Group} {step.Does}"))
+            + ": stop such a node once its other groups have copies elsewhere, and name it in --lost too";
 
     /// <summary>No survivor knows what the others did after it last heard them: only how long that is ago.</summary>
     public CommandResult Describe(DateTimeOffset now) => CommandResult.List(
@@ -36,8 +45,7 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
     /// <param name="map">As a survivor knows it.</param>
     /// <param name="lost">The nodes that never come back.</param>
     /// <param name="survivors">What each other node says about itself.</param>
-    /// <exception cref="CommandException">A group has no replica left, or no quorum of those that would stay.
-    /// </exception>
+    /// <exception cref="CommandException">A group has no replica left.</exception>
     public static RecoveryPlan Of(KvClusterMap map, IReadOnlyCollection<ulong> lost,
         IReadOnlyCollection<KvNodeStatus> survivors)
     {
@@ -61,17 +69,17 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
             .OrderByDescending(one => one.Replica.LastTerm).ThenByDescending(one => one.Replica.LastIndex).ToList();
         if (left.Count == 0) return new Step(group.Id, 0, "is lost", null);
         var (node, newest) = left[0];
-        var staying = voters.Select(voter => voter.Node).Except(lost).ToList();
+        var staying = voters.Select(voter => voter.Node).Where(each => !lost.Contains(each)).ToList();
         var keepsQuorum = staying.Count > voters.Count / 2;
-        var dead = staying.Where(each => !RunsReplica(each)).ToList();
-        if (staying.Count - dead.Count <= (keepsQuorum ? voters.Count : staying.Count) / 2)
-            throw new CommandException(ExitCode.Error,
-                $"group {group.Id} has no quorum without node {string.Join(" and ", dead)}, where its replica is "
-                + "damaged or gone: stop that, and name it in --lost too. Nothing has changed");
+        if (left.Count <= (keepsQuorum ? voters.Count : staying.Count) / 2)
+        {
+            var dead = string.Join(" and ", staying.Except(left.Select(one => one.NodeId)));
+            return new Step(group.Id, 0, $"has no quorum without node {dead}, whose replica is damaged or gone", newest)
+            {
+                IsStuck = true,
+            };
+        }
         return keepsQuorum ? new Step(group.Id, 0, "keeps its quorum", newest)
             : new Step(group.Id, node, string.Create(CultureInfo.InvariantCulture, $"goes on with node {node}"), newest);
-
-        bool RunsReplica(ulong id) => survivors.Any(status => status.NodeId == id
-            && status.Replicas.Any(replica => replica.Group == group.Id && replica.Role != "stopped"));
     }
 }
