@@ -28,11 +28,6 @@ public sealed class NodeLocks
     /// <summary>Whether this node can wait for the lock, describe and watch it.</summary>
     public bool IsHere(string name) => HomeOf(name) is { } home && _replicas.View.Find(home) is { StoppedReason: null };
 
-    /// <summary>A node that can, the leader of the lock's home if it is known; none when no node is known.</summary>
-    public NodeId NodeFor(string name) => HomeOf(name) is not { } home ? NodeId.None
-        : _replicas.View.Find(home)?.View.Leader is { } leader && leader != NodeId.None ? leader
-            : _replicas.OtherNodeOf(home);
-
     /// <summary>
     /// Claims a lock. Called back when the claim holds it, will not wait (any longer), or is taken out of the queue,
     /// and with an error when it was not made, or when whether it was is unknown: the same claim may then be made

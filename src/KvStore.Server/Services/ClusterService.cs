@@ -13,6 +13,9 @@ namespace KvStore.Server.Services;
 internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time)
     : V1.Cluster.ClusterBase
 {
+    /// <summary>Less than a client waits for a map. The last one names other nodes that it can ask itself.</summary>
+    private static readonly TimeSpan AskOthersFor = TimeSpan.FromSeconds(1);
+
     private readonly MonotonicTime _started = time.Now;
 
     /// <summary>
@@ -22,15 +25,16 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
     {
         if (node is { HasLeft: true, Map: { } last } && !Router.IsForwarded(context))
         {
+            var options = Router.Options(context).WithDeadline(DateTime.UtcNow + AskOthersFor);
             foreach (var other in last.Nodes.Where(other => other.Id != node.Id))
             {
                 if (router.ChannelTo(other.Id) is not { } channel) continue;
                 try
                 {
-                    return await new V1.Cluster.ClusterClient(channel).GetMapAsync(request, Router.Options(context))
+                    return await new V1.Cluster.ClusterClient(channel).GetMapAsync(request, options)
                         .ResponseAsync.ConfigureAwait(false);
                 }
-                catch (RpcException e) when (e.StatusCode == StatusCode.Unavailable)
+                catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
                 {
                     // Another one may answer.
                 }

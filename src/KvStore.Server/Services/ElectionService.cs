@@ -44,9 +44,9 @@ internal sealed class ElectionService(LockRequests requests, TimeSpan leaderless
     /// </summary>
     public override Task Observe(LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream,
         ServerCallContext context) =>
-        requests.StaysHere(context, request.Name) || requests.ChannelFor(request.Name) is not { } channel
-            ? ObserveHereAsync(request.Name, responseStream, context.CancellationToken)
-            : RelayAsync(new Election.ElectionClient(channel), request, responseStream, context);
+        requests.FollowAsync(context, request.Name,
+            () => ObserveHereAsync(request.Name, responseStream, context.CancellationToken),
+            channel => RelayAsync(new Election.ElectionClient(channel), request, responseStream, context));
 
     private static async Task RelayAsync(Election.ElectionClient client, LeaderRequest request,
         IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)

@@ -12,7 +12,7 @@ namespace KvStore.Server.Services;
 /// to the group's other nodes in turn. What certainly was not done is tried again, but no longer than elections take:
 /// then the caller is told, who may know a node that hears of more.
 /// </summary>
-internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallContext context,
+internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallContext context, FirstGuesses guesses,
     Forwarding forwarding = Forwarding.Once)
 {
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(5), PauseMax = TimeSpan.FromMilliseconds(100);
@@ -22,6 +22,8 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
         + (CallTime.Left(context) is var left && left < node.LeaderPatience ? left : node.LeaderPatience);
     private NodeId _hint;
     private int _refusals;
+    private int? _firstGuess;
+    private (GroupId Group, int Guess) _asked;
 
     /// <summary>The node to ask; this one: it answers itself.</summary>
     /// <exception cref="NodeException">No node is known that could know.</exception>
@@ -29,7 +31,9 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
     {
         if (_staysHere || node.Leads(group)) return node.Id;
         if (wanted == ReplicaWanted.Any && node.Hears(group)) return node.Id;
-        if (node.NodeToAsk(group, _hint, _refusals) is var next && next != NodeId.None && next != node.Id) return next;
+        _asked = (group, (_firstGuess ??= guesses.Of(group)) + _refusals);
+        if (node.NodeToAsk(group, _hint, _asked.Guess) is var next && next != NodeId.None && next != node.Id)
+            return next;
         throw new NodeException(
             new NodeError(NodeErrorCode.Unavailable,
                 $"group {group} has no leader that this node knows of; nothing was proposed")
@@ -54,6 +58,7 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
     /// <summary>As <see cref="RefusedAsync(NodeError)"/>, of a node that was asked.</summary>
     public Task RefusedAsync(RpcException error, CallEffect effect)
     {
+        if (_firstGuess is not null) guesses.Failed(_asked.Group, _asked.Guess, error);
         if (error.Trailers.GetValueBytes(Errors.Trailer) is { } trailer)
         {
             var told = Error.Parser.ParseFrom(trailer);

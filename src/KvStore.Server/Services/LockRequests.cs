@@ -22,12 +22,10 @@ internal sealed class LockRequests(KvNode node, Router router, ITimeSource time)
 
     public MonotonicTime Now => time.Now;
 
-    /// <summary>Whether this node has to answer by itself what waits for the lock's state.</summary>
-    public bool StaysHere(ServerCallContext context, string name) =>
-        node.Locks.IsHere(name) || Router.IsForwarded(context);
-
-    /// <summary>A connection to a node that has a replica of the lock's home; null: none is known.</summary>
-    public GrpcChannel? ChannelFor(string name) => router.ChannelTo(node.Locks.NodeFor(name));
+    /// <summary>As <see cref="ServeAsync"/>, of a stream that follows the lock's state.</summary>
+    public Task FollowAsync(ServerCallContext context, string name, Func<Task> here, Func<GrpcChannel, Task> there) =>
+        node.Locks.IsHere(name) || Router.IsForwarded(context) || node.Locks.HomeOf(name) is not { } home
+            ? here() : router.RelayAsync(home, here, there);
 
     /// <summary>Here when this node has a replica of the lock's home, else at a node that has.</summary>
     public Task<TResponse> ServeAsync<TResponse>(ServerCallContext context, string name, CallEffect effect,

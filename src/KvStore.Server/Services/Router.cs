@@ -26,6 +26,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
 {
     private const string Header = "kvstore-forwarded";
     private readonly ConcurrentDictionary<(NodeId Node, string Address, bool HasTls), GrpcChannel> _channels = [];
+    private readonly FirstGuesses _guesses = new();
 
     /// <summary>Asked of every call: looks at the one header instead of making metadata of all.</summary>
     public static bool IsForwarded(ServerCallContext context) => IsForwarded(context.GetHttpContext());
@@ -42,7 +43,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         Func<TTarget> find, Func<TTarget, GroupId> groupOf,
         Func<TTarget, Task<TResponse>> here, Func<GrpcChannel, CallOptions, Task<TResponse>> there)
     {
-        var search = new LeaderSearch(node, time, context, routing.Forwarding);
+        var search = new LeaderSearch(node, time, context, _guesses, routing.Forwarding);
         while (true)
         {
             if (routing.AtDeadline is { } text) DeadlineTrailer.Set(context, text);
@@ -66,6 +67,22 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
             }
 
             await search.RefusedAsync(refusal).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A stream of a group that has no replica here: one attempt, since a part may have been told.</summary>
+    public async Task RelayAsync(GroupId group, Func<Task> here, Func<GrpcChannel, Task> there)
+    {
+        var guess = _guesses.Of(group);
+        try
+        {
+            await (ChannelTo(node.NodeToAsk(group, NodeId.None, guess)) is { } channel ? there(channel) : here())
+                .ConfigureAwait(false);
+        }
+        catch (RpcException error)
+        {
+            _guesses.Failed(group, guess, error);
+            throw;
         }
     }
 

@@ -26,7 +26,7 @@ public sealed class LeaderlessTests
                 {
                     TtlMs = 600_000, Keyspace = "system", NearKey = ByteString.CopyFromUtf8("lock/job"),
                 }, Patient)).Lease;
-        await nodes.EndSecondAsync();
+        await nodes.EndAsync(2);
         var cluster = new Protocol.V1.Cluster.ClusterClient(channel);
         await Patiently.UntilAsync(
             async () => (await cluster.GetMapAsync(new GetMapRequest())).Groups.All(group => group.LeaderNode == 0),

@@ -53,7 +53,7 @@ public sealed class MembersTests
             || group.Replicas.Concat(group.Wanted).All(replica => replica.Node != 2)), "node 2 is empty");
         await client.Cluster.RemoveNodeAsync(2);
         await MapAsync(client, map => map.Nodes.All(node => node.Id != 2), "node 2 has left");
-        await nodes.EndSecondAsync();
+        await nodes.EndAsync(2);
         await done.CancelAsync();
 
         foreach (var (first, written) in await Task.WhenAll(writers))

@@ -59,7 +59,7 @@ public sealed class ObserveTests
         using var channel = GrpcChannel.ForAddress(nodes.Endpoints[0]);
         using var observed = new Election.ElectionClient(channel).Observe(new LeaderRequest { Name = "alone" });
         Assert.Equal(0ul, (await NextAsync(observed)).Token);
-        await nodes.EndSecondAsync();
+        await nodes.EndAsync(2);
         var ended =
             await Assert.ThrowsAsync<RpcException>(
                 () => observed.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));

@@ -6,7 +6,7 @@ namespace KvStore.Server.Tests.EndToEnd;
 public sealed class SomeNodes : IAsyncDisposable
 {
     private readonly SingleNode[] _homes;
-    private readonly List<KvStoreServer> _servers = [];
+    private readonly SortedDictionary<ulong, KvStoreServer> _servers = [];
 
     private SomeNodes(int count) => _homes = [.. Enumerable.Range(0, count).Select(_ => new SingleNode())];
 
@@ -28,21 +28,23 @@ public sealed class SomeNodes : IAsyncDisposable
             // A busy machine does not make a leader look lost.
             HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 500, ElectionTimeoutMaxMilliseconds = 1000,
         };
-        nodes._servers.AddRange(await Task.WhenAll(nodes._homes.Select(home => SingleNode.StartAsync(home.Options))));
+        var servers = await Task.WhenAll(nodes._homes.Select(home => SingleNode.StartAsync(home.Options)));
+        foreach (var (i, server) in servers.Index()) nodes._servers.Add((ulong)i + 1, server);
         return nodes;
     }
 
+    public KvStoreServer Server(ulong id) => _servers[id];
+
     /// <summary>Without a word to the others.</summary>
-    public async Task EndSecondAsync()
+    public async Task EndAsync(ulong id)
     {
-        var second = _servers[1];
-        _servers.RemoveAt(1);
-        await second.DisposeAsync();
+        _servers.Remove(id, out var server);
+        await server!.DisposeAsync();
     }
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var server in _servers) await server.DisposeAsync();
+        foreach (var server in _servers.Values) await server.DisposeAsync();
         foreach (var home in _homes) await home.DisposeAsync();
     }
 }
