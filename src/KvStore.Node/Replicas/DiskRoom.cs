@@ -7,7 +7,7 @@ namespace KvStore.Node.Replicas;
 /// Room for new stores, which are not begun where the disk would fill: that would end the node. On the background
 /// worker.
 /// </summary>
-internal sealed class DiskRoom(IFileSystem fileSystem, NodeOptions options)
+internal sealed class DiskRoom(IFileSystem fileSystem, NodeOptions options, Func<WalWriter> wal)
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
@@ -15,8 +15,16 @@ internal sealed class DiskRoom(IFileSystem fileSystem, NodeOptions options)
 
     private long Available => fileSystem.AvailableBytes(options.DataDirectory);
 
-    /// <summary>Such records leave the reserve untouched; headers and padding add about a quarter.</summary>
-    public bool TakesRecords(long bytes) => Available - bytes * 5 / 4 >= options.DiskReserveBytes;
+    /// <summary>
+    /// Whether such records leave the reserve untouched; headers and padding add about a quarter. If not, the log gives
+    /// back what it can for the next attempt.
+    /// </summary>
+    public bool TryFit(long recordBytes)
+    {
+        if (Available - recordBytes * 5 / 4 >= options.DiskReserveBytes) return true;
+        wal().WantRoom();
+        return false;
+    }
 
     /// <summary>An empty store may use half of the reserve, as the entries of other leaders do.</summary>
     public void WhenEmptyStoreFits(Action create)

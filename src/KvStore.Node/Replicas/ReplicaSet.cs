@@ -66,7 +66,7 @@ internal sealed class ReplicaSet
         _sender = new SnapshotSender(
             _background, services.Transport, services.Time, new CopyPace(options.CopyBytesPerSecondMax), random,
             logger);
-        _room = new DiskRoom(services.FileSystem, options);
+        _room = new DiskRoom(services.FileSystem, options, () => WalWriter!);
         _background.AddTimer(_room.Look);
         _receiver = new SnapshotReceiver(
             _background, services.Transport, services.Time, _maintenance, BeginInstall, _room, logger)
@@ -114,10 +114,6 @@ internal sealed class ReplicaSet
     /// <summary>A node with a replica of the group, as the map has it; none when unknown.</summary>
     public NodeId SomeNodeOf(GroupId group) =>
         View.Map?.Find(group)?.Replicas is [var first, ..] ? first.Node : NodeId.None;
-
-    /// <summary>Another node with a replica of the group, as the map has it; none when there is none.</summary>
-    public NodeId OtherNodeOf(GroupId group) =>
-        View.Map?.Find(group)?.Replicas.FirstOrDefault(replica => replica.Node != _options.Id)?.Node ?? NodeId.None;
 
     public NodeId NodeOf(GroupId group, ReplicaId replica) => _addresses.NodeOf(group, replica);
 

@@ -30,6 +30,7 @@ internal sealed class WalWriter : NodeWorker
     private volatile bool _awaitsCheckpoint;
     private volatile bool _hasRoom;
     private volatile bool _hasRoomForOthers;
+    private volatile bool _isRoomWanted;
 
     /// <param name="wal">Nobody else writes it.</param>
     /// <param name="time">The node's.</param>
@@ -66,8 +67,20 @@ internal sealed class WalWriter : NodeWorker
 
     public void Submit(WalSubmission submission) => _inbox.Post(submission);
 
+    /// <summary>From any thread: the files that the log keeps for reuse are to go.</summary>
+    public void WantRoom()
+    {
+        _isRoomWanted = true;
+        Wake();
+    }
+
     protected override MonotonicTime? Turn()
     {
+        if (_isRoomWanted)
+        {
+            _isRoomWanted = false;
+            _wal.GiveBackRoom();
+        }
         var submissions = _inbox.Drain();
         foreach (var submission in submissions)
         {

@@ -121,7 +121,7 @@ internal sealed class SnapshotReceiver
     /// <summary>The new store lies beside the old one until it is whole.</summary>
     private bool HasRoom(GroupId group, long bytes)
     {
-        if (_room.TakesRecords(bytes)) return true;
+        if (_room.TryFit(bytes)) return true;
         NodeLog.SnapshotRefused(_logger, group, $"the disk has no room for {(bytes >> 20) + 1} MiB beside its reserve");
         return false;
     }

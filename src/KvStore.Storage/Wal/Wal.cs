@@ -161,6 +161,9 @@ public sealed class Wal : IDisposable
         return _hasRoom ? UseQuiet(now) : RoomCheckDelay;
     }
 
+    /// <summary>Deletes the files that wait for reuse, but for one: something else needs the room.</summary>
+    public void GiveBackRoom() => _segments.GiveBack();
+
     /// <summary>What the next batches would wait for is done while there are none, a little at a time.</summary>
     private TimeSpan? UseQuiet(MonotonicTime now)
     {

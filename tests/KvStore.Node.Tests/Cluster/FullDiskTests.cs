@@ -87,6 +87,22 @@ public class FullDiskTests
     }
 
     [Fact]
+    public void The_log_gives_its_free_files_to_a_snapshot_that_needs_them()
+    {
+        using var cluster = VirtualCluster.Started(3);
+        var (group, value) = (cluster.RangeOf("apple").Group, new string('x', 50_000));
+        var elsewhere = new[] { "grape", "nut", "tomato" }.First(key => cluster.RangeOf(key).Group != group);
+        var follower = cluster.Nodes.First(node => node != cluster.WaitForLeaderOf(group));
+        for (var i = 0; i < 380; i++) cluster.Put(elsewhere, value);
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        follower.Kill();
+        for (var i = 0; i < 500; i++) cluster.PutUntilAcknowledged($"apple{i}", value);
+        follower.Disk.CapacityBytes = follower.Disk.UsedBytes + 21 * ReserveBytes;
+        follower.Start();
+        cluster.WaitUntilConverged(group);
+    }
+
+    [Fact]
     public void A_new_replica_waits_for_room()
     {
         using var cluster = VirtualCluster.Started(8, nodes: 4, options => options with { DataGroups = 1 });
