@@ -62,6 +62,19 @@ public sealed class ScanTests
         Assert.Equal(Keys, found);
     }
 
+    [Fact]
+    public async Task A_stale_scan_goes_on_at_a_replica_that_has_reached_its_revision()
+    {
+        await using var cluster = await FakeCluster.StartAsync();
+        await using var client = await FilledAsync(cluster);
+        var options = new KvScanOptions { PageSize = 1, Consistency = KvConsistency.Stale };
+        foreach (var further in cluster.Nodes)
+        {
+            foreach (var node in cluster.Nodes) node.IsBehind = node != further;
+            Assert.Equal(["a", "b"], await KeysAsync(client.ScanAsync(new KvRange("a", "c"), options)));
+        }
+    }
+
     [Theory]
     [InlineData("a", "b")]
     [InlineData("aÿ", "b")]

@@ -91,7 +91,9 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     cancellationToken.ThrowIfCancellationRequested();
                     failure = FailureReader.Read(e, connection.Address);
                     telemetry?.Failed(failure);
-                    if (!IsTransient(failure))
+                    // The page before came from a replica that is further than this one.
+                    var isBehind = failure.Code == ErrorCode.FutureRevision && !cursor.Resume.IsEmpty;
+                    if (!IsTransient(failure) && !isBehind)
                         throw FailureTranslation.ToException(failure, $"scan: {failure.Message}", KvOutcome.NotApplied);
                     if (failure.Range is { } moved) dispatcher.Topology.Learn(moved);
                     if (failure.Code == ErrorCode.NotLeader && Choice == ReplicaChoice.Leader)

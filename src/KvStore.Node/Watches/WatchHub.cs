@@ -74,9 +74,11 @@ internal sealed class WatchHub : NodeWorker
             _inbox.Post(new Work(WorkKind.Add, watcher, replica));
             return watch;
         }
-        catch
+        catch (Exception failure)
         {
             Interlocked.Decrement(ref _count);
+            // Since the barrier its store may have been replaced or removed.
+            if (Reads.ReadPath.Translate(replica, failure) is { } error) throw new NodeException(error);
             throw;
         }
     }

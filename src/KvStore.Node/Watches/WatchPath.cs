@@ -34,7 +34,9 @@ internal sealed class WatchPath(ReplicaSet replicas, ReadPath reads)
             throw Bad(
                 $"start, end: the interval crosses a border of range {owned.Descriptor.Id}; watch each range by "
                 + "itself");
-        return replicas.Watches.Open(query, sink, replicas.View.Find(known.Group)!, owned);
+        var replica = replicas.View.Find(known.Group) ?? throw new NodeException(
+            new NodeError(NodeErrorCode.Unavailable, $"the replica of group {known.Group} has just left this node"));
+        return replicas.Watches.Open(query, sink, replica, owned);
     }
 
     /// <summary>Asks for a bookmark that covers all that was acknowledged before the call.</summary>

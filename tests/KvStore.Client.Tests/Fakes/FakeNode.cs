@@ -31,6 +31,9 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
 
     public ulong Id => id;
 
+    /// <summary>It has not reached the revision at which a scan began.</summary>
+    public bool IsBehind { get; set; }
+
     /// <summary>Called after each batch was applied.</summary>
     public Action? OnBatch { get; set; }
 
@@ -126,6 +129,8 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
         if (Check(request.Route, request.Start.Span,
             write: request.Consistency is Consistency.Linearizable or Consistency.Quorum, 0) is { } error)
             throw Failed(error.Error);
+        if (!request.Resume.IsEmpty && IsBehind)
+            throw Failed(new Error { Code = ErrorCode.FutureRevision, Message = "not reached" });
         var found = cluster.State.Scan(request.Start.ToStringUtf8(), request.End.ToStringUtf8());
         if (request.Descending) found.Reverse();
         var skip = request.Resume.IsEmpty ? 0 : int.Parse(request.Resume.ToStringUtf8(), CultureInfo.InvariantCulture);

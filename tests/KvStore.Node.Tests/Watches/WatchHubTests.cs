@@ -18,6 +18,18 @@ public class WatchHubTests
     }
 
     [Fact]
+    public void A_watch_whose_store_was_closed_since_its_barrier_is_to_be_tried_again()
+    {
+        using var harness = new HubHarness();
+        var query = harness.Open("a").Watch!.Query;
+        var owned = harness.Replica.Machine!.Owned.Find(query.Route.Range)!;
+        harness.SwitchStore();
+        var refusal = Assert.Throws<NodeException>(
+            () => harness.Hub.Open(query, new TestWatch(query), harness.Replica, owned));
+        Assert.Equal(NodeErrorCode.Unavailable, refusal.Error.Code);
+    }
+
+    [Fact]
     public void A_revision_is_told_whole_and_only_when_it_is_published()
     {
         using var harness = new HubHarness();
