@@ -55,6 +55,7 @@ END
 tour() {
   local name=$1 endpoints=$2 pid; shift 2
   "$kvctl" put user/1 ada --endpoints "$endpoints" --timeout 60s >/dev/null
+  : >"$directory/out"
   "$@" "$endpoints" >"$directory/out" 2>&1 & pid=$!; pids+=($pid)
   until grep -q 'changes at revision' "$directory/out"; do
     kill -0 $pid 2>/dev/null || { echo "$name: ended by itself"; cat "$directory/out"; exit 1; }
