@@ -21,8 +21,8 @@ public static class ClusterVersions
     /// <summary>A running backup holds history, and entries name their second for it.</summary>
     public const uint HoldingHistory = 2;
 
-    /// <summary>The newest that this code knows.</summary>
-    public const uint Newest = ChangingMap;
+    /// <summary>The newest cluster version that this release supports.</summary>
+    public const uint Newest = 3;
 
     /// <summary>Why the map does not change at that version.</summary>
     internal static string TooOld(uint version) =>

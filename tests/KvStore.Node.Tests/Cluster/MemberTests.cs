@@ -52,7 +52,7 @@ public class MemberTests
             Refusal(cluster, new ChangeClusterMap { RemoveNode = 1 }));
         Assert.Equal("node 3 knows cluster version 1 only: it runs an earlier release", Refusal(cluster, raise));
         Assert.Equal(
-            "cluster version 99 is not known; the newest one is 2",
+            $"cluster version 99 is not known; the newest one is {ClusterVersions.Newest}",
             Refusal(cluster, new ChangeClusterMap { RaiseClusterVersion = 99 }));
 
         isOld = false;
@@ -356,7 +356,7 @@ public class MemberTests
             seed, nodes: 5, options =>
             options with { DataGroups = 1, CheckpointLogBytes = 4 << 10, FollowerLagBytesMax = 8 << 10,
                 ReplaceSilentAfter = replaceAfter ?? options.ReplaceSilentAfter });
-        Assert.Equal(ClusterVersions.ChangingMap, cluster.Map.ClusterVersion);
+        Assert.Equal(ClusterVersions.Newest, cluster.Map.ClusterVersion);
         return cluster;
     }
 

@@ -2,6 +2,7 @@ using Grpc.Core;
 using KvStore.Client;
 using KvStore.Node;
 using KvStore.Server.Configuration;
+using KvStore.StateMachine.Placement;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.EndToEnd;
@@ -128,7 +129,7 @@ public sealed class JoinTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("99.0.0", 2, "nodes of two major versions cannot be in one cluster")]
+    [InlineData("99.0.0", ClusterVersions.Newest, "nodes of two major versions cannot be in one cluster")]
     [InlineData("", 1, "the node's release knows 1 at most")]
     public async Task A_node_of_a_release_that_does_not_fit_is_refused(string release, uint version, string reason)
     {

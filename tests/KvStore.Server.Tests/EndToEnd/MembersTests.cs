@@ -1,5 +1,6 @@
 using System.Globalization;
 using KvStore.Client;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
@@ -12,7 +13,7 @@ public sealed class MembersTests
         await using var nodes = await SomeNodes.StartAsync(count: 2, replicas: 1);
         await using var client = await SingleNode.ConnectAsync(nodes.Endpoints);
         for (var i = 0; i < 30; i++) await client.PutAsync($"{(char)('a' + (i % 26))}{i}", $"{i}");
-        Assert.Equal(2, await client.Cluster.UpgradeAsync());
+        Assert.Equal((int)ClusterVersions.Newest, await client.Cluster.UpgradeAsync());
 
         await client.Cluster.DrainNodeAsync(2);
         await MapAsync(client, map => map.Groups.All(
