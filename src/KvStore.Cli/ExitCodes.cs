@@ -1,3 +1,4 @@
+using KvStore.Backup;
 using KvStore.Client;
 
 namespace KvStore.Cli;
@@ -22,6 +23,10 @@ internal static class ExitCodes
     public static ExitCode Of(Exception error) => error switch
     {
         CommandException e => e.Code,
+        KvBackupException { InnerException: KvException cause } => Of(cause),
+        KvBackupException { Error: KvBackupError.InvalidArgument } => ExitCode.Usage,
+        KvBackupException { Error: KvBackupError.NotFound } => ExitCode.NotFound,
+        KvBackupException { Error: KvBackupError.PermissionDenied } => ExitCode.Permission,
         KvInvalidArgumentException or KvNotColocatedException => ExitCode.Usage,
         KvNotFoundException or KvLockNotFoundException or KvLeaseNotFoundException => ExitCode.NotFound,
         KvUnavailableException or KvResourceExhaustedException => ExitCode.Unavailable,

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using KvStore.Backup;
 using KvStore.Cli.Commands;
 using KvStore.Cli.Streams;
 using KvStore.Client;
@@ -102,7 +103,8 @@ internal static class Kvctl
         {
             return (int)ExitCode.Ok;
         }
-        catch (Exception e) when (e is KvException or CommandException or IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is KvException or KvBackupException or CommandException or IOException
+            or UnauthorizedAccessException)
         {
             console.Error.WriteLine($"kvctl: {e.Message}");
             return (int)ExitCodes.Of(e);

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
-using KvStore.Cli.Backups;
-using KvStore.Cli.Backups.Storage;
+using KvStore.Backup.Encryption;
+using KvStore.Backup.Files;
+using KvStore.Backup.Storage;
 using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
@@ -54,17 +55,17 @@ public sealed class BackupTests(SingleNode node) : IClassFixture<SingleNode>, ID
     public async Task One_that_was_stopped_is_gone_on_with()
     {
         var folder = await CreateAsync(encrypted: true);
-        var whole = await folder.ReadManifestAsync(BackupKey.ReadFile(KeyFile), default);
+        var whole = await folder.ReadManifestAsync(BackupKeyFile.Read(KeyFile), default);
         var kept = whole.Files.Take(3).ToList();
         var ranges = whole.Ranges.Select((range, i) => i < 2 ? range : range with { Complete = false }).ToList();
-        var key = folder.Open(whole, BackupKey.ReadFile(KeyFile));
+        var key = folder.Open(whole, BackupKeyFile.Read(KeyFile));
         File.Delete(folder.PathOf("manifest.json"));
         await folder.WriteProgressAsync(whole with { Finished = null, Ranges = ranges, Files = kept }, key, default);
         Assert.Contains("unfinished", (await RunAsync("list", Backups)).Output, StringComparison.Ordinal);
 
         var (code, output, error) = await RunAsync("create", Backups, "--key-file", KeyFile);
         Assert.Equal((0, folder.Path + "\n", $"kvctl: going on with {folder.Path}\n"), (code, output, error));
-        var after = await folder.ReadManifestAsync(BackupKey.ReadFile(KeyFile), default);
+        var after = await folder.ReadManifestAsync(BackupKeyFile.Read(KeyFile), default);
         Assert.Equal(kept, after.Files.Take(3));
         Assert.Equal(whole.Keys, after.Keys);
         Assert.Equal(whole.Ranges.Select(range => range.Revision), after.Ranges.Select(range => range.Revision));

@@ -1,6 +1,7 @@
-using KvStore.Cli.Backups;
-using KvStore.Cli.Backups.Logs;
-using KvStore.Cli.Backups.Storage;
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Continuous;
+using KvStore.Backup.Files;
+using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Client.Users;
 using KvStore.Server.Configuration;
@@ -75,8 +76,9 @@ public sealed class RestoredUsersTests(SingleNode plain) : IClassFixture<SingleN
         var certificate = _authority.MakeClient("saver");
         await using var saver = Connect(certificate);
         using var storage = new DirectoryStorage(_backups);
-        var (cluster, options) = (new ConnectedCluster(saver), new RunOptions(null, null, default, default, null, 0));
-        var start = await LogStart.InAsync(storage, cluster, options, TimeProvider.System, Assert.Fail, default);
+        var (cluster, options) = (new ConnectedCluster(saver), new ContinuousBackupSettings(null, null, default,
+            default, null, 0));
+        var start = await OpenedLog.InAsync(storage, cluster, options, TimeProvider.System, Assert.Fail, default);
         var lease = await root.Leases.GrantUnattendedAsync(TimeSpan.FromHours(1));
         await root.PutAsync("app/1", "1", new KvWriteOptions { Lease = lease });
         var created = await RunAsync(_old, certificate, "backup", "create", _backups);

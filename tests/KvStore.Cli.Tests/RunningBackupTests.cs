@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
-using KvStore.Cli.Backups;
-using KvStore.Cli.Backups.Logs;
-using KvStore.Cli.Backups.Storage;
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Continuous;
+using KvStore.Backup.Encryption;
+using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Server.Tests.EndToEnd;
 
@@ -129,9 +130,10 @@ public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNo
     {
         using var storage = new DirectoryStorage(Backups);
         var cluster = new ConnectedCluster(client);
-        var options = new RunOptions(null, key is [_, var file] ? BackupKey.ReadFile(file) : null, default, default,
+        var options = new ContinuousBackupSettings(null, key is [_, var file] ? BackupKeyFile.Read(file) : null,
+            default, default,
             null, 0);
-        var start = await LogStart.InAsync(storage, cluster, options, TimeProvider.System, Assert.Fail, default);
+        var start = await OpenedLog.InAsync(storage, cluster, options, TimeProvider.System, Assert.Fail, default);
         Assert.Equal(0, (await RunAsync(["backup", "create", Backups, .. key])).ExitCode);
         await write();
         var log = new LogWriter(cluster, start, null, TimeProvider.System, Assert.Fail);

@@ -1,8 +1,10 @@
 using System.CommandLine;
 using System.Text;
-using KvStore.Cli.Backups;
-using KvStore.Cli.Backups.Logs;
-using KvStore.Cli.Backups.Storage;
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Files;
+using KvStore.Backup.Full;
+using KvStore.Backup.Storage;
 using KvStore.Cli.Output;
 
 namespace KvStore.Cli.Commands;
@@ -39,7 +41,7 @@ internal static class BackupCommand
     };
 
     internal static byte[]? ReadKey(ParseResult parsed, Option<string?> keyFile) =>
-        parsed.GetValue(keyFile) is { } path ? BackupKey.ReadFile(path) : null;
+        parsed.GetValue(keyFile) is { } path ? BackupKeyFile.Read(path) : null;
 
     internal static Option<string?> Keyspaces() => new("--keyspaces")
     {
@@ -127,7 +129,7 @@ internal static class BackupCommand
         command.Add(keyFile);
         return builder.Runs(command, async (parsed, context, token) =>
         {
-            using var storage = BackupStorage.At(parsed.GetValue(directory)!, context.Console);
+            using var storage = BackupStorage.At(parsed.GetValue(directory)!, context.Console.Environment);
             return await run(storage, ReadKey(parsed, keyFile), context, token).ConfigureAwait(false);
         });
     }
@@ -136,11 +138,11 @@ internal static class BackupCommand
         CancellationToken cancellationToken)
     {
         Waiting.Silenced = true;
-        using var storage = BackupStorage.At(options.Directory, context.Console);
+        using var storage = BackupStorage.At(options.Directory, context.Console.Environment);
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         await using var start =
-            await BackupStart.InAsync(storage, map, options.Keyspaces, options.Key, DateTimeOffset.UtcNow,
+            await PendingBackup.InAsync(storage, map, options.Keyspaces, options.Key, DateTimeOffset.UtcNow,
                 notBefore: default, cancellationToken).ConfigureAwait(false);
         var folder = start.Folder;
         if (start.Manifest.Files.Count > 0) context.Console.Error.WriteLine($"kvctl: going on with {folder.Path}");
@@ -148,7 +150,7 @@ internal static class BackupCommand
         try
         {
             done =
-                await new BackupCreation(new ConnectedCluster(client), folder, start.Manifest, start.Key,
+                await new FullBackupWriter(new ConnectedCluster(client), folder, start.Manifest, start.Key,
                     TimeProvider.System).RunAsync(options.BytesPerSecondMax, Teller(context), cancellationToken)
                     .ConfigureAwait(false);
             context.Print(Describe(folder, done));
@@ -165,7 +167,7 @@ internal static class BackupCommand
     internal static async Task<ExitCode> ListAsync(string place, CommandContext context,
         CancellationToken cancellationToken)
     {
-        using var storage = BackupStorage.At(place, context.Console);
+        using var storage = BackupStorage.At(place, context.Console.Environment);
         var rows = new List<object?[]>();
         foreach (var folder in await BackupFolder.InAsync(storage, cancellationToken).ConfigureAwait(false))
             rows.Add(Row(folder, (await folder.ReadProgressAsync(cancellationToken).ConfigureAwait(false))?.Manifest
@@ -181,9 +183,9 @@ internal static class BackupCommand
         if (keep < 1) throw new CommandException(ExitCode.Usage, "--keep must be at least 1");
         if (keep is null && keepFor is null)
             throw new CommandException(ExitCode.Usage, "say what stays: --keep, --keep-for, or both");
-        using var storage = BackupStorage.At(place, context.Console);
+        using var storage = BackupStorage.At(place, context.Console.Environment);
         var removed =
-            await new Pruning(storage, DateTimeOffset.UtcNow, Teller(context))
+            await new Pruner(storage, DateTimeOffset.UtcNow, Teller(context))
                 .RunAsync(keep ?? 1, keepFor ?? TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
         context.Print(
             new CommandResult
@@ -199,12 +201,13 @@ internal static class BackupCommand
     {
         var folder = await BackupFolder.FindAsync(storage, cancellationToken).ConfigureAwait(false);
         var manifest = await folder.ReadManifestAsync(key, cancellationToken).ConfigureAwait(false);
-        if (await CoveredSpan.InAsync(storage, cancellationToken).ConfigureAwait(false) is { Count: > 0 } spans)
+        if (await RecoveryWindow.InAsync(storage, cancellationToken).ConfigureAwait(false) is { Count: > 0 } spans)
         {
             context.Print(CommandResult.List(["from", "until", "keyspaces", "name"],
-                CoveredSpan.Longest(spans).Select(span => new object?[]
+                RecoveryWindow.Longest(spans).Select(span => new object?[]
             {
-                Moments.Show(span.From), Moments.Show(span.Until), string.Join(',', span.Full.Keyspaces),
+                RecoveryPoints.Format(span.From), RecoveryPoints.Format(span.Until), string.Join(',',
+                    span.Full.Keyspaces),
                 span.Last.Name,
             })));
             return ExitCode.Ok;
@@ -212,7 +215,7 @@ internal static class BackupCommand
         context.Print(CommandResult.List(["keyspace", "range", "at", "revision", "keys", "bytes"],
             manifest.Ranges.Select(range => new object?[]
         {
-            range.Keyspace, range.Range, Moments.Show(range.At), range.Revision, Sum(range, file => file.Keys),
+            range.Keyspace, range.Range, RecoveryPoints.Format(range.At), range.Revision, Sum(range, file => file.Keys),
             Sum(range, file => file.Bytes),
         })));
         return ExitCode.Ok;
@@ -224,7 +227,7 @@ internal static class BackupCommand
     private static async Task<ExitCode> VerifyAsync(IBackupStorage storage, byte[]? key, CommandContext context,
         CancellationToken cancellationToken)
     {
-        var (folder, manifest) = await Verification.RunAsync(storage, key, cancellationToken).ConfigureAwait(false);
+        var (folder, manifest) = await BackupVerifier.RunAsync(storage, key, cancellationToken).ConfigureAwait(false);
         context.Print(Describe(folder, manifest));
         return ExitCode.Ok;
     }
@@ -238,7 +241,7 @@ internal static class BackupCommand
     private static object?[] Row(BackupFolder folder, BackupManifest manifest) =>
     [
         folder.Name, manifest.Finished is null ? "unfinished" : manifest.Key is null ? "whole" : "whole, encrypted",
-        Moments.Show(manifest.Started), manifest.Finished is { } at ? Moments.Show(at) : "-", manifest.Keys,
+        RecoveryPoints.Format(manifest.Started), manifest.Finished is { } at ? RecoveryPoints.Format(at) : "-", manifest.Keys,
         manifest.Bytes, string.Join(',', manifest.Keyspaces),
     ];
 }

@@ -1,8 +1,9 @@
 using System.CommandLine;
 using System.Text;
-using KvStore.Cli.Backups;
-using KvStore.Cli.Backups.Logs;
-using KvStore.Cli.Backups.Storage;
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Continuous;
+using KvStore.Backup.Storage;
 using KvStore.Cli.Output;
 
 namespace KvStore.Cli.Commands;
@@ -25,7 +26,8 @@ internal static class BackupRunCommand
         command.Add(directory);
         foreach (var option in (Option[])[every, fullEvery, keepFor, keyspaces, rate, keyFile]) command.Add(option);
         return builder.Runs(command, (parsed, context, token) => RunAsync(parsed.GetValue(directory)!,
-            new RunOptions(BackupCommand.ReadKeyspaces(parsed, keyspaces), BackupCommand.ReadKey(parsed, keyFile),
+            new ContinuousBackupSettings(BackupCommand.ReadKeyspaces(parsed, keyspaces), BackupCommand.ReadKey(parsed,
+                keyFile),
                 Durations.Parse(parsed.GetValue(every) ?? "5s", every.Name, TimeSpan.FromHours(1)),
                 BackupCommand.ReadAge(parsed, fullEvery) ?? TimeSpan.FromDays(1),
                 BackupCommand.ReadAge(parsed, keepFor), BackupCommand.ReadRate(parsed, rate)), context, token));
@@ -54,14 +56,15 @@ internal static class BackupRunCommand
     private static Option<string?> Time(string name, string description) =>
         new(name) { Description = description, HelpName = "TIME" };
 
-    private static async Task<ExitCode> RunAsync(string place, RunOptions options, CommandContext context,
+    private static async Task<ExitCode> RunAsync(string place, ContinuousBackupSettings options, CommandContext context,
         CancellationToken cancellationToken)
     {
         Waiting.Silenced = true;
         var tell = BackupCommand.Teller(context);
-        using var storage = BackupStorage.At(place, context.Console);
+        using var storage = BackupStorage.At(place, context.Console.Environment);
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        await using var run = new BackupRun(new ConnectedCluster(client), storage, options, TimeProvider.System, tell);
+        await using var run = new ContinuousBackup(new ConnectedCluster(client), storage, options, TimeProvider.System,
+            tell);
         try
         {
             await run.RunAsync(from => context.Print(Covered(from)), cancellationToken).ConfigureAwait(false);
@@ -75,8 +78,8 @@ internal static class BackupRunCommand
 
     private static CommandResult Covered(long from) => new()
     {
-        Columns = ["from"], Rows = [[Moments.Show(from)]], IsList = false,
-        Text = Encoding.UTF8.GetBytes(Moments.Show(from) + "\n"),
+        Columns = ["from"], Rows = [[RecoveryPoints.Format(from)]], IsList = false,
+        Text = Encoding.UTF8.GetBytes(RecoveryPoints.Format(from) + "\n"),
     };
 
     private static async Task<ExitCode> StopAsync(string? place, string? name, CommandContext context,
@@ -85,11 +88,11 @@ internal static class BackupRunCommand
         if (place is null == name is null) throw new CommandException(ExitCode.Usage, "give either DIR or --name");
         if (name is null)
         {
-            using var storage = BackupStorage.At(place!, context.Console);
-            name = await LogStart.NameAsync(storage, cancellationToken).ConfigureAwait(false);
+            using var storage = BackupStorage.At(place!, context.Console.Environment);
+            name = await OpenedLog.NameAsync(storage, cancellationToken).ConfigureAwait(false);
         }
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        BackupVersion.Require(await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false), "backups run");
+        RequiredClusterVersion.Require(await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false), "backups run");
         return await client.Cluster.History.ReleaseAsync(name, cancellationToken).ConfigureAwait(false)
             ? ExitCode.Ok
             : throw new CommandException(ExitCode.NotFound, $"the cluster keeps nothing for a backup '{name}'");

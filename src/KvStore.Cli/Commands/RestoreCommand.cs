@@ -1,7 +1,8 @@
 using System.CommandLine;
 using System.Text;
-using KvStore.Cli.Backups;
-using KvStore.Cli.Backups.Storage;
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Restores;
+using KvStore.Backup.Storage;
 using KvStore.Cli.Output;
 using KvStore.Client;
 
@@ -64,8 +65,8 @@ internal static class RestoreCommand
                     new RestoreTarget(context.Keyspace, context.Keys.Read(beginning),
                         parsed.GetValue(into) ?? context.Keyspace,
                         context.Keys.Read(parsed.GetValue(instead) ?? beginning));
-            long? moment = parsed.GetValue(at) is { } text ? Moments.Parse(text, at.Name) : null;
-            using var storage = BackupStorage.At(parsed.GetValue(directory)!, context.Console);
+            long? moment = parsed.GetValue(at) is { } text ? RecoveryPointArgument.Parse(text, at.Name) : null;
+            using var storage = BackupStorage.At(parsed.GetValue(directory)!, context.Console.Environment);
             Waiting.Silenced = true;
             var source = await RestoreSource.FindAsync(storage, moment, BackupCommand.ReadKey(parsed, keyFile), token)
                 .ConfigureAwait(false);
@@ -99,7 +100,7 @@ internal static class RestoreCommand
         await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Session)
             .ConfigureAwait(false);
         var restored = users == Users.Only ? 0
-            : await new Restoration(new ConnectedCluster(client), target, TimeProvider.System)
+            : await new Restorer(new ConnectedCluster(client), target, TimeProvider.System)
                 .RunAsync(source, BackupCommand.Teller(context), cancellationToken).ConfigureAwait(false);
         if (users != Users.Without)
             await RestoreUsersAsync(source, client, users, cancellationToken).ConfigureAwait(false);

@@ -10,7 +10,6 @@ internal static class DescriptorCalls
     /// <summary>The reader of a pipe or socket has gone; told without being asked for.</summary>
     public const short ReaderGone = 0x8 | 0x10;
     public const short Writable = 0x4;
-    public const int ReadOnly = 0;
     private const int GetFlags = 1, CloseOnExec = 1;
 
     [StructLayout(LayoutKind.Sequential)]
@@ -23,16 +22,6 @@ internal static class DescriptorCalls
 
     [DllImport("libc", EntryPoint = "write", SetLastError = true)]
     public static extern nint Write(int descriptor, ref byte bytes, nint count);
-
-    /// <summary>A path in UTF-8.</summary>
-    [DllImport("libc", EntryPoint = "open", SetLastError = true)]
-    public static extern int Open([MarshalAs(UnmanagedType.LPUTF8Str)] string path, int flags);
-
-    [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    public static extern int Sync(int descriptor);
-
-    [DllImport("libc", EntryPoint = "close", SetLastError = true)]
-    public static extern int Close(int descriptor);
 
     [DllImport("libc", EntryPoint = "poll", SetLastError = true)]
     public static extern int Poll(ref Polled polled, nuint count, int milliseconds);

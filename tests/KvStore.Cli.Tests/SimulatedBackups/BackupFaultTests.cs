@@ -1,5 +1,6 @@
 using System.Globalization;
-using KvStore.Cli.Backups;
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Progress;
 using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
@@ -51,7 +52,7 @@ public sealed class BackupFaultTests
     public void No_end_is_foretold_while_nothing_is_done()
     {
         using var scene = new BackupScene(1);
-        var pace = new Pace(scene, bytesTotal: 100, bytesPerSecondMax: 0, Assert.Fail);
+        var pace = new ProgressMeter(scene, bytesTotal: 100, bytesPerSecondMax: 0, Assert.Fail);
         scene.Pass(6);
         Done(pace.DoneAsync(0, default));
     }
@@ -110,7 +111,7 @@ public sealed class BackupFaultTests
             scene.Save(4);
             var gap = scene.Told.Find(line => line.Contains("gap", StringComparison.Ordinal));
             Assert.True(gap is null, $"step {step}: {gap}");
-            Done(Verification.RunAsync(scene.Storage, null, default));
+            Done(BackupVerifier.RunAsync(scene.Storage, null, default));
             var covered = Assert.Single(scene.Covered);
             scene.Check(scene.Random.Between(covered.From, covered.Until + 1));
         }

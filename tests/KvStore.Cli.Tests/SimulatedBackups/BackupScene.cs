@@ -1,5 +1,6 @@
-using KvStore.Cli.Backups;
-using KvStore.Cli.Backups.Logs;
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Continuous;
+using KvStore.Backup.Restores;
 using KvStore.Client;
 using KvStore.Node.Calls;
 using KvStore.Raft;
@@ -14,7 +15,7 @@ namespace KvStore.Cli.Tests.SimulatedBackups;
 /// </summary>
 internal sealed class BackupScene : TimeProvider, IDisposable
 {
-    private BackupRun? _run;
+    private ContinuousBackup? _run;
 
     public BackupScene(ulong seed, int nodes = 1, BackupBug bug = BackupBug.None, long heldBytesMax = 1 << 30)
     {
@@ -34,12 +35,13 @@ internal sealed class BackupScene : TimeProvider, IDisposable
     public MemoryStorage Storage { get; }
     public AcknowledgedWrites Writes { get; }
     public List<string> Told { get; } = [];
-    public RunOptions Options { get; set; } = new(null, null, TimeSpan.FromSeconds(1), TimeSpan.FromDays(1), null, 0);
+    public ContinuousBackupSettings Options { get; set; } = new(null, null, TimeSpan.FromSeconds(1),
+        TimeSpan.FromDays(1), null, 0);
     public int Moves { get; private set; }
     public long Second => World.WallClock.ToUnixTimeSeconds();
 
     /// <summary>As `backup show` tells it.</summary>
-    public List<CoveredSpan> Covered => CoveredSpan.Longest(Done(CoveredSpan.InAsync(Storage, default)));
+    public List<RecoveryWindow> Covered => RecoveryWindow.Longest(Done(RecoveryWindow.InAsync(Storage, default)));
 
     public override DateTimeOffset GetUtcNow() => World.WallClock;
 
@@ -64,7 +66,7 @@ internal sealed class BackupScene : TimeProvider, IDisposable
     /// <summary>Lets `backup run` take steps, a second apart, unless it fails as <see cref="Life"/> says.</summary>
     public void Save(int steps)
     {
-        _run ??= new BackupRun(Cluster, Storage, Options, this, Told.Add);
+        _run ??= new ContinuousBackup(Cluster, Storage, Options, this, Told.Add);
         for (var i = 0; i < steps && !Life.HasFailed; i++)
         {
             World.RunFor(Options.Every);
@@ -111,7 +113,7 @@ internal sealed class BackupScene : TimeProvider, IDisposable
     public RestoreSource Source(long? at) => Done(RestoreSource.FindAsync(Storage, at, null, default));
 
     public Task<long> RestoreAsync(SimulatedCluster target, long? at) =>
-        new Restoration(target, RestoreTarget.WholeCluster, this).RunAsync(Source(at), static _ => { }, default);
+        new Restorer(target, RestoreTarget.WholeCluster, this).RunAsync(Source(at), static _ => { }, default);
 
     /// <summary>Restores a moment into a new cluster, and compares.</summary>
     public List<KvEntry> Check(long at)

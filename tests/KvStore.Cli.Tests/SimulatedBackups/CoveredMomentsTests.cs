@@ -1,5 +1,7 @@
-using KvStore.Cli.Backups;
-using KvStore.Cli.Backups.Logs;
+using KvStore.Backup;
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Continuous;
+using KvStore.Backup.Restores;
 using KvStore.Client;
 using KvStore.Node.Backups;
 using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
@@ -34,8 +36,9 @@ public sealed class CoveredMomentsTests
         var covered = scene.Covered.Single();
         foreach (var at in (long[])[covered.From - 1, covered.Until + 1])
             Assert.Equal(
-                $"memory does not cover {Moments.Show(at)}: it covers {Moments.Show(covered.From)} to "
-                + Moments.Show(covered.Until), Assert.Throws<CommandException>(() => scene.Source(at)).Message);
+                $"memory does not cover {RecoveryPoints.Format(at)}: it covers {RecoveryPoints.Format(covered.From)} to "
+                + RecoveryPoints.Format(covered.Until),
+                    Assert.Throws<KvBackupException>(() => scene.Source(at)).Message);
     }
 
     [Theory]
@@ -50,7 +53,7 @@ public sealed class CoveredMomentsTests
         var name = scene.Storage.Files.Keys.Single(file => Path.GetFileName(file) == lost);
         scene.Storage.Files.Remove(name);
         Assert.Equal(until, scene.Covered.Single().Until);
-        Assert.Equal($"memory/{name} is missing", Assert.Throws<CommandException>(() => scene.Source(null)).Message);
+        Assert.Equal($"memory/{name} is missing", Assert.Throws<KvBackupException>(() => scene.Source(null)).Message);
         scene.EndKvctl();
         scene.Save(4);
         scene.Check(scene.Covered[1].From);
@@ -87,7 +90,7 @@ public sealed class CoveredMomentsTests
         scene.Save(4);
         Assert.Contains("a new log begins after a gap: history is gone", scene.Told.Single(), StringComparison.Ordinal);
         Assert.All(Holds(scene), hold => Assert.True(!hold.IsLost && (long)hold.SavedSecond > inGap));
-        Assert.Throws<CommandException>(() => scene.Source(inGap));
+        Assert.Throws<KvBackupException>(() => scene.Source(inGap));
         scene.Check(scene.Covered[0].Until);
         scene.Check(scene.Covered[1].From);
     }
@@ -131,7 +134,7 @@ public sealed class CoveredMomentsTests
     {
         using var scene = new BackupScene(1);
         scene.Save(3);
-        Assert.True(Done(scene.Cluster.ReleaseAsync(Done(LogStart.NameAsync(scene.Storage, default)), default)));
+        Assert.True(Done(scene.Cluster.ReleaseAsync(Done(OpenedLog.NameAsync(scene.Storage, default)), default)));
         Assert.Throws<KvNotFoundException>(() => scene.Save(1));
         Assert.Empty(Holds(scene));
     }
@@ -145,7 +148,7 @@ public sealed class CoveredMomentsTests
         for (var i = 0; i < 10; i++)
         {
             scene.Save(1);
-            Done(new Pruning(scene.Storage, scene.GetUtcNow(), scene.Told.Add).RunAsync(1, TimeSpan.Zero, default));
+            Done(new Pruner(scene.Storage, scene.GetUtcNow(), scene.Told.Add).RunAsync(1, TimeSpan.Zero, default));
             Assert.InRange(scene.Covered.Single().From, scene.Second - 16, scene.Second - 10);
             scene.Check(scene.Covered.Single().From);
         }
@@ -160,7 +163,7 @@ public sealed class CoveredMomentsTests
         var old = scene.Covered.Single();
         Done(scene.Cluster.ReleaseAsync(old.Last.Name, default));
         scene.Save(4);
-        var pruning = new Pruning(scene.Storage, scene.GetUtcNow().AddDays(2), scene.Told.Add);
+        var pruning = new Pruner(scene.Storage, scene.GetUtcNow().AddDays(2), scene.Told.Add);
         Assert.Empty(Done(pruning.RunAsync(1, TimeSpan.FromDays(3), default)));
         Assert.Equal([old.Folder.Name, old.Log.Name], Done(pruning.RunAsync(1, TimeSpan.Zero, default)));
         scene.Check(scene.Covered.Single().From);
@@ -212,7 +215,7 @@ public sealed class CoveredMomentsTests
         scene.Save(1);
         using var world = scene.NewCluster();
         var target = new SimulatedCluster(world, scene.Life);
-        Done(new RestorePlace(target, RestoreTarget.WholeCluster, scene).BeginAsync(before, scene.Told.Add, default));
+        Done(new RestoreMarker(target, RestoreTarget.WholeCluster, scene).BeginAsync(before, scene.Told.Add, default));
         Assert.NotEqual(0, Done(scene.RestoreAsync(target, null)));
         Assert.Null(Done(target.GetAsync("default", "later", default)));
     }

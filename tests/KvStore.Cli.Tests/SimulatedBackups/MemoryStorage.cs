@@ -1,4 +1,4 @@
-using KvStore.Cli.Backups.Storage;
+using KvStore.Backup.Storage;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 

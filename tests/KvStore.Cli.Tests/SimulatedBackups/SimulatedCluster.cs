@@ -1,5 +1,7 @@
 using Google.Protobuf;
-using KvStore.Cli.Backups;
+using KvNode = KvStore.Node.KvNode;
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Files;
 using KvStore.Client;
 using KvStore.Client.History;
 using KvStore.Node;
@@ -12,7 +14,6 @@ using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
-using KvNode = KvStore.Node.KvNode;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 

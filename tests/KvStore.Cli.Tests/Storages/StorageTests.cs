@@ -1,4 +1,5 @@
-using KvStore.Cli.Backups.Storage;
+using KvStore.Backup;
+using KvStore.Backup.Storage;
 using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Cli.Tests.Storages;
@@ -74,7 +75,7 @@ public sealed class StorageTests : IAsyncLifetime
         _time.AdvanceTo(S3Claim.RenewedEvery);
         await _time.UntilTimerIsSetAsync(2 * S3Claim.RenewedEvery);
         _otherTime.AdvanceTo(S3Claim.RenewedEvery);
-        var error = await Assert.ThrowsAsync<CommandException>(() => asked);
+        var error = await Assert.ThrowsAsync<KvBackupException>(() => asked);
         Assert.Equal("another kvctl is at s3://bucket/in/a", error.Message);
     }
 
@@ -91,7 +92,7 @@ public sealed class StorageTests : IAsyncLifetime
         }
         await using var held = await asked;
         _time.AdvanceTo(S3Claim.DeadAfter);
-        await Assert.ThrowsAsync<CommandException>(() => holder.ReplaceAsync("a/file", One, default));
+        await Assert.ThrowsAsync<KvBackupException>(() => holder.ReplaceAsync("a/file", One, default));
         await lost.DisposeAsync();
         Assert.Equal(["lock"], (await other.ListAsync("a", default))!.Files.Select(file => file.Name));
     }
@@ -107,7 +108,7 @@ public sealed class StorageTests : IAsyncLifetime
     [InlineData("s3://bucket", "AWS_REGION=eu-west-1", "needs AWS_ACCESS_KEY_ID")]
     public void A_setting_that_is_missing_is_named_and_not_searched_for(string place, string variable, string why)
     {
-        var error = Assert.Throws<CommandException>(
+        var error = Assert.Throws<KvBackupException>(
             () => S3Settings.Read(place, name => variable.Split('=') is [var set, var to] && set == name ? to : null));
         Assert.Contains(why, error.Message, StringComparison.Ordinal);
         Assert.Equal("true", Environment.GetEnvironmentVariable("AWS_EC2_METADATA_DISABLED"));

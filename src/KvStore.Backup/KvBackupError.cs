@@ -1,0 +1,23 @@
+namespace KvStore.Backup;
+
+/// <summary>Identifies the cause of a <see cref="KvBackupException"/>.</summary>
+public enum KvBackupError
+{
+    /// <summary>The operation was refused or failed for a reason that only the message describes.</summary>
+    Failed,
+
+    /// <summary>A location, an option or the encryption key is missing or wrong.</summary>
+    InvalidArgument,
+
+    /// <summary>The location, backup, keyspace or recovery point does not exist.</summary>
+    NotFound,
+
+    /// <summary>The object store rejected the credentials.</summary>
+    PermissionDenied,
+
+    /// <summary>A backup file is missing or does not contain what was written.</summary>
+    Corrupt,
+
+    /// <summary>The backup was written by a newer release, in a format that this release cannot read.</summary>
+    UnsupportedFormat,
+}

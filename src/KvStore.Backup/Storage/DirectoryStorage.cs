@@ -1,0 +1,107 @@
+namespace KvStore.Backup.Storage;
+
+/// <summary>Backups in a directory. A file gets its name when all its bytes are on the disk.</summary>
+internal sealed class DirectoryStorage(string directory) : IBackupStorage
+{
+    /// <summary>Ends the name of a file that is being written, or was when its writer died.</summary>
+    private const string Unfinished = ".new";
+
+    private readonly string _root = Path.TrimEndingDirectorySeparator(directory);
+
+    public string PathOf(string name) => Path.Combine(_root, name);
+
+    public Task CreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
+        Task.Run(() => Write(PathOf(name), content.Span, overwrite: false), cancellationToken);
+
+    public Task ReplaceAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
+        Task.Run(() => Write(PathOf(name), content.Span, overwrite: true), cancellationToken);
+
+    public async Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await File.ReadAllBytesAsync(PathOf(name), cancellationToken).ConfigureAwait(false);
+        }
+        catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return null;
+        }
+    }
+
+    public Task<StoredFile?> FindAsync(string name, CancellationToken cancellationToken) =>
+        Task.FromResult(Describe(PathOf(name)));
+
+    public Task<FolderListing?> ListAsync(string folder, CancellationToken cancellationToken)
+    {
+        var path = PathOf(folder);
+        if (!Directory.Exists(path)) return Task.FromResult<FolderListing?>(null);
+        var folders = Directory.GetDirectories(path).Order(StringComparer.Ordinal);
+        var files = Directory.GetFiles(path).Where(file => !IsUnfinished(file)).Order(StringComparer.Ordinal);
+        return Task.FromResult<FolderListing?>(
+            new([.. folders.Select(found => Path.GetFileName(found))],
+                [.. files.Select(Describe).OfType<StoredFile>()]));
+    }
+
+    public Task DeleteAsync(string name, CancellationToken cancellationToken)
+    {
+        if (!File.Exists(PathOf(name))) return Task.CompletedTask;
+        File.Delete(PathOf(name));
+        var folder = Path.GetDirectoryName(name)!;
+        while (folder != "" && Directory.EnumerateFileSystemEntries(PathOf(folder)).All(IsUnfinished))
+        {
+            foreach (var left in Directory.GetFiles(PathOf(folder)).Where(IsUnfinished)) File.Delete(left);
+            Directory.Delete(PathOf(folder));
+            folder = Path.GetDirectoryName(folder)!;
+        }
+        DurableFiles.SyncFolder(PathOf(folder));
+        return Task.CompletedTask;
+    }
+
+    public Task<IAsyncDisposable> ClaimAsync(string folder, CancellationToken cancellationToken)
+    {
+        DurableFiles.CreateFolder(PathOf(folder));
+        var path = Path.Combine(PathOf(folder), "lock");
+        try
+        {
+            return Task.FromResult<IAsyncDisposable>(
+                new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 1,
+                    FileOptions.DeleteOnClose));
+        }
+        catch (IOException) when (File.Exists(path))
+        {
+            throw new KvBackupException(KvBackupError.Failed, $"another kvctl is at {PathOf(folder)}");
+        }
+    }
+
+    public void Dispose()
+    {
+    }
+
+    private static bool IsUnfinished(string path) => path.EndsWith(Unfinished, StringComparison.Ordinal);
+
+    private static StoredFile? Describe(string path) =>
+        new FileInfo(path) is { Exists: true } file ? new(file.Name, file.Length, file.LastWriteTimeUtc) : null;
+
+    private static void Write(string path, ReadOnlySpan<byte> content, bool overwrite)
+    {
+        var folder = Path.GetDirectoryName(path)!;
+        DurableFiles.CreateFolder(folder);
+        using var file =
+            new FileStream(path + Unfinished, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0);
+        try
+        {
+            file.Write(content);
+            DurableFiles.Sync(file);
+            // Its lock would keep readers out.
+            file.Close();
+            File.Move(file.Name, path, overwrite);
+        }
+        catch (IOException)
+        {
+            // A full disk gets its room back.
+            File.Delete(file.Name);
+            throw;
+        }
+        DurableFiles.SyncFolder(folder);
+    }
+}

@@ -1,0 +1,18 @@
+namespace KvStore.Cli;
+
+/// <summary>Reads the file that <c>--key-file</c> names.</summary>
+internal static class BackupKeyFile
+{
+    private const int Bytes = 32;
+
+    /// <summary>The key that a user keeps in a file: 32 bytes in base64.</summary>
+    /// <exception cref="CommandException">The file holds none.</exception>
+    public static byte[] Read(string path)
+    {
+        var text = File.ReadAllText(path).Trim();
+        var key = new byte[Bytes];
+        if (Convert.TryFromBase64String(text, key, out var length) && length == Bytes) return key;
+        throw new CommandException(ExitCode.Usage,
+            $"{path} holds no key: 32 random bytes in base64, as openssl rand -base64 32 prints them");
+    }
+}
