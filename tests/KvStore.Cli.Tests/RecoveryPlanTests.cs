@@ -53,14 +53,14 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
-    public void The_plan_says_since_when_and_how_many_writes_may_be_lost()
+    public void The_plan_does_not_present_estimates_as_bounds()
     {
         var map = Map(new KvGroup(7, 0, 0, Replicas(1, 2, 3)), new KvGroup(8, 0, 0, Replicas(1, 2, 3)));
         var heard = Replica(7, 11) with { WholeAgo = TimeSpan.FromSeconds(30), WritesPerSecondMax = 5 };
         var table = RecoveryPlan.Of(map, Lost, [Node(1, heard, Replica(8, 11))])
             .Describe(DateTimeOffset.UnixEpoch.AddMinutes(1));
-        Assert.Equal(["1970-01-01 00:00:30Z, 150", "before the node's start, unknown"],
-            table.Rows.Select(row => string.Join(", ", row.TakeLast(2))));
+        Assert.Equal(["unknown, unknown, 1970-01-01 00:00:30Z, 150", "unknown, unknown, unknown, unknown"],
+            table.Rows.Select(row => string.Join(", ", row.TakeLast(4))));
     }
 
     private static KvClusterMap Map(params KvGroup[] groups) => new("", 1, 2,

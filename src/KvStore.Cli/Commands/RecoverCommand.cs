@@ -50,39 +50,68 @@ internal static class RecoverCommand
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var askedAt = TimeProvider.System.GetUtcNow();
         var survivors = await SurvivorsAsync(client, map, options.Lost, cancellationToken).ConfigureAwait(false);
         var plan = RecoveryPlan.Of(map, options.Lost, survivors);
         // No group is taken over before the meta group has marked the recovery.
         if (plan.Obstacle is not null
             && (!plan.TakeOvers.Any() || plan.Steps.Any(step => step is { Group: MetaGroup, IsStuck: true })))
             throw new CommandException(ExitCode.Error, $"{plan.Obstacle}. Nothing has changed");
-        if (!plan.TakeOvers.Any())
+        var error = context.Console.Error;
+        if (!plan.TakeOvers.Any() && !AreGivenUp(map, options.Lost))
             throw new CommandException(ExitCode.Error,
                 "every group has a quorum: kvctl node replace or kvctl node drain loses nothing. Nothing has changed");
-        context.Print(plan.Describe(TimeProvider.System.GetUtcNow()));
-        var error = context.Console.Error;
+        context.Print(plan.Describe(askedAt));
         Waiting.Silenced = true;
-        error.WriteLine("kvctl: writes that were acknowledged after whole_until may be lost: as many as lost_at_most, had "
-            + "the lost nodes gone on until now as in the group's busiest second");
+        if (!plan.TakeOvers.Any())
+        {
+            error.WriteLine("kvctl: the cluster has already been recovered without these nodes");
+            return ExitCode.Ok;
+        }
+        error.WriteLine("kvctl: acknowledged writes that reached only the lost nodes will be lost. The survivors "
+            + "cannot count them: the actual loss can be larger than the estimates");
         if (!options.Yes && !await context.Console.ConfirmsAsync("Go on without them?", cancellationToken)
             .ConfigureAwait(false))
         {
             error.WriteLine("kvctl: nothing has changed; --yes does it without a question");
             return ExitCode.Ok;
         }
-        var addresses = map.Nodes.ToDictionary(node => node.Id, node => node.ClientAddress);
         foreach (var step in plan.TakeOvers)
         {
-            // For a moment after its loss a leader is still believed in; of one that lives the node itself will tell.
-            await UntilAsync(client, addresses[step.Node], step.Group, replica => replica.Leader == 0, Patience,
-                cancellationToken).ConfigureAwait(false);
-            await client.Cluster.TakeOverAsync(addresses[step.Node], step.Group, options.Lost, cancellationToken)
-                .ConfigureAwait(false);
-            await UntilAsync(client, addresses[step.Node], step.Group, replica => replica.Leader != 0,
-                Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
+            var address = map.Nodes.Single(node => node.Id == step.Node).ClientAddress;
+            await TakeOverAsync(client, address, step.Group, options.Lost, cancellationToken).ConfigureAwait(false);
             error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} serves again"));
         }
         return plan.Obstacle is { } obstacle ? throw new CommandException(ExitCode.Error, obstacle) : ExitCode.Ok;
+    }
+
+    /// <summary>Whether an earlier run of this command has recorded all of these nodes as lost.</summary>
+    private static bool AreGivenUp(KvClusterMap map, IReadOnlyCollection<ulong> lost) =>
+        map.Nodes.Where(node => lost.Contains(node.Id)).All(node => node.State == KvNodeState.Lost);
+
+    private static async Task TakeOverAsync(KvClient client, string address, ulong group,
+        IReadOnlyCollection<ulong> lost, CancellationToken cancellationToken)
+    {
+        // A replica keeps following a lost leader until its election timeout expires.
+        await UntilAsync(client, address, group, replica => !lost.Contains(replica.Leader), Patience,
+            cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await client.Cluster.TakeOverAsync(address, group, lost, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvPreconditionFailedException)
+        {
+            // An interrupted run may have taken the group over before the cluster map showed its new members.
+            if (await UntilAsync(client, address, group, IsLedBySurvivor, Patience, cancellationToken)
+                    .ConfigureAwait(false)
+                && AreGivenUp(await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false), lost))
+                return;
+            throw;
+        }
+        await UntilAsync(client, address, group, IsLedBySurvivor, Timeout.InfiniteTimeSpan, cancellationToken)
+            .ConfigureAwait(false);
+
+        bool IsLedBySurvivor(KvReplicaStatus replica) => replica.Leader != 0 && !lost.Contains(replica.Leader);
     }
 
     /// <summary>All nodes but the lost ones have to answer, and those must not.</summary>
@@ -110,15 +139,17 @@ internal static class RecoverCommand
         return [.. states.Select(state => state.Status).OfType<KvNodeStatus>()];
     }
 
-    private static async Task UntilAsync(KvClient client, string address, ulong group,
+    /// <returns>False if the condition did not hold in time.</returns>
+    private static async Task<bool> UntilAsync(KvClient client, string address, ulong group,
         Func<KvReplicaStatus, bool> condition, TimeSpan patience, CancellationToken cancellationToken)
     {
         var began = TimeProvider.System.GetTimestamp();
         while (patience == Timeout.InfiniteTimeSpan || TimeProvider.System.GetElapsedTime(began) < patience)
         {
             var status = await client.Cluster.StatusAsync(address, cancellationToken).ConfigureAwait(false);
-            if (status.Replicas.Any(replica => replica.Group == group && condition(replica))) return;
+            if (status.Replicas.Any(replica => replica.Group == group && condition(replica))) return true;
             await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
         }
+        return false;
     }
 }

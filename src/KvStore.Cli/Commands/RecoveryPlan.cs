@@ -7,6 +7,8 @@ namespace KvStore.Cli.Commands;
 /// <summary>Which node goes on in each group that has lost its quorum. A pure function of what the nodes say.</summary>
 internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
 {
+    private const string Unknown = "unknown";
+
     /// <summary>What becomes of a group.</summary>
     /// <param name="Group">The group's id.</param>
     /// <param name="Node">Who takes it over; 0: nobody.</param>
@@ -26,19 +28,28 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
         : string.Join("; ", Steps.Where(step => step.IsStuck).Select(step => $"group {step.Group} {step.Does}"))
             + ": stop such a node once its other groups have copies elsewhere, and name it in --lost too";
 
-    /// <summary>No survivor knows what the others did after it last heard them: only how long that is ago.</summary>
-    public CommandResult Describe(DateTimeOffset now) => CommandResult.List(
-        ["group", "does", "keys", "committed", "log_end", "whole_until", "lost_at_most"],
+    /// <summary>
+    /// No survivor knows what the lost nodes acknowledged without it, so the loss of a recovered group has no bound.
+    /// The two estimates come from the last heartbeat that the survivor processed and the highest write rate it saw.
+    /// </summary>
+    /// <param name="askedAt">A time before the survivors were asked for their status.</param>
+    public CommandResult Describe(DateTimeOffset askedAt) => CommandResult.List(
+        [
+            "group", "does", "keys", "committed", "log_end", "whole_until", "lost_at_most", "whole_until_estimate",
+            "lost_estimate",
+        ],
         Steps.Select(step => (object?[])
         [
             step.Group, step.Does, step.Replica?.Keys, step.Replica?.CommitIndex, step.Replica?.LastIndex,
             .. step switch
             {
-                { Node: 0 } => (object[])["-", 0],
-                { Replica: { WholeAgo: { } ago } replica } =>
-                    [(now - ago).ToString("u", CultureInfo.InvariantCulture),
-                        (long)Math.Ceiling(ago.TotalSeconds * replica.WritesPerSecondMax)],
-                _ => ["before the node's start", "unknown"],
+                { Node: 0, IsStuck: false } => (object[])["-", 0, "-", 0],
+                { Node: not 0, Replica: { WholeAgo: { } ago } replica } =>
+                [
+                    Unknown, Unknown, (askedAt - ago).ToString("u", CultureInfo.InvariantCulture),
+                    (long)Math.Ceiling(ago.TotalSeconds * replica.WritesPerSecondMax),
+                ],
+                _ => [Unknown, Unknown, Unknown, Unknown],
             },
         ]));
 
