@@ -31,6 +31,9 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
     /// <summary>Whether somebody types what standard input gives.</summary>
     public Func<bool> IsTerminal { get; private init; } = static () => false;
 
+    /// <summary>Whether standard error is a terminal, on which a line can be redrawn.</summary>
+    public bool IsErrorTerminal { get; private init; }
+
     /// <summary>Asks a person; false where there is none.</summary>
     public async Task<bool> ConfirmsAsync(string question, CancellationToken cancellationToken)
     {
@@ -57,6 +60,7 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
         {
             Program = ProgramName.Find(System.Environment.GetEnvironmentVariable),
             IsTerminal = static () => !Console.IsInputRedirected,
+            IsErrorTerminal = !Console.IsErrorRedirected,
         };
 
     public void WriteLine(string line) => Write(line + "\n");
