@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using KvStore.Storage.FileSystem;
+using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Engine;
 
@@ -32,6 +33,17 @@ internal static class CurrentStore
         if (!fileSystem.DirectoryExists($"{directory}/{name}"))
             throw new StoreDamagedException($"{directory}/{name}", "is missing, though CURRENT names it");
         return name;
+    }
+
+    /// <summary>Verifies that CURRENT on disk selects the given store, and returns the size of its content.</summary>
+    /// <exception cref="CorruptFileException">CURRENT is corrupt, missing or names another store.</exception>
+    public static long Verify(IFileSystem fileSystem, string storeDirectory)
+    {
+        var name = storeDirectory[(storeDirectory.LastIndexOf('/') + 1)..];
+        var path = storeDirectory[..^name.Length] + FileName;
+        if (name == First && !fileSystem.FileExists(path)) return 0;
+        return Encoding.ASCII.GetString(SealedFile.Verify(fileSystem, path)) == name
+            ? name.Length : throw new CorruptFileException(path, $"the file does not name {name}");
     }
 
     public static void Write(IFileSystem fileSystem, string directory, string name)

@@ -1,5 +1,6 @@
 using FASTER.core;
 using KvStore.Storage.FileSystem;
+using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Engine;
 
@@ -74,6 +75,23 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
         using var file = fileSystem.Open(MetadataPath(log), FileOpen.ReadOnly);
         var bytes = new byte[file.Length];
         return file.ReadAt(bytes, 0) == bytes.Length ? Crc32C.Of(bytes) : 0;
+    }
+
+    /// <summary>Identifies the last checkpoint. Null while the next one is being committed.</summary>
+    public object? Version() => Volatile.Read(ref _commit) == Committing ? null : Current?.Log ?? Guid.Empty;
+
+    /// <summary>Verifies the files of the last checkpoint on disk, and returns their size.</summary>
+    /// <exception cref="CorruptFileException">A file is corrupt, or a newer checkpoint has replaced it.</exception>
+    public long Verify()
+    {
+        if (Current is not { } manifest) return 0;
+        var path = $"{directory}/{FasterManifest.FileName}";
+        if (!SealedFile.Verify(fileSystem, path).AsSpan().SequenceEqual(manifest.Encode()))
+            throw new CorruptFileException(path, "the file does not name the last checkpoint");
+        var metadata = UncachedReads.ReadAll(fileSystem, MetadataPath(manifest.Log));
+        if (Crc32C.Of(metadata) != manifest.MetadataChecksum)
+            throw new CorruptFileException(MetadataPath(manifest.Log), "the checksum does not match");
+        return metadata.Length + SealedFile.Verify(fileSystem, $"{directory}/{manifest.StateFile}").Length;
     }
 
     // Only what reads back lets the Raft log be cut.

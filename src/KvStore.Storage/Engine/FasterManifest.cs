@@ -19,6 +19,7 @@ internal sealed record FasterManifest(Guid Log, long HashBuckets, long Records, 
         ChecksumAt = RecordsAt + sizeof(long), ContentBytes = ChecksumAt + sizeof(uint);
     /// <summary>Of the first format, which did not begin with its number.</summary>
     private const int FirstFormatBytes = ContentBytes - 1;
+    private const long CountMax = 1L << 36;
 
     public string StateFile => StateFileOf(Log);
 
@@ -38,13 +39,21 @@ internal sealed record FasterManifest(Guid Log, long HashBuckets, long Records, 
         if (content[0] != Format)
             throw new StoreDamagedException(path,
                 $"has format {content[0]}, and this version reads format {Format} only");
-        return new FasterManifest(new Guid(content.AsSpan(TokenAt, BucketsAt - TokenAt), bigEndian: true),
+        var manifest = new FasterManifest(new Guid(content.AsSpan(TokenAt, BucketsAt - TokenAt), bigEndian: true),
             BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(BucketsAt)),
             BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(RecordsAt)),
             BinaryPrimitives.ReadUInt32LittleEndian(content.AsSpan(ChecksumAt)));
+        // The hash table is allocated by these two numbers.
+        return manifest is { HashBuckets: > 0 and <= CountMax, Records: >= 0 and <= CountMax }
+            && long.IsPow2(manifest.HashBuckets) ? manifest
+            : throw new StoreDamagedException(path,
+                $"has {manifest.HashBuckets} buckets for {manifest.Records} records");
     }
 
-    public void Write(IFileSystem fileSystem, string directory)
+    public void Write(IFileSystem fileSystem, string directory) =>
+        SealedFile.Write(fileSystem, directory, FileName, Encode());
+
+    public byte[] Encode()
     {
         Span<byte> content = stackalloc byte[ContentBytes];
         content[0] = Format;
@@ -52,6 +61,6 @@ internal sealed record FasterManifest(Guid Log, long HashBuckets, long Records, 
         BinaryPrimitives.WriteInt64LittleEndian(content[BucketsAt..], HashBuckets);
         BinaryPrimitives.WriteInt64LittleEndian(content[RecordsAt..], Records);
         BinaryPrimitives.WriteUInt32LittleEndian(content[ChecksumAt..], MetadataChecksum);
-        SealedFile.Write(fileSystem, directory, FileName, content);
+        return content.ToArray();
     }
 }

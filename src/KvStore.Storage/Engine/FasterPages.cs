@@ -6,7 +6,7 @@ namespace KvStore.Storage.Engine;
 
 /// <summary>
 /// What FASTER 2.6.5 keeps to itself about the memory of a log: the pages of its circular buffer, and the pool that
-/// takes the pages which the buffer does not need. Only <see cref="FasterLogMemory"/> uses it, before anything is
+/// takes the pages which the buffer does not need. Only <see cref="FasterLogMemory"/> changes them, before anything is
 /// appended. The package gets no further versions; a test fails if a name is no longer right.
 /// </summary>
 internal sealed class FasterPages
@@ -46,6 +46,13 @@ internal sealed class FasterPages
     /// </summary>
     public void KeepUnused(int count) =>
         SizeOf(Type.GetType(LogType)!.GetField("overflowPagePool", Hidden)!.GetValue(_log)!) = count;
+
+    /// <summary>The address up to which the log is durable. It may be read at any time, from any thread.</summary>
+    public static long FlushedAddressOf(FasterKV<RecordId, SpanByte> store) => Volatile.Read(
+        ref FlushedOf(typeof(FasterKV<RecordId, SpanByte>).GetField("hlog", Hidden)!.GetValue(store)!));
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "FlushedUntilAddress")]
+    private static extern ref long FlushedOf([UnsafeAccessorType(LogBaseType)] object log);
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "values")]
     private static extern ref byte[]?[] ArraysOf([UnsafeAccessorType(LogType)] object log);

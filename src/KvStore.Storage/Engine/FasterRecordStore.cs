@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using System.Numerics;
 using FASTER.core;
 using KvStore.Raft;
 using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
+using KvStore.Storage.Scrubbing;
 using Session = FASTER.core.ClientSession<KvStore.Storage.Engine.RecordId, FASTER.core.SpanByte, int, byte[]?, int,
     KvStore.Storage.Engine.FasterFunctions>;
 
@@ -21,12 +21,13 @@ internal sealed class FasterRecordStore : IRecordStore
     /// and writes fall to an eighth. A pass that the log outruns goes on without rest.
     /// </summary>
     internal const int ReclaimStretch = 512;
-    private const string LogName = "hlog.log", SegmentPrefix = LogName + ".";
     private readonly IFileSystem _fileSystem;
     private readonly string _directory;
     private readonly FasterOptions _options;
     private readonly StorePages _pages;
     private readonly FasterDevice _device;
+    private readonly FasterLogFiles _files;
+    private readonly List<(RecordId, byte[])> _skipped = [];
     private readonly FasterCheckpoints _checkpoints;
     private readonly FasterKV<RecordId, SpanByte> _store;
     private readonly FasterLogMemory _memory;
@@ -62,7 +63,8 @@ internal sealed class FasterRecordStore : IRecordStore
                 ?? throw new StoreDamagedException($"{directory}/{manifest.StateFile}", "is missing");
         // Recovery waits for pages that it writes.
         _pages = new StorePages(pages, FasterSizes.HeldPagesMax(options)) { IsHurrying = true };
-        _device = new FasterDevice(fileSystem, $"{directory}/{LogName}", _pages);
+        _device = new FasterDevice(fileSystem, $"{directory}/{FasterLogFiles.LogName}", _pages);
+        _files = new FasterLogFiles(fileSystem, directory, options);
         _checkpoints = new FasterCheckpoints(fileSystem, Path.GetFullPath(directory), manifest);
         _store = new FasterKV<RecordId, SpanByte>(FasterSizes.BucketsFor(options, manifest),
             new LogSettings
@@ -84,7 +86,7 @@ internal sealed class FasterRecordStore : IRecordStore
             if (manifest is not null) Recover(manifest);
             _memory = FasterLogMemory.Take(_store, options);
             _checkpoints.DeleteOutdated();
-            DeleteReclaimedSegments();
+            _files.DeleteBelow(_store.Log.BeginAddress);
             _writer = NewSession();
             _pages.IsHurrying = false;
         }
@@ -108,14 +110,45 @@ internal sealed class FasterRecordStore : IRecordStore
     /// <summary>Buckets of the hash table.</summary>
     internal long HashBuckets => _store.IndexSize;
 
+    /// <summary>The log is durable up to this address.</summary>
+    internal long FlushedAddress => FasterPages.FlushedAddressOf(_store);
+
+    internal bool IsDisposed => _disposed;
+
+    public IReadOnlyList<(RecordId Id, byte[] Record)> SkippedRecords => _skipped;
+
+    public IScrubTarget ScrubCheckpoint() => new CheckpointScrub(_checkpoints.Verify, _checkpoints.Version,
+        () => _disposed);
+
+    public IScrubTarget ScrubRecords(IsLive isNeeded) => new FasterLogScrub(this, _store.Log, _files, isNeeded);
+
+    /// <summary>The address of the copy that a read of the record returns. Null if there is none.</summary>
+    internal long? AddressOf(in RecordId id)
+    {
+        var session = TakeReader();
+        try
+        {
+            return TryRead(session, id, out _, out var address) ? address : null;
+        }
+        finally
+        {
+            _readers.Add(session);
+        }
+    }
+
     public void ScanRecovered(RecordScan onRecord)
     {
         // Up to the tail is safe only while nobody appends.
-        using var records = _store.Log.Scan(_store.Log.BeginAddress, _store.Log.TailAddress);
-        for (_recordCount = 0; records.GetNext(out _);
-             _recordCount++)
+        var (next, tail) = (_store.Log.BeginAddress, _store.Log.TailAddress);
+        using var records = _store.Log.Scan(next, tail);
+        for (_recordCount = 0; records.GetNext(out _); _recordCount++, next = records.NextAddress)
+        {
+            if (next < records.CurrentAddress) _files.CollectSkipped(next, records.CurrentAddress, _skipped);
             onRecord(in records.GetKey(), FasterFunctions.Bytes(ref records.GetValue()));
+        }
+
         RequireRead();
+        _files.CollectSkipped(next, tail, _skipped);
     }
 
     public unsafe void Append(in RecordId id, ReadOnlySpan<byte> record)
@@ -188,10 +221,10 @@ internal sealed class FasterRecordStore : IRecordStore
         var session = TakeReader();
         try
         {
-            if (BeginReads(session, ids, records))
+            if (FasterLookups.BeginReads(session, ids, records))
             {
                 session.CompletePendingWithOutputs(out var outputs, wait: true);
-                Take(outputs, records);
+                FasterLookups.Take(outputs, records);
             }
 
             ReadMissing(session, ids, records);
@@ -208,7 +241,7 @@ internal sealed class FasterRecordStore : IRecordStore
         var isPending = false;
         try
         {
-            isPending = BeginReads(session, ids.Span, records.Span);
+            isPending = FasterLookups.BeginReads(session, ids.Span, records.Span);
             if (isPending) return ReadManyFromDiskAsync(session, ids, records);
             ReadMissing(session, ids.Span, records.Span);
             return default;
@@ -224,36 +257,14 @@ internal sealed class FasterRecordStore : IRecordStore
     {
         try
         {
-            Take(await session.CompletePendingWithOutputsAsync().ConfigureAwait(false), records.Span);
+            var outputs = await session.CompletePendingWithOutputsAsync().ConfigureAwait(false);
+            FasterLookups.Take(outputs, records.Span);
             ReadMissing(session, ids.Span, records.Span);
         }
         finally
         {
             _readers.Add(session);
         }
-    }
-
-    /// <returns>Whether the disk has to be waited for.</returns>
-    private static bool BeginReads(Session session, ReadOnlySpan<RecordId> ids, Span<byte[]?> records)
-    {
-        var pending = false;
-        var input = 0;
-        for (var i = 0; i < ids.Length; i++)
-        {
-            var key = ids[i];
-            records[i] = null;
-            pending |= session.Read(ref key, ref input, ref records[i], userContext: i).IsPending;
-        }
-
-        return pending;
-    }
-
-    private static void Take(CompletedOutputIterator<RecordId, SpanByte, int, byte[]?, int> outputs,
-        Span<byte[]?> records)
-    {
-        while (outputs.Next())
-            if (outputs.Current.Status.Found) records[outputs.Current.Context] = outputs.Current.Output;
-        outputs.Dispose();
     }
 
     /// <summary>What reclaim moved while the read was under way is found by asking again (rule 3).</summary>
@@ -400,22 +411,6 @@ internal sealed class FasterRecordStore : IRecordStore
         }
     }
 
-    /// <summary>
-    /// FASTER deletes them when the begin address moves; a crash between that and the deletion leaves them for ever.
-    /// </summary>
-    private void DeleteReclaimedSegments()
-    {
-        foreach (var name in _fileSystem.List(_directory))
-        {
-            if (!name.StartsWith(SegmentPrefix, StringComparison.Ordinal)
-                || !long.TryParse(name.AsSpan(SegmentPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture,
-                    out var number))
-                continue;
-            if ((number + 1) * _options.SegmentBytes <= _store.Log.BeginAddress)
-                _fileSystem.DeleteFile($"{_directory}/{name}");
-        }
-    }
-
     private async Task FinishCheckpointAsync(Action<Exception?> completed)
     {
         Exception? failure = null;
@@ -441,29 +436,16 @@ internal sealed class FasterRecordStore : IRecordStore
         completed(failure);
     }
 
-    private bool TryRead(Session session, in RecordId id, out byte[] record)
+    private bool TryRead(Session session, in RecordId id, out byte[] record) => TryRead(session, id, out record, out _);
+
+    private bool TryRead(Session session, in RecordId id, out byte[] record, out long address)
     {
         while (true)
         {
             var begin = _store.Log.BeginAddress;
-            var key = id;
-            var input = 0;
-            byte[]? output = null;
-            var status = session.Read(ref key, ref input, ref output);
-            if (status.IsPending)
-            {
-                session.CompletePendingWithOutputs(out var outputs, wait: true);
-                while (outputs.Next())
-                {
-                    status = outputs.Current.Status;
-                    output = outputs.Current.Output;
-                }
-
-                outputs.Dispose();
-            }
-
-            record = output ?? [];
-            if (status.Found) return true;
+            var found = FasterLookups.Read(session, id, out address);
+            record = found ?? [];
+            if (found is not null) return true;
             // Rule 3: reclaim moved the record while the read was under way.
             if (begin != _store.Log.BeginAddress) continue;
             RequireRead();

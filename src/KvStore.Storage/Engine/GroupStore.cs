@@ -1,6 +1,7 @@
 using KvStore.Raft;
 using KvStore.Storage.Engine.Index;
 using KvStore.Storage.FileSystem;
+using KvStore.Storage.Scrubbing;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Storage.Engine;
@@ -19,10 +20,25 @@ public sealed class GroupStore : IDisposable
     /// <summary>Replaced whole by the apply thread; read by any thread.</summary>
     private volatile SortedDictionary<Stay, RangeStore> _ranges;
     private readonly LogMarks _marks = new();
+    private volatile bool _isDisposed;
 
     private GroupStore(IRecordStore records, SortedDictionary<Stay, RangeStore> ranges, ReadOnlyMemory<byte>? state,
-        ILogger logger) =>
+        ILogger logger, Func<long> verifyCurrent)
+    {
         (_records, _ranges, RecoveredState, _logger) = (records, ranges, state, logger);
+        CurrentScrub = new CheckpointScrub(verifyCurrent, () => this, () => _isDisposed);
+        CheckpointScrub = records.ScrubCheckpoint();
+        RecordScrub = records.ScrubRecords(IsNeeded);
+    }
+
+    /// <summary>Verifies the file CURRENT, which selects this store at a start.</summary>
+    public IScrubTarget CurrentScrub { get; }
+
+    /// <inheritdoc cref="IRecordStore.ScrubCheckpoint"/>
+    public IScrubTarget? CheckpointScrub { get; }
+
+    /// <summary>Verifies the records on disk. Null if the checkpoint's files hold them.</summary>
+    public IScrubTarget? RecordScrub { get; }
 
     /// <summary>
     /// Opens what the directory's CURRENT names, or creates an empty store. The index is rebuilt by one scan.
@@ -153,8 +169,16 @@ public sealed class GroupStore : IDisposable
 
     public void Dispose()
     {
+        _isDisposed = true;
         foreach (var range in _ranges.Values) range.End();
         _records.Dispose();
+    }
+
+    private bool IsNeeded(in RecordId id, ReadOnlySpan<byte> record)
+    {
+        foreach (var range in _ranges.Values)
+            if (id.Revision <= range.Revision && range.MayReach(id, record, range.DroppedThrough)) return true;
+        return false;
     }
 
     /// <summary>What can be read takes about so much of the log: a header and padding beside its own bytes.</summary>
@@ -167,13 +191,39 @@ public sealed class GroupStore : IDisposable
         var records = factory.Open(directory);
         try
         {
-            var state = records.RecoveredState is { } bytes ? GroupStoreState.Decode(bytes) : null;
-            return new GroupStore(records, Rebuild(directory, records, state?.Ranges ?? []), state?.NodeState, logger);
+            var state = records.RecoveredState is { } bytes ? Decode(directory, bytes) : null;
+            return new GroupStore(records, Rebuild(directory, records, state?.Ranges ?? []), state?.NodeState, logger,
+                () => CurrentStore.Verify(fileSystem, directory));
         }
         catch
         {
             records.Dispose();
             throw;
+        }
+    }
+
+    private static GroupStoreState Decode(string directory, byte[] state)
+    {
+        try
+        {
+            return GroupStoreState.Decode(state);
+        }
+        catch (EndOfStreamException)
+        {
+            throw new StoreDamagedException(directory, "has a checkpoint whose state is malformed");
+        }
+    }
+
+    /// <summary>A skipped record that is newer than the newest one of its key was lost, not replaced.</summary>
+    private static void RefuseLostRecords(string directory, IRecordStore records, IEnumerable<RangeStore> ranges)
+    {
+        foreach (var (id, bytes) in records.SkippedRecords)
+        {
+            var key = StoredRecord.Parse(bytes, id).Key;
+            foreach (var range in ranges)
+                if (range.Description.LineageOf(id) >= 0 && id.Revision <= range.Revision
+                    && range.TryGetNewest(key, out var newest) && newest.Modified < id.Revision)
+                    throw new StoreDamagedException(directory, $"has lost the record of revision {id.Revision}");
         }
     }
 
@@ -195,7 +245,9 @@ public sealed class GroupStore : IDisposable
         });
         var ranges = new SortedDictionary<Stay, RangeStore>();
         foreach (var (description, recovery) in indexes)
-            ranges.Add(description.Stay, new RangeStore(records, description, recovery.Finish()));
+            if (!ranges.TryAdd(description.Stay, new RangeStore(records, description, recovery.Finish())))
+                throw new StoreDamagedException(directory, $"lists stay {description.Stay.Value} twice");
+        RefuseLostRecords(directory, records, ranges.Values);
         foreach (var (description, keys, bytes) in stored)
         {
             // A hole in the log is skipped in silence by FASTER's scan.

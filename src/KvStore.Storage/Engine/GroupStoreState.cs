@@ -36,6 +36,7 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
 
     /// <exception cref="InvalidDataException">Not such a state, though its checksum was right: written by a newer
     /// version.</exception>
+    /// <exception cref="EndOfStreamException">A length or count exceeds the content.</exception>
     public static GroupStoreState Decode(byte[] bytes)
     {
         using var reader = new BinaryReader(new MemoryStream(bytes));
@@ -48,7 +49,7 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
             var (stay, revision, compacted) = (new Stay(reader.ReadUInt64()), new Revision(reader.ReadUInt64()),
                 new Revision(reader.ReadUInt64()));
             var (keys, liveBytes) = (reader.ReadInt64(), reader.ReadInt64());
-            var (start, end) = (reader.ReadBytes(reader.ReadInt32()), reader.ReadBytes(reader.ReadInt32()));
+            var (start, end) = (ReadBytes(reader), ReadBytes(reader));
             var lineage = new List<RangeAncestor>();
             for (var ancestors = reader.ReadInt32(); ancestors > 0;
                  ancestors--)
@@ -57,7 +58,14 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
                 new StoredRange(new RangeDescription(stay, revision, compacted, start, end, lineage), keys, liveBytes));
         }
 
-        return new GroupStoreState(ranges, reader.ReadBytes(reader.ReadInt32()));
+        return new GroupStoreState(ranges, ReadBytes(reader));
+    }
+
+    private static byte[] ReadBytes(BinaryReader reader)
+    {
+        var length = reader.ReadInt32();
+        return length >= 0 && length <= reader.BaseStream.Length - reader.BaseStream.Position
+            ? reader.ReadBytes(length) : throw new EndOfStreamException();
     }
 
     private static void Write(BinaryWriter writer, ReadOnlyMemory<byte> bytes)

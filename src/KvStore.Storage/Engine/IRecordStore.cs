@@ -1,3 +1,5 @@
+using KvStore.Storage.Scrubbing;
+
 namespace KvStore.Storage.Engine;
 
 /// <summary>
@@ -58,6 +60,19 @@ public interface IRecordStore : IDisposable
 
     /// <summary>Bytes of the log between its begin and its tail.</summary>
     long LogBytes { get; }
+
+    /// <summary>
+    /// The intact records that <see cref="ScanRecovered"/> left out because the log marks them as replaced or
+    /// abandoned. No checksum covers these marks.
+    /// </summary>
+    IReadOnlyList<(RecordId Id, byte[] Record)> SkippedRecords => [];
+
+    /// <summary>Verifies the files of the last checkpoint. Null if the store cannot verify them.</summary>
+    IScrubTarget? ScrubCheckpoint() => null;
+
+    /// <summary>Verifies the records on disk. Null if the checkpoint's files hold them.</summary>
+    /// <param name="isNeeded">Whether readers may still ask for a record.</param>
+    IScrubTarget? ScrubRecords(IsLive isNeeded) => null;
 }
 
 /// <summary>Whether a record is still reachable: by the index, or newer than its stay's compaction revision.</summary>

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using KvStore.Raft;
 using KvStore.Storage.FileSystem;
+using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Engine;
 
@@ -139,6 +140,22 @@ internal sealed class MemoryRecordStore : IRecordStore
     }
 
     public void Dispose() => _disposed = true;
+
+    // The lock keeps checkpoints out, so the files are never seen while they change.
+    public IScrubTarget ScrubCheckpoint() => new CheckpointScrub(Verify, () => this, () => _disposed);
+
+    private long Verify()
+    {
+        lock (_lock)
+        {
+            if (!_fileSystem.FileExists($"{_directory}/{ManifestFile}") && _dataBytes == 0) return 0;
+            var manifest = SealedFile.Verify(_fileSystem, $"{_directory}/{ManifestFile}");
+            var data = UncachedReads.ReadAll(_fileSystem, PathOf(_generation));
+            if (data.Length < _dataBytes || Crc32C.Of(data.AsSpan(0, (int)_dataBytes)) != _dataChecksum)
+                throw new CorruptFileException(PathOf(_generation), "checksum does not match");
+            return manifest.Length + data.Length;
+        }
+    }
 
     private void Store(ReadOnlySpan<byte> state)
     {

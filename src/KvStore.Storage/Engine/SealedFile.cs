@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using KvStore.Storage.FileSystem;
+using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Engine;
 
@@ -41,15 +42,27 @@ internal static class SealedFile
         if (!fileSystem.FileExists(path)) return null;
         using var file = fileSystem.Open(path, FileOpen.ReadOnly);
         var bytes = new byte[file.Length];
-        if (bytes.Length < HeaderBytes + TrailerBytes || file.ReadAt(bytes, 0) != bytes.Length)
-            throw new StoreDamagedException(path, $"has {bytes.Length} bytes");
-        if (BinaryPrimitives.ReadUInt64LittleEndian(bytes) != Magic)
-            throw new StoreDamagedException(path, "does not begin with the magic number");
-        if (BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(8)) != bytes.Length - HeaderBytes - TrailerBytes)
-            throw new StoreDamagedException(path, "has another length than it says");
-        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(bytes.Length - TrailerBytes)) != Crc32C.Of(
-            bytes.AsSpan(0, bytes.Length - TrailerBytes)))
-            throw new StoreDamagedException(path, "checksum does not match");
-        return bytes[HeaderBytes..^TrailerBytes];
+        if (file.ReadAt(bytes, 0) != bytes.Length) throw new StoreDamagedException(path, "cannot be read to its end");
+        return ProblemOf(bytes) is { } problem
+            ? throw new StoreDamagedException(path, problem) : bytes[HeaderBytes..^TrailerBytes];
+    }
+
+    /// <summary>The content as it is on disk.</summary>
+    /// <exception cref="CorruptFileException">The file is missing or is not what was written.</exception>
+    public static byte[] Verify(IFileSystem fileSystem, string path)
+    {
+        var bytes = UncachedReads.ReadAll(fileSystem, path);
+        return ProblemOf(bytes) is { } problem
+            ? throw new CorruptFileException(path, problem) : bytes[HeaderBytes..^TrailerBytes];
+    }
+
+    private static string? ProblemOf(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length < HeaderBytes + TrailerBytes) return $"has {bytes.Length} bytes";
+        if (BinaryPrimitives.ReadUInt64LittleEndian(bytes) != Magic) return "does not begin with the magic number";
+        if (BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]) != bytes.Length - HeaderBytes - TrailerBytes)
+            return "has another length than it says";
+        return BinaryPrimitives.ReadUInt32LittleEndian(bytes[^TrailerBytes..]) == Crc32C.Of(bytes[..^TrailerBytes])
+            ? null : "checksum does not match";
     }
 }

@@ -48,6 +48,11 @@ public interface IFile : IDisposable
     /// Fills the buffer if that waits for no disk. False: it may have to be waited for, and <see cref="ReadAt"/> does.
     /// </summary>
     bool TryReadWithoutWaiting(Span<byte> buffer, long offset) => false;
+    /// <summary>
+    /// As <see cref="ReadAt"/>, but bypasses the page cache where the file system allows it, so that the result is what
+    /// the disk holds. No other thread may use this open file meanwhile.
+    /// </summary>
+    int ReadUncachedAt(Span<byte> buffer, long offset) => ReadAt(buffer, offset);
     void WriteAt(ReadOnlySpan<byte> data, long offset);
     /// <summary>
     /// As <see cref="WriteAt"/>, but past the page cache where memory, place and length are whole blocks of 4 KiB and

@@ -25,6 +25,8 @@ internal static partial class Libc
     public const int ErrorQuota = 122;
 
     public const int LockExclusiveNonBlocking = 2 | 4;
+    /// <summary>F_SETFL.</summary>
+    public const int SetStatusFlags = 4;
     public const int SeekEnd = 2;
     /// <summary>POSIX_FADV_WILLNEED.</summary>
     public const int AdviseWillNeed = 3;
@@ -78,6 +80,9 @@ internal static partial class Libc
 
     [LibraryImport("libc", EntryPoint = "lseek", SetLastError = true)]
     public static partial long Seek(LibcHandle file, long offset, int origin);
+
+    [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
+    public static partial int Control(LibcHandle file, int command, nint argument);
 
     [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
     public static partial int Lock(LibcHandle file, int operation);

@@ -75,6 +75,44 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
         }
     }
 
+    public int ReadUncachedAt(Span<byte> buffer, long offset)
+    {
+        // Some file systems have no direct reads, or need larger blocks for them.
+        if (Libc.Control(handle, Libc.SetStatusFlags, Libc.OpenDirect) != 0) return ReadAt(buffer, offset);
+        int? count = ReadDirect(buffer, offset);
+        if (Libc.Control(handle, Libc.SetStatusFlags, 0) != 0) throw LibcError.Last("fcntl", path);
+        return count ?? ReadAt(buffer, offset);
+    }
+
+    /// <summary>Reads the whole blocks around the span. Null if the file system refuses the request.</summary>
+    private unsafe int? ReadDirect(Span<byte> buffer, long offset)
+    {
+        int lead = (int)(offset % DirectBlockBytes);
+        nint length = ((nint)lead + buffer.Length + DirectBlockBytes - 1) & -DirectBlockBytes;
+        byte* blocks = (byte*)NativeMemory.AlignedAlloc((nuint)length, DirectBlockBytes);
+        try
+        {
+            nint done = 0;
+            // Only the end of the file leaves a partial block.
+            while (done < length && done % DirectBlockBytes == 0)
+            {
+                nint count = Libc.ReadAt(handle, blocks + done, length - done, offset - lead + done);
+                if (count == 0) break;
+                if (count > 0) done += count;
+                else if (Marshal.GetLastPInvokeError() == Libc.ErrorInvalid) return null;
+                else if (Marshal.GetLastPInvokeError() != Libc.ErrorInterrupted) throw LibcError.Last("pread", path);
+            }
+
+            int read = (int)Math.Clamp(done - lead, 0, buffer.Length);
+            new ReadOnlySpan<byte>(blocks + lead, read).CopyTo(buffer);
+            return read;
+        }
+        finally
+        {
+            NativeMemory.AlignedFree(blocks);
+        }
+    }
+
     public void WriteAt(ReadOnlySpan<byte> data, long offset) => WriteAt(data, offset, handle);
 
     public void WriteDirectAt(ReadOnlySpan<byte> data, long offset) => WriteAt(data, offset, Direct);

@@ -8,6 +8,8 @@ namespace KvStore.Storage.Wal;
 internal readonly record struct BatchHeader(ulong WalId, ulong Segment, ulong Sequence, ulong Floor, uint Block,
     uint BodyBytes, uint Records, uint BodyChecksum)
 {
+    private const uint BodyBytesMax = int.MaxValue - 2 * WalFormat.BlockBytes;
+
     /// <summary>The batch's bytes on disk, header and padding included.</summary>
     public int TotalBytes => WalFormat.Align(WalFormat.BatchHeaderBytes + (long)BodyBytes);
 
@@ -40,7 +42,8 @@ internal readonly record struct BatchHeader(ulong WalId, ulong Segment, ulong Se
         header = new BatchHeader(WalFormat.Get64(at[8..]), WalFormat.Get64(at[16..]), WalFormat.Get64(at[24..]),
             WalFormat.Get64(at[32..]),
             WalFormat.Get32(at[40..]), WalFormat.Get32(at[44..]), WalFormat.Get32(at[48..]), WalFormat.Get32(at[52..]));
-        return true;
+        // No writer produces these, and arithmetic on them would overflow.
+        return header is { BodyBytes: <= BodyBytesMax, Segment: > 0 and < uint.MaxValue };
     }
 
     /// <summary>

@@ -4,7 +4,7 @@ namespace KvStore.Storage.Wal;
 
 /// <summary>
 /// Walks the records of one batch whose checksum was verified. A record that does not add up makes <see cref="Next"/>
-/// throw.
+/// throw an <see cref="InvalidDataException"/>.
 /// </summary>
 internal ref struct RecordReader(ReadOnlySpan<byte> batch, BatchHeader header)
 {
@@ -26,13 +26,16 @@ internal ref struct RecordReader(ReadOnlySpan<byte> batch, BatchHeader header)
     public bool Next()
     {
         if (_next >= _end) return false;
-        Invariant.That(_end - _next >= WalFormat.RecordHeaderBytes);
         ReadOnlySpan<byte> at = _batch[_next.._end];
+        if (at.Length < WalFormat.RecordHeaderBytes
+            || WalFormat.Get32(at[4..]) > at.Length - WalFormat.RecordHeaderBytes)
+            throw new InvalidDataException("a record exceeds its batch");
         int bytes = checked((int)WalFormat.Get32(at[4..]));
         ReadOnlySpan<byte> body = at.Slice(WalFormat.RecordHeaderBytes, bytes);
         Kind = (WalRecordKind)at[0];
         Group = new GroupId(WalFormat.Get64(at[8..]));
         ReadBody(body);
+        if (Index.Value > long.MaxValue) throw new InvalidDataException($"a record has the index {Index}");
         EntriesStart = _next + WalFormat.RecordHeaderBytes + WalFormat.EntriesPrefixBytes;
         _next += WalFormat.RecordHeaderBytes + bytes;
         return true;
@@ -42,20 +45,22 @@ internal ref struct RecordReader(ReadOnlySpan<byte> batch, BatchHeader header)
     {
         switch (Kind)
         {
-            case WalRecordKind.Entries:
+            case WalRecordKind.Entries
+                when body.Length >= WalFormat.EntriesPrefixBytes && WalFormat.Get32(body[8..]) <= body.Length:
                 Index = new LogIndex(WalFormat.Get64(body));
                 EntryCount = checked((int)WalFormat.Get32(body[8..]));
                 break;
-            case WalRecordKind.Compacted or WalRecordKind.Reset:
+            case WalRecordKind.Compacted or WalRecordKind.Reset when body.Length == WalFormat.MarkBytes:
                 Index = new LogIndex(WalFormat.Get64(body));
                 Term = new Term(WalFormat.Get64(body[8..]));
                 break;
-            case WalRecordKind.Removed:
+            case WalRecordKind.Removed when body.Length == WalFormat.RemovedBytes:
                 VoteGeneration = WalFormat.Get64(body);
                 break;
-            default:
-                Invariant.That(Kind == WalRecordKind.Seal);
+            case WalRecordKind.Seal:
                 break;
+            default:
+                throw new InvalidDataException($"a record of kind {(int)Kind} with {body.Length} bytes is invalid");
         }
     }
 }

@@ -10,6 +10,8 @@ internal sealed class SegmentFile(int number, IFile file, long length) : IDispos
     public long Length => length;
     /// <summary>0 while it holds none.</summary>
     public uint Segment { get; set; }
+    /// <summary>The end of the last synced batch. Guarded by the WAL's lock.</summary>
+    public long SyncedBytes { get; set; }
     /// <summary>Readers that are inside; the file is recycled only at 0. Guarded by the WAL's lock.</summary>
     public int Readers { get; set; }
 

@@ -18,18 +18,26 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     private readonly List<SegmentFile> _live = [];
     private readonly List<SegmentFile> _free = [];
     private int _highestNumber;
+    /// <summary>The segments below this one are to become obsolete, because one of them is corrupt.</summary>
+    private volatile uint _retireBelow;
 
     public SegmentFile Current => _live[^1];
     private SegmentFile Oldest => _live[0];
     public bool IsEmpty => _live.Count == 0;
     public long LiveBytes { get; private set; }
     /// <summary>The first segment of the newer half.</summary>
-    public uint Middle => _live[_live.Count / 2].Segment;
+    private uint Middle => _live[_live.Count / 2].Segment;
+
+    /// <summary>The groups should stop needing the segments below this one. Zero if they may keep their logs.</summary>
+    public uint ForgetBelow => Math.Max(IsNearTarget ? Middle : 0, Oldest.Segment < _retireBelow ? _retireBelow : 0);
+
+    /// <summary>No more batches may be written to the current segment.</summary>
+    public bool IsCurrentRetired => Current.Segment < _retireBelow;
 
     /// <summary>Two segments are always there, the one that is written and the one before it; then one more.</summary>
     private long TargetBytes => Math.Max(options.TargetBytes, 3L * options.SegmentBytes);
 
-    public bool IsNearTarget =>
+    private bool IsNearTarget =>
         LiveBytes > Math.Max(2L * options.SegmentBytes,
             TargetBytes - Math.Max(2L * options.SegmentBytes, TargetBytes / MarginPart));
 
@@ -63,6 +71,16 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
         _free.RemoveRange(1, _free.Count - 1);
         return true;
     }
+
+    /// <summary>Has no effect while an earlier call is still being carried out.</summary>
+    public void RetireAll()
+    {
+        if (Oldest.Segment >= _retireBelow) _retireBelow = Current.Segment + 1;
+    }
+
+    /// <summary>The oldest live segment with at least this id. Null if there is none.</summary>
+    public SegmentFile? FirstFrom(uint segment) =>
+        segment > Current.Segment ? null : Find(Math.Max(segment, Oldest.Segment));
 
     public SegmentFile Find(uint segment)
     {

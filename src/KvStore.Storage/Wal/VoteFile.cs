@@ -1,6 +1,7 @@
 using System.Globalization;
 using KvStore.Raft;
 using KvStore.Storage.FileSystem;
+using KvStore.Storage.Scrubbing;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Storage.Wal;
@@ -20,6 +21,8 @@ internal sealed class VoteFile : IDisposable
     private readonly Dictionary<GroupId, int> _slotOf = [];
     private readonly byte[] _block = new byte[VoteSlot.Bytes];
     private readonly List<int> _touched = [];
+    /// <summary>Keeps the scrubber out while slots change. Votes are rare, and no other write takes it.</summary>
+    private readonly Lock _changing = new();
     private VoteSlot[] _slots = [];
     private IFile _file;
 
@@ -86,6 +89,7 @@ internal sealed class VoteFile : IDisposable
     public void Write(IReadOnlyList<(GroupId Group, HardState State)> states, ulong sequence, WalBatchPlan plan)
     {
         if (states.Count == 0) return;
+        using Lock.Scope scope = _changing.EnterScope();
         foreach ((GroupId group, HardState state) in states)
         {
             int slot = SlotFor(group);
@@ -103,6 +107,8 @@ internal sealed class VoteFile : IDisposable
     /// <summary>Forgets a removed group. Durable when it returns.</summary>
     public void Clear(IReadOnlyList<GroupId> groups, ulong sequence)
     {
+        if (groups.Count == 0) return;
+        using Lock.Scope scope = _changing.EnterScope();
         foreach (GroupId group in groups)
         {
             if (!_slotOf.Remove(group, out int slot)) continue;
@@ -110,6 +116,35 @@ internal sealed class VoteFile : IDisposable
             _touched.Add(slot);
         }
         WriteTouched();
+    }
+
+    /// <summary>From any thread: compares both copies of every slot on disk with the state in memory.</summary>
+    /// <returns>The size of the file.</returns>
+    /// <exception cref="CorruptFileException">A copy differs.</exception>
+    public long Verify()
+    {
+        using Lock.Scope scope = _changing.EnterScope();
+        string path = PathIn(_directory);
+        byte[] content = UncachedReads.ReadAll(_fileSystem, path);
+        if (content.Length != _slots.Length * 2 * VoteSlot.Bytes)
+            throw new CorruptFileException(path, $"the file has {content.Length} bytes for {_slots.Length} slots");
+        for (int slot = 0; slot < _slots.Length; slot++)
+            for (VoteCopy copy = VoteCopy.A; copy <= VoteCopy.B; copy++)
+            {
+                int offset = (int)OffsetOf(slot, copy, _slots.Length);
+                if (VoteSlot.TryRead(content.AsSpan(offset), _walId, slot, copy) != _slots[slot])
+                    throw new CorruptFileException(path, $"at offset {offset}, copy {copy} of slot {slot} is invalid");
+            }
+        return content.Length;
+    }
+
+    /// <summary>From any thread: replaces the file with the state in memory.</summary>
+    public void Rewrite()
+    {
+        using Lock.Scope scope = _changing.EnterScope();
+        IFile replaced = _file;
+        _file = Replace(_fileSystem, _directory, _walId, _slots);
+        replaced.Dispose();
     }
 
     public void Dispose() => _file.Dispose();

@@ -42,6 +42,7 @@ public sealed class Wal : IDisposable
     private readonly SegmentSet _segments;
     private readonly VoteFile _votes;
     private readonly BatchEncoder _encoder;
+    private readonly FreeSpaceLog _freeSpace;
     private readonly WalBatchPlan _plan = new();
     private readonly List<GroupId> _removed = [];
 
@@ -62,7 +63,6 @@ public sealed class Wal : IDisposable
     private volatile bool _hasRoom = true;
     private volatile bool _hasRoomForOthers = true;
     private GroupId? _pinning;
-    private bool _isToldScarce;
 
     private Wal(IFileSystem fileSystem, WalOptions options, ulong walId, ILogger logger, WalReplay replay,
         SegmentSet segments, VoteFile votes)
@@ -78,7 +78,11 @@ public sealed class Wal : IDisposable
         _seed = WalFormat.SeedOf(walId);
         _partBytes = Math.Min(PartBytesMax, options.SegmentBytes / 2);
         _encoder = new BatchEncoder(walId);
+        _freeSpace = new FreeSpaceLog(options, logger);
+        Integrity = new WalIntegrity(fileSystem, segments, votes, _gate, _seed);
     }
+
+    public WalIntegrity Integrity { get; }
 
     /// <summary>
     /// Opens the WAL in the directory, or creates an empty one. <paramref name="walId"/> is a random number that stays
@@ -151,6 +155,8 @@ public sealed class Wal : IDisposable
     public TimeSpan? Idle(MonotonicTime now)
     {
         ThrowIfFailed();
+        // The seal starts the next segment.
+        if (MustLeaveSegment) _isSealed = false;
         if (!_isSealed)
         {
             _sealDue ??= now + SealDelay;
@@ -209,11 +215,11 @@ public sealed class Wal : IDisposable
     public ILogSource LogOf(GroupId group) => new LogReader(this, group, _seed);
 
     /// <summary>
-    /// The group that pins the oldest segment when the WAL comes near its target; it should checkpoint and compact.
+    /// The group that pins the oldest segment when the WAL nears its target or retires segments. It should checkpoint.
     /// </summary>
     public GroupId? GroupToCheckpoint
     {
-        get { lock (_gate) return _segments.IsNearTarget ? _pinning : null; }
+        get { lock (_gate) return _segments.ForgetBelow > 0 ? _pinning : null; }
     }
 
     /// <summary>
@@ -223,8 +229,8 @@ public sealed class Wal : IDisposable
     public LogIndex IndexToForget(GroupId group)
     {
         lock (_gate)
-            return _segments.IsNearTarget && _groups.TryGetValue(group, out GroupLog? log)
-                ? log.LastBelow(_segments.Middle) : LogIndex.None;
+            return _segments.ForgetBelow is > 0 and var below && _groups.TryGetValue(group, out GroupLog? log)
+                ? log.LastBelow(below) : LogIndex.None;
     }
 
     /// <summary>The segment that is written is the last one that the target has room for.</summary>
@@ -394,10 +400,13 @@ public sealed class Wal : IDisposable
         _plan.Begin();
     }
 
+    private bool MustLeaveSegment => _segments.IsCurrentRetired && _hasRoom;
+
     /// <summary>Writes and syncs the batch in the encoder; returns its offset in the segment.</summary>
     private long WriteEncoded()
     {
-        if (_end + _encoder.TotalBytes > _segments.Current.Length) StartSegment(_encoder.TotalBytes);
+        if (_end + _encoder.TotalBytes > _segments.Current.Length || MustLeaveSegment)
+            StartSegment(_encoder.TotalBytes);
         long offset = _end;
         WriteAndSync(_segments.Current, _encoder.Finish(_segments.Current.Segment, _sequence + 1, _floor, offset),
             offset);
@@ -416,6 +425,7 @@ public sealed class Wal : IDisposable
                 head.AddMark(WalRecordKind.Compacted, log.Group, log.CompactedIndex, log.CompactedTerm);
         SegmentFile file = _segments.TakeOrCreate((long)head.TotalBytes + batchBytes);
         file.Segment = _segments.IsEmpty ? 1 : _segments.Current.Segment + 1;
+        file.SyncedBytes = 0;
         lock (_gate)
         {
             _segments.AddLive(file);
@@ -433,7 +443,7 @@ public sealed class Wal : IDisposable
         _quietDue = null;
         _isQuietKnown = false;
         List<SegmentFile>? released;
-        lock (_gate) released = _segments.Release(_floor);
+        lock (_gate) (file.SyncedBytes, released) = (_end, _segments.Release(_floor));
         if (released is null) return;
         foreach (SegmentFile unused in released) _segments.AddFree(unused);
     }
@@ -465,22 +475,9 @@ public sealed class Wal : IDisposable
         long available = _fileSystem.AvailableBytes(_options.Directory);
         if (available < RoomyFactor * _options.ReserveBytes && _segments.GiveBack())
             available = _fileSystem.AvailableBytes(_options.Directory);
-        TellRoom(available);
+        _freeSpace.Observe(available);
         _hasRoom = available >= _options.ReserveBytes;
         _hasRoomForOthers = available >= _options.ReserveBytes / 2;
-    }
-
-    /// <summary>
-    /// One line when room gets scarce, one when there is clearly enough: not one for each step over the border.
-    /// </summary>
-    private void TellRoom(long available)
-    {
-        long enough = _options.ReserveBytes + (_isToldScarce ? _options.ReserveBytes / 4 : 0);
-        if (available < enough == _isToldScarce) return;
-        _isToldScarce = !_isToldScarce;
-        if (_isToldScarce)
-            WalLog.DiskNearlyFull(_logger, _options.Directory, available >> 20, _options.ReserveBytes >> 20);
-        else WalLog.DiskHasRoom(_logger, _options.Directory, available >> 20);
     }
 
     private void Fail(Exception reason)

@@ -37,6 +37,8 @@ internal sealed class WalChain
             return none;
         }
         ulong floor = whole[^1].Batches[^1].Header.Floor;
+        if (floor > whole[^1].Segment)
+            throw Damage(whole[^1].Path, whole[^1].Batches[^1].Offset, $"the floor {floor} lies above its own segment");
         List<SegmentScan> live = whole.FindAll(scan => scan.Segment >= floor);
         WalChain chain = new(live, [.. scans.Except(live)]);
         chain.RefuseHoles(floor, directory);

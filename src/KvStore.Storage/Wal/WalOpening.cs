@@ -71,7 +71,8 @@ internal sealed class WalOpening(IFileSystem fileSystem, WalOptions options, ulo
     private void TakeLive(SegmentScan scan)
     {
         SegmentFile file = FileOf(scan);
-        file.Segment = checked((uint)scan.Segment);
+        file.Segment = (uint)scan.Segment;
+        file.SyncedBytes = scan.End;
         Segments.AddLive(file);
         Replay.Apply(scan, file.File);
     }

@@ -37,7 +37,16 @@ internal sealed class WalReplay(string directory)
         int count = file.ReadAt(_buffer.AsSpan(0, bytes), batch.Offset);
         Invariant.That(count == bytes);
         RecordReader records = new(_buffer.AsSpan(0, bytes), batch.Header);
-        while (records.Next()) Apply(ref records, batch);
+        try
+        {
+            while (records.Next()) Apply(ref records, batch);
+        }
+        catch (InvalidDataException malformed)
+        {
+            throw new WalCorruptionException(
+                $"The WAL is damaged at offset {batch.Offset} of '{file.Path}': {malformed.Message}. The node does not "
+                + $"start. Repair: {WalFormat.RepairCommand}", file.Path, batch.Offset);
+        }
     }
 
     private void Apply(ref RecordReader record, BatchDescriptor batch)
@@ -63,6 +72,8 @@ internal sealed class WalReplay(string directory)
 
     private void ApplyEntries(ref RecordReader record, BatchDescriptor batch)
     {
+        if (record.EntryCount == 0 || record.Index == LogIndex.None)
+            throw new InvalidDataException("a record of entries has no entries or no index");
         GroupLog log = LogOf(record.Group);
         if (!Outlines.TryGetValue(record.Group, out LogOutline? outline))
             Outlines.Add(record.Group, outline = new LogOutline());
@@ -70,7 +81,7 @@ internal sealed class WalReplay(string directory)
         for (int i = 0; i < record.EntryCount; i++)
         {
             int bytes = EntryCodec.Measure(_buffer.AsSpan(at, batch.Header.TotalBytes - at));
-            Invariant.That(bytes > 0);
+            if (bytes == 0) throw new InvalidDataException("an entry exceeds its batch");
             log.Append(record.Index + (ulong)i,
                 new EntryLocation((uint)batch.Header.Segment, (uint)(batch.Offset + at), bytes));
             outline.Append(record.Index + (ulong)i, EntryCodec.TermOf(_buffer.AsSpan(at)),

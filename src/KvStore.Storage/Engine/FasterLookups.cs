@@ -1,0 +1,52 @@
+using FASTER.core;
+using Session = FASTER.core.ClientSession<KvStore.Storage.Engine.RecordId, FASTER.core.SpanByte, int, byte[]?, int,
+    KvStore.Storage.Engine.FasterFunctions>;
+
+namespace KvStore.Storage.Engine;
+
+/// <summary>Single requests to a FASTER session, which is used by the calling thread alone.</summary>
+internal static class FasterLookups
+{
+    /// <summary>Reads a record, and waits for the disk if necessary. Null if it was not found.</summary>
+    public static byte[]? Read(Session session, RecordId id, out long address)
+    {
+        var (input, options) = (0, default(ReadOptions));
+        byte[]? output = null;
+        var status = session.Read(ref id, ref input, ref output, ref options, out var metadata);
+        if (status.IsPending)
+        {
+            session.CompletePendingWithOutputs(out var outputs, wait: true);
+            while (outputs.Next())
+                (status, output, metadata) =
+                    (outputs.Current.Status, outputs.Current.Output, outputs.Current.RecordMetadata);
+            outputs.Dispose();
+        }
+
+        address = metadata.Address;
+        return status.Found ? output ?? [] : null;
+    }
+
+    /// <returns>Whether the disk has to be waited for.</returns>
+    public static bool BeginReads(Session session, ReadOnlySpan<RecordId> ids, Span<byte[]?> records)
+    {
+        var pending = false;
+        var input = 0;
+        for (var i = 0; i < ids.Length; i++)
+        {
+            var key = ids[i];
+            records[i] = null;
+            pending |= session.Read(ref key, ref input, ref records[i], userContext: i).IsPending;
+        }
+
+        return pending;
+    }
+
+    /// <summary>Puts the results of the reads that <see cref="BeginReads"/> left pending into their places.</summary>
+    public static void Take(CompletedOutputIterator<RecordId, SpanByte, int, byte[]?, int> outputs,
+        Span<byte[]?> records)
+    {
+        while (outputs.Next())
+            if (outputs.Current.Status.Found) records[outputs.Current.Context] = outputs.Current.Output;
+        outputs.Dispose();
+    }
+}
