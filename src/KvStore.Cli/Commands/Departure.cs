@@ -16,6 +16,7 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
         Cli.Waiting.Silenced = true;
         var progress = new DrainProgress(node);
         var time = TimeProvider.System;
+        var obstacles = new ObstacleWatch($"node drain {node}", time);
         var (begin, toldAt, told) = (time.GetTimestamp(), 0L, "");
         while (true)
         {
@@ -38,6 +39,7 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
             if (reasons.Length == 0)
                 return Say($"node {node} is empty; to take it out of the cluster: kvctl node remove {node}",
                     ExitCode.Ok);
+            obstacles.Observe(new Obstacles(map, states).ToDrain(node));
             var extent = progress.Extent(map, states, time.GetElapsedTime(begin), time.GetLocalNow());
             if (reasons != told || time.GetElapsedTime(toldAt) >= TellInterval)
             {
@@ -52,6 +54,7 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
     {
         Cli.Waiting.Silenced = true;
         string? told = null;
+        var obstacles = new ObstacleWatch($"node remove {node}", TimeProvider.System);
         var begin = TimeProvider.System.GetTimestamp();
         while (await MapAsync(cancellationToken).ConfigureAwait(false) is var map
             && map.Nodes.FirstOrDefault(each => each.Id == node) is { } known)
@@ -60,6 +63,7 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
             if (known.State != KvNodeState.Leaving && TimeProvider.System.GetElapsedTime(begin) >= TellInterval)
                 return Say($"node {node} stays in the cluster: somebody took its removal back", ExitCode.Error);
             var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
+            obstacles.Observe(new Obstacles(map, states).ToRemove(node));
             if (new DrainProgress(node).WhyItStays(map, states) is { } reason && reason != told)
                 Say(told = reason, ExitCode.Ok);
             await Task.Delay(LookInterval, cancellationToken).ConfigureAwait(false);

@@ -109,7 +109,16 @@ internal static class NodeCommand
         CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        await client.Cluster.ReplaceNodeAsync(node, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await client.Cluster.ReplaceNodeAsync(node, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvPreconditionFailedException)
+        {
+            // A server of an earlier release refuses to repeat a replacement.
+            if (!await Refill.IsUnderWayAsync(client, node, cancellationToken).ConfigureAwait(false)) throw;
+        }
+
         if (waits) await Refill.WaitAsync(client, node, context.Console.Error, cancellationToken).ConfigureAwait(false);
         return ExitCode.Ok;
     }
@@ -118,7 +127,17 @@ internal static class NodeCommand
         CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        await client.Cluster.RemoveNodeAsync(node, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await client.Cluster.RemoveNodeAsync(node, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvNotFoundException) when (node > 0)
+        {
+            // Node ids are assigned in order, so a missing id below an existing one belonged to a removed node.
+            var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+            if (map.Nodes.All(each => each.Id <= node)) throw;
+        }
+
         return waits ? await new Departure(client, context, node).GoneAsync(cancellationToken).ConfigureAwait(false)
             : ExitCode.Ok;
     }

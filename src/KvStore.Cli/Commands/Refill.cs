@@ -15,14 +15,17 @@ internal static class Refill
     {
         Waiting.Silenced = true;
         var time = TimeProvider.System;
+        var obstacles = new ObstacleWatch($"node replace {node}", time);
         for (long? toldAt = null; ; await Task.Delay(LookInterval, cancellationToken).ConfigureAwait(false))
         {
             var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-            if (map.Nodes.FirstOrDefault(each => each.Id == node) is not { } known)
+            if (map.Nodes.FirstOrDefault(each => each.Id == node) is null)
                 throw new CommandException(ExitCode.Error, $"node {node} has left the cluster");
-            var state = await NodeStates.AskAsync(client, known, cancellationToken).ConfigureAwait(false);
+            var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
+            var state = states.Single(each => each.Node.Id == node);
             var left = GroupsLeft(map, state);
             if (left == 0 && state.Serves) break;
+            obstacles.Observe(new Obstacles(map, states).ToReplace(node));
             if (toldAt is { } at && time.GetElapsedTime(at) < TellInterval) continue;
             var detail = toldAt is null || state.Serves ? "" : $"; {state.Status?.NotReadyReason ?? "no answer"}";
             progress.WriteLine($"kvctl: node {node} has its place, and gets copies of {left} groups{detail}");
@@ -30,6 +33,19 @@ internal static class Refill
         }
         progress.WriteLine($"kvctl: node {node} serves");
     }
+
+    /// <summary>Whether the node was admitted earlier, and the map still lists replicas of the lost node.</summary>
+    public static async Task<bool> IsUnderWayAsync(KvClient client, ulong node, CancellationToken cancellationToken)
+    {
+        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        return map.Nodes.FirstOrDefault(each => each.Id == node) is { } known
+            && IsUnderWay(map, await NodeStates.AskAsync(client, known, cancellationToken).ConfigureAwait(false));
+    }
+
+    public static bool IsUnderWay(KvClusterMap map, NodeState state) =>
+        state.Status is { Replicas.Count: > 0 } status && !Obstacles.AwaitsReplacement(status)
+        && map.Groups.SelectMany(group => group.Replicas).Any(replica => replica.Node == state.Node.Id
+            && replica.Kind == KvReplicaKind.Voter && status.Replicas.All(held => held.Id != replica.Id));
 
     public static int GroupsLeft(KvClusterMap map, NodeState state) =>
         map.Groups.Count(group => IsAwaited(group, state) || IsNextToCome(group, state.Node, map.ReplicasPerGroup));

@@ -10,7 +10,8 @@ internal static class RoleCommand
     public static Command Build(CommandBuilder builder)
     {
         var command = CommandBuilder.New("role", "Works with roles: what users may do.", "kvctl role list");
-        command.Add(OfName(builder, "add", "Adds a role that gives nothing yet.", roles => roles.AddAsync));
+        command.Add(OfName(builder, "add", "Adds a role that gives nothing yet.",
+            roles => (name, token) => AddAsync(roles, name, token)));
         command.Add(OfName(builder, "delete", "Deletes a role; its users lose it.", roles => roles.DeleteAsync));
         command.Add(OfRight(builder, "grant", "Adds a right to a role.", (roles, name, right, token) =>
             right.Keys is { } keys ? roles.GrantAsync(name, keys, token) : roles.GrantAsync(name, right.Admin, token)));
@@ -20,6 +21,20 @@ internal static class RoleCommand
         command.Add(builder.Runs(CommandBuilder.New("list", "Lists the roles, a line a right.", "kvctl role list"),
             (_, context, token) => context.WithClientAsync(client => ListAsync(client, context, token), token)));
         return command;
+    }
+
+    /// <summary>An empty role of that name is the result of an interrupted attempt.</summary>
+    private static async Task AddAsync(KvRoles roles, string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await roles.AddAsync(name, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvPreconditionFailedException)
+        {
+            var existing = await roles.ListAsync(cancellationToken).ConfigureAwait(false);
+            if (!existing.Any(role => role.Name == name && role is { Admin: 0, Permissions.Count: 0 })) throw;
+        }
     }
 
     private static Command OfName(CommandBuilder builder, string verb, string does,

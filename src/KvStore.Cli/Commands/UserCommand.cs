@@ -35,7 +35,7 @@ internal static class UserCommand
         command.Add(name);
         command.Add(withPassword);
         return RunsWithPassword(builder, command, name, parsed => parsed.GetValue(withPassword),
-            (_, users) => users.InitializeAsync);
+            (_, users) => users.InitializeAsync, _ => ["admin"]);
     }
 
     private static Command Add(CommandBuilder builder)
@@ -48,7 +48,8 @@ internal static class UserCommand
         command.Add(withPassword);
         return RunsWithPassword(builder, command, name, parsed => parsed.GetValue(withPassword),
             (parsed, users) =>
-                (user, password, token) => users.AddAsync(user, password, parsed.GetValue(roles), token));
+                (user, password, token) => users.AddAsync(user, password, parsed.GetValue(roles), token),
+            parsed => parsed.GetValue(roles) ?? []);
     }
 
     private static Command Password(CommandBuilder builder)
@@ -85,14 +86,19 @@ internal static class UserCommand
 
     private static Command RunsWithPassword(CommandBuilder builder, Command command, Argument<string> name,
         Func<ParseResult, bool> hasPassword,
-        Func<ParseResult, KvUsers, Func<string, string?, CancellationToken, Task>> change) =>
+        Func<ParseResult, KvUsers, Func<string, string?, CancellationToken, Task>> change,
+        Func<ParseResult, string[]>? rolesOfNewUser = null) =>
         builder.Runs(command, async (parsed, context, token) =>
         {
             var user = parsed.GetValue(name)!;
             var password = hasPassword(parsed)
                 ? await PasswordInput.AskNewAsync(context.Console, user, token).ConfigureAwait(false) : null;
-            return await context.WithClientAsync(client => change(parsed, client.Users)(user, password, token), token)
-                .ConfigureAwait(false);
+            return await context.WithClientAsync(
+                client => rolesOfNewUser is null ? ChangeAsync(client) : ExistingUsers.CreateAsync(
+                    () => ChangeAsync(client), user, password, rolesOfNewUser(parsed), client, context, token),
+                token).ConfigureAwait(false);
+
+            Task ChangeAsync(KvClient client) => change(parsed, client.Users)(user, password, token);
         });
 
     private static async Task WhoAmIAsync(KvClient client, CommandContext context, CancellationToken cancellationToken)

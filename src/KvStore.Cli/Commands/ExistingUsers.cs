@@ -1,0 +1,45 @@
+using KvStore.Client;
+
+namespace KvStore.Cli.Commands;
+
+/// <summary>Lets an interrupted `user init` or `user add` be repeated.</summary>
+internal static class ExistingUsers
+{
+    /// <summary>Creates the user, or succeeds if one exists with exactly these roles and this password.</summary>
+    public static async Task CreateAsync(Func<Task> create, string name, string? password, IEnumerable<string> roles,
+        KvClient client, CommandContext context, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await create().ConfigureAwait(false);
+        }
+        catch (KvPreconditionFailedException refusal) when (
+            refusal.Message.Contains(" already", StringComparison.Ordinal))
+        {
+            var users = await client.Users.ListAsync(cancellationToken).ConfigureAwait(false);
+            if (!users.Any(user => user.Name == name && user.HasPassword == (password is not null)
+                && user.Roles.ToHashSet().SetEquals(roles)))
+                throw;
+            if (password is not null
+                && !await CanSignInAsync(name, password, context, cancellationToken).ConfigureAwait(false))
+                throw;
+            context.Console.Error.WriteLine($"kvctl: user {name} already exists as requested");
+        }
+    }
+
+    private static async Task<bool> CanSignInAsync(string name, string password, CommandContext context,
+        CancellationToken cancellationToken)
+    {
+        var asUser =
+            context with { Credentials = context.Credentials with { User = (name, new Lazy<string>(password)) } };
+        try
+        {
+            await using var client = await asUser.ConnectAsync(cancellationToken).ConfigureAwait(false);
+            return (await client.Users.WhoAmIAsync(cancellationToken).ConfigureAwait(false))?.Name == name;
+        }
+        catch (KvPermissionDeniedException)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,91 @@
+using KvStore.Client;
+
+namespace KvStore.Cli.Commands;
+
+/// <summary>Finds out from the map and the status of the nodes why a change of members cannot finish.</summary>
+internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> states)
+{
+    private const ulong MetaGroup = 0;
+    private static readonly TimeSpan ElectionPatience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan RestartPatience = TimeSpan.FromSeconds(60);
+
+    /// <summary>Null while the replacement of the node can finish.</summary>
+    public Obstacle? ToReplace(ulong node)
+    {
+        if (FirstWithoutQuorum(map.Groups.Where(group => Involves(group, node))) is { } lost) return lost;
+        if (StatusOf(node) is not { } status)
+            return new Obstacle($"node {node} does not respond. Check its log and start it", RestartPatience);
+        return AwaitsReplacement(status) ? new Obstacle(
+            $"node {node} still waits to be admitted: {status.NotReadyReason}", RestartPatience)
+            : status.NotReadyReason.Contains("disk is nearly full", StringComparison.Ordinal)
+                ? new Obstacle($"the disk of node {node} is nearly full. Free some space", RestartPatience) : null;
+    }
+
+    /// <summary>Null while the replicas of the node can be moved away.</summary>
+    public Obstacle? ToDrain(ulong node)
+    {
+        // A user without the permission to read the status sees no node at all.
+        if (states.All(state => state.Status is null)) return null;
+        var groups = map.Groups.Where(group => Involves(group, node)).ToList();
+        return FirstWithoutQuorum(groups) ?? groups.Where(group => group.Id != MetaGroup)
+            .Select(group => ToMove(group, node)).FirstOrDefault(obstacle => obstacle is not null);
+    }
+
+    /// <summary>Null while the drained node can leave the cluster.</summary>
+    public Obstacle? ToRemove(ulong node) => FirstWithoutQuorum(map.Groups.Where(group => group.Id == MetaGroup))
+        ?? (new DrainProgress(node).WhyItStays(map, states) is { } reason
+            ? new Obstacle(reason, RestartPatience) : null);
+
+    /// <summary>The node runs with an empty data directory and has not been admitted yet.</summary>
+    public static bool AwaitsReplacement(KvNodeStatus status) =>
+        status.NotReadyReason.Contains("was wiped", StringComparison.Ordinal);
+
+    private Obstacle? ToMove(KvGroup group, ulong node)
+    {
+        if (Runs(group, node) && group.Replicas.FirstOrDefault(
+            replica => replica.Kind == KvReplicaKind.Voter && StatusOf(replica.Node) is null) is { } absent)
+            return new Obstacle($"group {group.Id} keeps its replica on node {node} while node {absent.Node} does not "
+                + $"respond. Start node {absent.Node}, or replace it with `kvctl node replace {absent.Node}`",
+                RestartPatience);
+        var hasTarget = group.Wanted.Count > 0 || group.Replicas.Count > map.ReplicasPerGroup || states.Any(
+            state => state is { Status: not null, Node.State: KvNodeState.Active }
+                && group.Replicas.All(replica => replica.Node != state.Node.Id));
+        return hasTarget ? null : new Obstacle($"no running node can take the replica of group {group.Id}. Start or "
+            + $"add a node, or cancel the drain with `kvctl node undrain {node}`", RestartPatience);
+    }
+
+    private Obstacle? FirstWithoutQuorum(IEnumerable<KvGroup> groups)
+    {
+        if (states.All(state => state.Status is null)) return null;
+        foreach (var group in groups)
+        {
+            var voters = group.Replicas.Where(replica => replica.Kind == KvReplicaKind.Voter).ToList();
+            var faults = voters.Select(FaultOf).OfType<string>().ToList();
+            var hasLeader = states.SelectMany(state => state.Status?.Replicas ?? [])
+                .Any(replica => replica.Group == group.Id && replica is { Leader: not 0, StoppedReason: "" });
+            if (hasLeader || voters.Count - faults.Count > voters.Count / 2) continue;
+            return new Obstacle($"group {group.Id} has lost its quorum: {string.Join("; ", faults)}. Start the nodes "
+                + "that are down. If their replicas are lost for good, run `kvctl cluster recover`, or restore a "
+                + "backup if no intact replica is left (docs/operating/corruption.md)", ElectionPatience);
+        }
+
+        return null;
+    }
+
+    private string? FaultOf(KvReplica voter) => StatusOf(voter.Node) is not { } status
+        ? $"node {voter.Node} does not respond"
+        : status.Replicas.FirstOrDefault(replica => replica.Id == voter.Id) switch
+        {
+            null => $"node {voter.Node} has lost its replica",
+            { StoppedReason: "" } => null,
+            var stopped => $"the replica on node {voter.Node} has stopped ({stopped.StoppedReason})",
+        };
+
+    private static bool Involves(KvGroup group, ulong node) =>
+        group.Id == MetaGroup || group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == node);
+
+    private bool Runs(KvGroup group, ulong node) =>
+        StatusOf(node)?.Replicas.Any(replica => replica.Group == group.Id && replica.StoppedReason == "") == true;
+
+    private KvNodeStatus? StatusOf(ulong node) => states.FirstOrDefault(state => state.Node.Id == node)?.Status;
+}
