@@ -18,10 +18,20 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
     private static readonly TimeSpan TransferTimeMax = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan QuestionTimeMax = TimeSpan.FromMinutes(1);
 
+    /// <summary>Cloudflare R2 and Google Cloud Storage accept one write per second to each object.</summary>
+    private static readonly TimeSpan ThrottledPause = TimeSpan.FromSeconds(1.1);
+    private const int ThrottledRetriesMax = 3;
+
     private readonly AmazonS3Client _client = settings.NewClient();
 
     /// <summary>The store has said that it knows no conditions on writes.</summary>
     private volatile bool _lacksConditions;
+
+    /// <summary>Ceph RGW and DigitalOcean Spaces match an ETag in If-Match only without its quotes.</summary>
+    private volatile bool _unquotesTags;
+
+    /// <summary>The address of the store, or null for AWS.</summary>
+    public Uri? Endpoint => settings.Endpoint;
 
     public string PathOf(string name) => $"{S3Settings.Scheme}{settings.Bucket}/{KeyOf(name)}".TrimEnd('/');
 
@@ -57,6 +67,13 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
             {
                 return null;
             }
+            catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.BadRequest)
+            {
+                // The response to HEAD has no body. The same request as a GET names the cause, such as ExpiredToken.
+                using var answer =
+                    await _client.GetObjectAsync(settings.Bucket, KeyOf(name), token).ConfigureAwait(false);
+                return Describe(name, answer.ContentLength, answer.LastModified);
+            }
         }, cancellationToken);
 
     public Task PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
@@ -67,14 +84,27 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
     public async Task<bool> PutIfAsync(string name, string? tag, ReadOnlyMemory<byte> content,
         CancellationToken cancellationToken)
     {
-        if (!_lacksConditions && await TryConditionAsync(name, tag, content, cancellationToken).ConfigureAwait(false))
-            return true;
+        var unquoted = _unquotesTags;
+        if (!_lacksConditions && await TryAsync(unquoted).ConfigureAwait(false)) return true;
         var there = await GetAsync(name, cancellationToken).ConfigureAwait(false);
+        if (!_lacksConditions && tag is not null && there?.Tag == tag)
+        {
+            // The object is unchanged, so the store may expect the other form of the ETag.
+            if (await TryAsync(!unquoted).ConfigureAwait(false))
+            {
+                _unquotesTags = !unquoted;
+                return true;
+            }
+            there = await GetAsync(name, cancellationToken).ConfigureAwait(false);
+        }
         // A request that is repeated since its answer was lost is refused for what it wrote itself.
         if (!_lacksConditions) return there is { } found && content.Span.SequenceEqual(found.Content);
         if (there?.Tag != tag) return false;
         await PutAsync(name, content, cancellationToken).ConfigureAwait(false);
         return true;
+
+        Task<bool> TryAsync(bool withoutQuotes) => TryConditionAsync(name,
+            tag?.Trim('"') is not { } bare ? null : withoutQuotes ? bare : $"\"{bare}\"", content, cancellationToken);
     }
 
     public Task DeleteAsync(string name, CancellationToken cancellationToken) =>
@@ -158,7 +188,13 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         limit.CancelAfter(timeMax);
         try
         {
-            return await call(limit.Token).ConfigureAwait(false);
+            return await RetryAsync(call, limit.Token).ConfigureAwait(false);
+        }
+        catch (AmazonServiceException e) when (IsExpiry(e))
+        {
+            throw new KvBackupException(KvBackupError.PermissionDenied,
+                $"{PathOf(name)}: the temporary credentials have expired or are invalid ({e.ErrorCode}), and no newer "
+                + "ones were found. Renew them and run the command again.", e);
         }
         catch (AmazonServiceException e) when (e.ErrorCode == "NoSuchBucket")
         {
@@ -181,4 +217,34 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
             throw new IOException($"{PathOf(name)}: {why}", e);
         }
     }
+
+    /// <summary>Repeats a request once with reloaded credentials, and a few times when the store throttles it.</summary>
+    private async Task<T> RetryAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
+    {
+        var (throttled, renewed) = (0, false);
+        while (true)
+        {
+            var keys = settings.Keys is null
+                ? null : await settings.Keys.CurrentAsync(cancellationToken).ConfigureAwait(false);
+            try
+            {
+                return await call(cancellationToken).ConfigureAwait(false);
+            }
+            catch (AmazonServiceException e) when (keys is not null && !renewed
+                && (IsExpiry(e) || e.StatusCode is HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized))
+            {
+                renewed = true;
+                if (!await settings.Keys!.TryRenewAsync(keys, cancellationToken).ConfigureAwait(false)) throw;
+            }
+            catch (AmazonServiceException e) when (throttled < ThrottledRetriesMax
+                && (e.StatusCode == HttpStatusCode.TooManyRequests || e.ErrorCode == "SlowDown"))
+            {
+                throttled++;
+                await Task.Delay(ThrottledPause, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private static bool IsExpiry(AmazonServiceException e) =>
+        e.ErrorCode is "ExpiredToken" or "TokenRefreshRequired" or "InvalidToken";
 }

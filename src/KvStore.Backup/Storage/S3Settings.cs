@@ -14,10 +14,11 @@ namespace KvStore.Backup.Storage;
 /// <param name="Endpoint">Null: that of AWS.</param>
 /// <param name="Region">What requests are signed for.</param>
 /// <param name="Keys">Null: the user asks for those of the machine's role.</param>
-internal sealed record S3Settings(string Bucket, string Folder, Uri? Endpoint, string Region, AWSCredentials? Keys)
+internal sealed record S3Settings(string Bucket, string Folder, Uri? Endpoint, string Region, S3Credentials? Keys)
 {
     public const string Scheme = "s3://";
     private const string MachineRoleVariable = "KVCTL_S3_MACHINE_ROLE";
+    private const string WebIdentityVariable = "KVCTL_S3_WEB_IDENTITY";
 
     /// <summary>What stores without regions expect in a signature.</summary>
     private const string AnyRegion = "us-east-1";
@@ -42,8 +43,13 @@ internal sealed record S3Settings(string Bucket, string Folder, Uri? Endpoint, s
                 : throw Wrong($"{place} needs AWS_REGION, or AWS_ENDPOINT_URL for another store than that of AWS"));
         if (!region.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_'))
             throw Wrong($"'{region}' is no region, such as eu-west-1");
-        return new S3Settings(names[0], string.Join('/', names[1..]), endpoint, region,
-            byRole ? null : ReadKeys(Of, profile?.Options));
+        var byToken = Of(WebIdentityVariable) == "true";
+        if (byRole && byToken) throw Wrong($"Set either {MachineRoleVariable} or {WebIdentityVariable}, not both.");
+        if (!byRole && !byToken) ReadKeys(Of, profile?.Options);
+        var keys = byRole ? null
+            : byToken ? new S3Credentials(ReadWebIdentity(Of, endpoint, region).ExchangeAsync)
+            : new S3Credentials(_ => Task.FromResult(ReadKeys(Of, ReadProfile(Of)?.Options)));
+        return new S3Settings(names[0], string.Join('/', names[1..]), endpoint, region, keys);
 
         string? Of(string variable) => environment(variable)?.Trim() is { Length: > 0 } text ? text : null;
     }
@@ -67,7 +73,7 @@ internal sealed record S3Settings(string Bucket, string Folder, Uri? Endpoint, s
         config.ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED;
         try
         {
-            return new AmazonS3Client(Keys ?? new InstanceProfileAWSCredentials(), config);
+            return new AmazonS3Client((AWSCredentials?)Keys ?? new InstanceProfileAWSCredentials(), config);
         }
         catch (Exception e) when (e is AmazonServiceException or AmazonClientException or InvalidOperationException
             or HttpRequestException)
@@ -103,16 +109,27 @@ internal sealed record S3Settings(string Bucket, string Folder, Uri? Endpoint, s
             ? endpoint : throw Wrong($"the S3 endpoint '{text}' is not https://HOST or http://HOST");
     }
 
-    private static AWSCredentials ReadKeys(Func<string, string?> of, CredentialProfileOptions? profile)
+    private static WebIdentity ReadWebIdentity(Func<string, string?> of, Uri? store, string region)
+    {
+        // The token of another store must never be sent to AWS just because a variable is missing.
+        var endpoint = ReadEndpoint(of("AWS_ENDPOINT_URL_STS") ?? of("AWS_ENDPOINT_URL"));
+        if (endpoint is null && store is not null) throw Missing("AWS_ENDPOINT_URL_STS when an S3 endpoint is set");
+        return new WebIdentity(of("AWS_WEB_IDENTITY_TOKEN_FILE") ?? throw Missing("AWS_WEB_IDENTITY_TOKEN_FILE"),
+            of("AWS_ROLE_ARN") ?? throw Missing("AWS_ROLE_ARN"), of("AWS_ROLE_SESSION_NAME") ?? "kvstore-backup",
+            endpoint, region);
+
+        static KvBackupException Missing(string what) => Wrong($"{WebIdentityVariable}=true requires {what}.");
+    }
+
+    private static ImmutableCredentials ReadKeys(Func<string, string?> of, CredentialProfileOptions? profile)
     {
         var (id, secret, token) = (of("AWS_ACCESS_KEY_ID"), of("AWS_SECRET_ACCESS_KEY"), of("AWS_SESSION_TOKEN"));
         if (id is null && secret is null)
             (id, secret, token) = (profile?.AccessKey, profile?.SecretKey, profile?.Token);
         if (string.IsNullOrEmpty(id) || string.IsNullOrEmpty(secret))
-            throw Wrong("S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or both in ~/.aws/credentials, or on "
-                + $"EC2 {MachineRoleVariable}=true");
-        return string.IsNullOrEmpty(token)
-            ? new BasicAWSCredentials(id, secret) : new SessionAWSCredentials(id, secret, token);
+            throw Wrong("S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or both in ~/.aws/credentials. To use a "
+                + $"role, set {MachineRoleVariable}=true on EC2 or {WebIdentityVariable}=true in Kubernetes.");
+        return new ImmutableCredentials(id, secret, token);
     }
 
     private static KvBackupException Wrong(string message) => new(KvBackupError.InvalidArgument, message);

@@ -7,6 +7,9 @@ internal sealed class S3Storage(S3Bucket bucket, TimeProvider time) : IBackupSto
 {
     private ImmutableList<S3Claim> _claims = [];
 
+    /// <inheritdoc cref="S3Bucket.Endpoint"/>
+    public Uri? Endpoint => bucket.Endpoint;
+
     public string PathOf(string name) => bucket.PathOf(name);
 
     public async Task CreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)

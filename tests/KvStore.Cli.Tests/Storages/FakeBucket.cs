@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
@@ -6,6 +7,7 @@ using KvStore.Backup.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.WebUtilities;
 
 namespace KvStore.Cli.Tests.Storages;
 
@@ -33,11 +35,31 @@ internal sealed class FakeBucket : IAsyncDisposable
 
     public bool CutsAnswers { get; set; }
 
+    /// <summary>Like Ceph RGW, the store then answers 412 to a quoted ETag in If-Match.</summary>
+    public bool ExpectsUnquotedTags { get; set; }
+
+    /// <summary>The number of following overwrites that are answered with 429.</summary>
+    public int WritesToThrottle { get; set; }
+
+    /// <summary>
+    /// The only session token that has not expired, or null to accept any. The store's STS issues it in exchange for a
+    /// web identity token with the same text.
+    /// </summary>
+    public string? ValidToken { get; set; }
+
+    /// <summary>Selects the keys that cannot be written.</summary>
+    public Func<string, bool> RejectsWritesTo { get; set; } = _ => false;
+
+    /// <summary>The key of each PUT that succeeded.</summary>
+    public ConcurrentQueue<string> Writes { get; } = new();
+
+    public string Endpoint => _app.Urls.Single();
+
     public Task StartAsync() => _app.StartAsync();
 
     public S3Storage Open(TimeProvider time) => new(new S3Bucket(S3Settings.Read("s3://bucket/in", name => name switch
     {
-        "AWS_ENDPOINT_URL" => _app.Urls.Single(),
+        "AWS_ENDPOINT_URL" => Endpoint,
         "AWS_ACCESS_KEY_ID" or "AWS_SECRET_ACCESS_KEY" => "example",
         _ => null,
     })), time);
@@ -56,6 +78,9 @@ internal sealed class FakeBucket : IAsyncDisposable
 
     private (int, byte[]) Answer(HttpContext call, byte[] sent)
     {
+        if (call.Request.Method == "POST") return AssumeRole(Encoding.UTF8.GetString(sent));
+        if (ValidToken is not null && call.Request.Headers["x-amz-security-token"] != ValidToken)
+            return Error(400, "ExpiredToken");
         var (key, headers) = (call.Request.Path.Value!["/bucket".Length..].TrimStart('/'), call.Request.Headers);
         if (key == "") return (200, List(call.Request.Query));
         var there = _objects.GetValueOrDefault(key);
@@ -69,14 +94,31 @@ internal sealed class FakeBucket : IAsyncDisposable
         if (headers.ContainsKey("x-amz-trailer")
             || (LacksConditions && headers.IfMatch.Count + headers.IfNoneMatch.Count > 0))
             return Error(501, "NotImplemented");
+        if (RejectsWritesTo(key)) return Error(409, "OperationAborted");
+        if (there is not null && WritesToThrottle > 0)
+        {
+            WritesToThrottle--;
+            return Error(429, "TooManyRequests");
+        }
+        var expected = there is null ? null : ExpectsUnquotedTags ? TagOf(there).Trim('"') : TagOf(there);
         if ((headers.IfNoneMatch == "*" && there is not null)
-            || (headers.IfMatch.Count > 0 && (there is null || headers.IfMatch != TagOf(there))))
+            || (headers.IfMatch.Count > 0 && headers.IfMatch != expected))
             return Error(412, "PreconditionFailed");
         call.Response.Headers.ETag = TagOf(_objects[key] = sent);
+        Writes.Enqueue(key);
         if (!FailsAfterWrite) return (200, []);
         FailsAfterWrite = false;
         return Error(500, "InternalError");
     }
+
+    private (int, byte[]) AssumeRole(string form) =>
+        QueryHelpers.ParseQuery(form)["WebIdentityToken"] != ValidToken
+            ? (400, "<ErrorResponse><Error><Code>InvalidIdentityToken</Code></Error></ErrorResponse>"u8.ToArray())
+            : (200, Encoding.UTF8.GetBytes(
+                "<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>"
+                + "<AccessKeyId>a</AccessKeyId><SecretAccessKey>b</SecretAccessKey>"
+                + $"<SessionToken>{ValidToken}</SessionToken></Credentials></AssumeRoleWithWebIdentityResult>"
+                + "</AssumeRoleWithWebIdentityResponse>"));
 
     private byte[] List(IQueryCollection query)
     {

@@ -1,0 +1,111 @@
+using KvStore.Backup;
+using KvStore.Backup.Storage;
+using KvStore.Client.Tests.Fakes;
+
+namespace KvStore.Cli.Tests.Storages;
+
+/// <summary>The ways in which S3-compatible stores differ from each other, and credentials that expire.</summary>
+public sealed class ObjectStoreTests : IAsyncLifetime
+{
+    private static readonly byte[] One = [1], Two = [2, 2];
+    private readonly string _home = Directory.CreateTempSubdirectory("kvstore-store-").FullName;
+    private readonly FakeBucket _bucket = new();
+    private readonly ManualTimeProvider _time = new();
+
+    public Task InitializeAsync() => _bucket.StartAsync();
+
+    public async Task DisposeAsync()
+    {
+        await _bucket.DisposeAsync();
+        Directory.Delete(_home, recursive: true);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_lock_is_renewed_whichever_form_of_an_ETag_the_store_expects(bool unquoted)
+    {
+        _bucket.ExpectsUnquotedTags = unquoted;
+        using var storage = _bucket.Open(_time);
+        await using var claim = await storage.ClaimAsync("a", default);
+        for (var at = S3Claim.RenewedEvery; at <= S3Claim.DeadAfter; at += S3Claim.RenewedEvery)
+        {
+            _time.AdvanceTo(at);
+            await _time.UntilTimerIsSetAsync(at + S3Claim.RenewedEvery);
+            await storage.ReplaceAsync("a/file", One, default);
+        }
+        Assert.Equal(4, _bucket.Writes.Count(key => key == "in/a/lock"));
+    }
+
+    [Fact]
+    public async Task A_write_that_exceeds_the_rate_limit_of_its_object_is_repeated()
+    {
+        using var storage = _bucket.Open(_time);
+        await storage.ReplaceAsync("file", One, default);
+        _bucket.WritesToThrottle = 3;
+        await storage.ReplaceAsync("file", Two, default);
+        Assert.Equal(Two, await storage.ReadAsync("file", default));
+    }
+
+    [Fact]
+    public async Task Expired_credentials_are_read_again_from_their_file()
+    {
+        var file = Path.Combine(_home, "credentials");
+        await WriteTokenAsync("first");
+        using var storage = Open(new() { ["AWS_SHARED_CREDENTIALS_FILE"] = file });
+        await storage.CreateAsync("file", One, default);
+        await WriteTokenAsync("the-second");
+        Assert.NotNull(await storage.FindAsync("file", default));
+        await WriteTokenAsync("the-third-one");
+        await storage.ReplaceAsync("file", Two, default);
+
+        _bucket.ValidToken = "never-issued";
+        var error = await Assert.ThrowsAsync<KvBackupException>(() => storage.FindAsync("file", default));
+        Assert.Equal(KvBackupError.PermissionDenied, error.Error);
+
+        Task WriteTokenAsync(string token) => File.WriteAllTextAsync(file,
+            $"[default]\naws_access_key_id = a\naws_secret_access_key = b\naws_session_token = "
+            + $"{_bucket.ValidToken = token}\n");
+    }
+
+    [Fact]
+    public async Task Credentials_that_stay_expired_are_exit_code_8()
+    {
+        _bucket.ValidToken = "new";
+        var run = await CliRun.OfAsync(["backup", "list", "s3://bucket/in"], environment: new()
+        {
+            ["AWS_ENDPOINT_URL"] = _bucket.Endpoint, ["AWS_ACCESS_KEY_ID"] = "a", ["AWS_SECRET_ACCESS_KEY"] = "b",
+            ["AWS_SESSION_TOKEN"] = "old",
+        });
+        Assert.Equal(8, run.ExitCode);
+        Assert.Contains("expired", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_web_identity_token_is_exchanged_only_on_request_and_again_when_the_keys_expire()
+    {
+        var file = Path.Combine(_home, "token");
+        var environment = new Dictionary<string, string>
+        {
+            ["AWS_WEB_IDENTITY_TOKEN_FILE"] = file, ["AWS_ROLE_ARN"] = "arn:aws:iam::123456789012:role/backup",
+            ["AWS_ENDPOINT_URL_STS"] = _bucket.Endpoint,
+        };
+        Assert.Equal(KvBackupError.InvalidArgument, Assert.Throws<KvBackupException>(() => Open(environment)).Error);
+
+        environment["KVCTL_S3_WEB_IDENTITY"] = "true";
+        using var storage = Open(environment);
+        foreach (var token in (string[])["first", "second"])
+        {
+            await File.WriteAllTextAsync(file, $"{_bucket.ValidToken = token}\n");
+            await storage.CreateAsync(token, One, default);
+        }
+        _bucket.ValidToken = "third";
+        var error = await Assert.ThrowsAsync<KvBackupException>(() => storage.ReadAsync("first", default));
+        Assert.Equal(KvBackupError.PermissionDenied, error.Error);
+        Assert.StartsWith("STS rejected", error.Message, StringComparison.Ordinal);
+    }
+
+    private S3Storage Open(Dictionary<string, string> environment) =>
+        new(new S3Bucket(S3Settings.Read("s3://bucket/in",
+            name => name == "AWS_ENDPOINT_URL" ? _bucket.Endpoint : environment.GetValueOrDefault(name))), _time);
+}
