@@ -28,9 +28,11 @@ internal sealed class LocalCertificates(string directory)
 
     public void Create(string endpoints)
     {
+        PrivateFiles.CreateDirectory(_folder);
         Authority.Create(_folder, Cluster, Days).Dispose();
         using var authority = Authority.Open(_folder);
         authority.IssueClient(new CertificateFiles(_folder, Client), "kvctl", Days).Dispose();
+        PrivateFiles.CreateIfMissing(_profile);
         new Profile
         {
             Endpoints = endpoints, AuthorityFile = InFolder("ca.crt"), CertificateFile = InFolder($"{Client}.crt"),

@@ -40,16 +40,16 @@ internal sealed class LocalStore(string directory, string shown)
 
     public void Write(LocalState state)
     {
-        System.IO.Directory.CreateDirectory(directory);
+        PrivateFiles.CreateDirectory(directory);
         var temporary = StateFile + ".new";
-        File.WriteAllBytes(temporary, JsonSerializer.SerializeToUtf8Bytes(state, LocalJson.Default.LocalState));
+        PrivateFiles.Write(temporary, JsonSerializer.SerializeToUtf8Bytes(state, LocalJson.Default.LocalState));
         File.Move(temporary, StateFile, overwrite: true);
     }
 
     public static void WriteConfig(LocalNode node, NodeConfig config)
     {
-        System.IO.Directory.CreateDirectory(config.DataDirectory);
-        File.WriteAllBytes(node.ConfigFile,
+        PrivateFiles.CreateDirectory(config.DataDirectory);
+        PrivateFiles.Write(node.ConfigFile,
             JsonSerializer.SerializeToUtf8Bytes(config, LocalJson.Default.NodeConfig));
     }
 

@@ -30,7 +30,8 @@ internal static class NodeProcess
         const string Script =
             """log=$1; shift; if command -v setsid >/dev/null 2>&1; then exec setsid "$@" >>"$log" 2>&1 </dev/null; else exec nohup "$@" >>"$log" 2>&1 </dev/null; fi""";
         // Who deletes a node's data deletes its log, too.
-        Directory.CreateDirectory(Path.GetDirectoryName(node.LogFile)!);
+        PrivateFiles.CreateDirectory(Path.GetDirectoryName(node.LogFile)!);
+        PrivateFiles.CreateIfMissing(node.LogFile);
         var start = new ProcessStartInfo("/bin/sh") { UseShellExecute = false };
         foreach (var argument in (string[])["-c", Script, "sh", node.LogFile, .. ServerBinary.CommandOf(server),
             "--config", node.ConfigFile])

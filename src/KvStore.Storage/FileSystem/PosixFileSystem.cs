@@ -10,8 +10,8 @@ namespace KvStore.Storage.FileSystem;
 [SupportedOSPlatform("linux")]
 public sealed class PosixFileSystem : IFileSystem
 {
-    private const int FileMode = 0x1A4; // 0644
-    private const int DirectoryMode = 0x1ED; // 0755
+    private const int FileMode = 0x180; // 0600
+    private const int DirectoryMode = 0x1C0; // 0700
 
     public IFile Open(string path, FileOpen mode)
     {

@@ -1,0 +1,34 @@
+namespace KvStore.Cli.Local;
+
+/// <summary>Creates the directories and files of a local cluster so that only their owner can access them.</summary>
+internal static class PrivateFiles
+{
+    private const UnixFileMode OwnerReadWrite = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    /// <summary>Creates a directory and its missing parents with mode 0700. Existing ones keep their mode.</summary>
+    public static void CreateDirectory(string path)
+    {
+        path = Path.GetFullPath(path);
+        if (Directory.Exists(path)) return;
+        if (Path.GetDirectoryName(path) is { } parent) CreateDirectory(parent);
+        if (OperatingSystem.IsWindows()) Directory.CreateDirectory(path);
+        else Directory.CreateDirectory(path, OwnerReadWrite | UnixFileMode.UserExecute);
+    }
+
+    /// <summary>Replaces the content of a file. A new file gets mode 0600.</summary>
+    public static void Write(string path, ReadOnlySpan<byte> content)
+    {
+        using var file = Open(path, FileMode.Create);
+        file.Write(content);
+    }
+
+    /// <summary>Creates an empty file with mode 0600, unless the file exists.</summary>
+    public static void CreateIfMissing(string path) => Open(path, FileMode.OpenOrCreate).Dispose();
+
+    private static FileStream Open(string path, FileMode mode)
+    {
+        var options = new FileStreamOptions { Mode = mode, Access = FileAccess.Write, Share = FileShare.ReadWrite };
+        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = OwnerReadWrite;
+        return new FileStream(path, options);
+    }
+}
