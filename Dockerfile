@@ -1,16 +1,19 @@
 # docker build -t kvstore . && docker run -p 127.0.0.1:7101:7101 -v kvstore:/data kvstore
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+RUN apt-get update && apt-get install -y --no-install-recommends clang zlib1g-dev
 WORKDIR /source
 COPY . .
-RUN dotnet publish src/KvStore.Server -c Release -o /server && dotnet publish src/KvStore.Cli -c Release -o /kvctl
+RUN dotnet publish src/KvStore.Server -c Release --use-current-runtime -p:PublishAot=true -o /server \
+ && dotnet publish src/KvStore.Cli -c Release --use-current-runtime -p:PublishAot=true -o /kvctl
 
-FROM mcr.microsoft.com/dotnet/aspnet:10.0
-COPY --from=build /server /opt/kvstore/server
-COPY --from=build /kvctl /opt/kvstore/kvctl
-RUN mkdir /data && chown $APP_UID /data
+FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
+COPY --from=build /server/KvStore.Server /kvctl/kvctl /source/config/container/dotnet /opt/kvstore/bin/
+RUN chmod 755 /opt/kvstore/bin/dotnet && mkdir -m 700 /data && chown $APP_UID /data
 USER $APP_UID
 VOLUME /data
 EXPOSE 7101 7201 7301
-# A container's own network is its border: publish the ports only where nobody else can reach them.
-ENV KVSTORE_DataDirectory=/data KVSTORE_ClientAddress=0.0.0.0:7101 KVSTORE_PeerAddress=0.0.0.0:7201 KVSTORE_HttpAddress=0.0.0.0:7301 KVSTORE_Insecure=true
-ENTRYPOINT ["dotnet", "/opt/kvstore/server/KvStore.Server.dll"]
+ENV PATH=/opt/kvstore/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+# The node accepts plain-text connections from anyone who can reach it. Publish its ports on trusted networks only.
+ENV KVSTORE_DataDirectory=/data KVSTORE_ClientAddress=0.0.0.0:7101 KVSTORE_PeerAddress=0.0.0.0:7201 \
+    KVSTORE_HttpAddress=0.0.0.0:7301 KVSTORE_Insecure=true
+ENTRYPOINT ["/opt/kvstore/bin/KvStore.Server"]

@@ -51,11 +51,14 @@ publish() {
   log=$(mktemp)
   for project in "$@"; do
     output=$root/artifacts/$(basename "$project")
-    for variant in ${linker:+"--use-current-runtime -p:PublishAot=true -p:CppCompilerAndLinker=$linker"} "--use-current-runtime --no-self-contained -p:PublishReadyToRun=true" ""; do
+    for variant in ${linker:+"--use-current-runtime -p:PublishAot=true -p:CppCompilerAndLinker=$linker${KV_CPU:+ -p:IlcInstructionSet=$KV_CPU}"} "--use-current-runtime --no-self-contained -p:PublishReadyToRun=true" ""; do
       rm -rf "$output"
       # In folders of its own: else it and the ordinary build would compile everything anew after each other.
       # shellcheck disable=SC2086
-      dotnet publish "$root/$project" -c $configuration $variant --artifacts-path "$root/artifacts/publishing" -o "$output" -v q -nologo >"$log" 2>&1 && continue 2
+      if dotnet publish "$root/$project" -c $configuration $variant --artifacts-path "$root/artifacts/publishing" -o "$output" -v q -nologo >"$log" 2>&1; then
+        [ -z "${KV_CPU:-}" ] || echo "$KV_CPU" >"$output/instruction-set"
+        continue 2
+      fi
       # What this machine or the registry lacks leads on to the next variant, what is wrong with the code does not.
       if [ -z "$variant" ] || grep -qE 'error (CS|CA|IL|IDE|RS)[0-9]+' "$log"; then break; fi
       echo "$project: $(grep -m 1 -oE 'error [^[]*' "$log"); it is built to run on the runtime." >&2
@@ -67,8 +70,12 @@ publish() {
   rm -f "$log"
 }
 
+# for_other_cpu PROGRAM: true when it was published with another value of KV_CPU. Unset, that variable means the portable
+# baseline; KV_CPU=native uses every instruction of this machine.
+for_other_cpu() { [ "$(cat "$(dirname "$1")/instruction-set" 2>/dev/null)" != "${KV_CPU:-}" ]; }
+
 build_product() {
-  if stale "$server" "$root/src" || stale "$kvctl" "$root/src"; then
+  if stale "$server" "$root/src" || stale "$kvctl" "$root/src" || for_other_cpu "$server" || for_other_cpu "$kvctl"; then
     echo "Building (one to two minutes the first time) …" >&2
     publish src/KvStore.Server src/KvStore.Cli
     touch "$server" "$kvctl"

@@ -4,8 +4,9 @@
 name: kvstore
 
 x-node: &node
-  build: ../..
+  # node-1 builds this image for all three. It is never pulled.
   image: kvstore
+  pull_policy: never
   restart: on-failure
   stop_grace_period: 30s
   healthcheck:
@@ -17,6 +18,7 @@ x-node: &node
 services:
   node-1:
     <<: *node
+    build: ../..
     environment: { KVSTORE_CONFIG: /cluster.json, KVSTORE_NodeId: "1" }
     volumes: ["./cluster.json:/cluster.json:ro", "node-1:/data"]
     networks: { nodes: { ipv4_address: 10.77.1.1 } }

@@ -1,6 +1,6 @@
-# Three nodes with TLS in a namespace of their own: build the Dockerfile's image, push it to where the cluster takes images from, name it here, and
-# follow docs/operating/containers.md#kubernetes, which makes their certificates.
-# A change, such as another image, restarts one node after the other and waits until each serves: with their leaders handed over, callers notice nothing.
+# Three nodes with TLS in their own namespace. Build the image from the Dockerfile, push it to your registry, name it
+# below, and follow docs/operating/containers.md#kubernetes, which creates the certificates.
+# After a change, such as a new image, run rollout.sh to restart the nodes one at a time.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: kvstore

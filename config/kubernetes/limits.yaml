@@ -1,4 +1,4 @@
-# Machines are emptied one after the other.
+# Node drains and rollout.sh take down at most one pod at a time, and none while another pod is not ready.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: kvstore }
@@ -6,7 +6,7 @@ spec:
   maxUnavailable: 1
   selector: { matchLabels: { app: kvstore } }
 ---
-# Clients are the pods of this namespace, and of others only what a label lets in. Health and metrics are open.
+# Admits clients from this namespace and from namespaces with the label below. The HTTP port is open to all pods.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: { name: kvstore }

@@ -4,16 +4,25 @@ metadata: { name: kvstore }
 spec:
   serviceName: kvstore
   replicas: 3
-  # A pod's number is its node's id. Kubernetes tells it from 1.28 on.
+  # A pod's ordinal is its node id. Kubernetes 1.28 and later expose the ordinal as a label.
   ordinals: { start: 1 }
-  # No node serves before a majority runs.
+  # No node becomes ready before a majority runs, so the pods must start together.
   podManagementPolicy: Parallel
+  # With parallel pods, a RollingUpdate deletes a healthy pod even while another pod is down, and it ignores the
+  # disruption budget. Apply changes with rollout.sh, which evicts the pods instead.
+  updateStrategy: { type: OnDelete }
   selector: { matchLabels: { app: kvstore } }
   template:
     metadata: { labels: { app: kvstore } }
     spec:
       terminationGracePeriodSeconds: 30
-      securityContext: { runAsNonRoot: true, runAsUser: 1654, runAsGroup: 1654, fsGroup: 1654 }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1654
+        runAsGroup: 1654
+        fsGroup: 1654
+        # The default would make every data file accessible to the group again at each start.
+        fsGroupChangePolicy: OnRootMismatch
       topologySpreadConstraints:
         - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule, labelSelector: { matchLabels: { app: kvstore } } }
       containers:
@@ -27,7 +36,7 @@ spec:
             - { name: KVSTORE_TlsAuthorityFile, value: /tls/ca.crt }
             - { name: KVSTORE_TlsCertificateFile, value: "/tls/node-$(KVSTORE_NodeId).crt" }
             - { name: KVSTORE_TlsKeyFile, value: "/tls/node-$(KVSTORE_NodeId).key" }
-            # Kubernetes tells each pod the addresses of the services that are there when it starts.
+            # Kubernetes gives each pod the addresses of the services that exist when the pod starts.
             - { name: KVSTORE_Founders__0__NodeId, value: "1" }
             - { name: KVSTORE_Founders__0__ClientAddress, value: "$(KVSTORE_1_SERVICE_HOST):7101" }
             - { name: KVSTORE_Founders__0__PeerAddress, value: "$(KVSTORE_1_SERVICE_HOST):7201" }
@@ -41,12 +50,15 @@ spec:
             - { name: clients, containerPort: 7101 }
             - { name: nodes, containerPort: 7201 }
             - { name: http, containerPort: 7301 }
+          # A node has ten minutes to load its data.
+          startupProbe: { httpGet: { path: /healthz, port: http, scheme: HTTPS }, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 300 }
           readinessProbe: { httpGet: { path: /readyz, port: http, scheme: HTTPS }, periodSeconds: 2, failureThreshold: 2 }
           livenessProbe: { httpGet: { path: /healthz, port: http, scheme: HTTPS }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
+          # .NET limits its heap to 75% of the memory limit. See docs/operating/sizing.md.
           resources: { requests: { cpu: "1", memory: 2Gi }, limits: { memory: 2Gi } }
           volumeMounts: [{ name: data, mountPath: /data }, { name: tls, mountPath: /tls, readOnly: true }]
       volumes:
-        # Mounted whole: single files of a secret would not follow its renewal.
+        # The secret is mounted as a directory, because files mounted with subPath are not updated on renewal.
         - { name: tls, secret: { secretName: kvstore-tls, defaultMode: 0440 } }
   volumeClaimTemplates:
     - metadata: { name: data }

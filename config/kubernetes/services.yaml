@@ -1,4 +1,4 @@
-# Each node has an address of its own that outlives its pod: by these nodes and clients dial it. Clients begin at https://kvstore:7101.
+# Clients first connect to https://kvstore:7101. Each node also has its own service, whose address outlives the pod.
 apiVersion: v1
 kind: Service
 metadata: { name: kvstore }
@@ -11,7 +11,7 @@ kind: Service
 metadata: { name: kvstore-1 }
 spec:
   selector: { statefulset.kubernetes.io/pod-name: kvstore-1 }
-  # Nodes have to find each other before they serve.
+  # The nodes must reach each other before they can become ready.
   publishNotReadyAddresses: true
   ports: [{ name: clients, port: 7101 }, { name: nodes, port: 7201 }]
 ---

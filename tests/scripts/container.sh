@@ -9,7 +9,6 @@ done
 [ "$(id -u)" -eq 0 ] || { echo "skipped container: only root makes network namespaces"; exit 0; }
 if [ -z "${KVSTORE_IN_CONTAINER_TEST:-}" ]; then
   build_product
-  build src/KvStore.Server
   export KVSTORE_IN_CONTAINER_TEST=1
   exec unshare --mount --net --propagation private bash "$0"
 fi
@@ -26,7 +25,7 @@ user=$(instruction USER | sed "s/\$APP_UID/$APP_UID/")
 mapfile -t entry < <(instruction ENTRYPOINT | tr -d '[]"' | tr ',' '\n' | sed 's/^ *//')
 [ ${#environment[@]} -gt 0 ] && [ -n "$user" ] && [ ${#entry[@]} -gt 0 ] || { echo "the Dockerfile has no ENV, USER or ENTRYPOINT"; exit 1; }
 
-# The image: this machine's programs, the server where the Dockerfile copies it, and what RUN does in its last stage.
+# The image consists of this machine's system directories and the results of COPY and RUN in the last stage.
 home=$(mktemp -d) image=$home/image
 trap 'kill -9 $(cat "$home/pid" 2>/dev/null) 2>/dev/null || true; cd /; umount -l "$image"; ip netns delete node; rm -rf "$home"' EXIT
 mkdir "$image"
@@ -36,9 +35,23 @@ for folder in bin sbin lib lib64; do
   if [ -L /$folder ]; then cp -a /$folder "$image/$folder"; elif [ -d /$folder ]; then mkdir "$image/$folder"; mount --rbind /$folder "$image/$folder"; fi
 done
 mkdir -m 1777 "$image/tmp"
-mkdir -p "$image/opt/kvstore/server" "$image/opt/dotnet"
-mount --bind "$root/src/KvStore.Server/bin/$configuration/net10.0" "$image/opt/kvstore/server"
-mount --bind "$DOTNET_ROOT" "$image/opt/dotnet"
+read -ra copied < <(instruction "COPY --from=build")
+programs=$image${copied[-1]}
+mkdir -p "$programs"
+for source in "${copied[@]::${#copied[@]}-1}"; do
+  case $source in
+    /server/*) cp "$(dirname "$server")/${source#/server/}" "$programs" ;;
+    /kvctl/*) cp "$(dirname "$kvctl")/${source#/kvctl/}" "$programs" ;;
+    *) cp "$root/${source#/source/}" "$programs" ;;
+  esac
+done
+if [ -f "$server.dll" ] || [ -f "$kvctl.dll" ]; then
+  # The programs of this checkout are not native, so they need their libraries and the runtime.
+  cp -rf "$(dirname "$server")"/. "$(dirname "$kvctl")"/. "$programs"
+  mkdir "$image/opt/dotnet"
+  mount --bind "$DOTNET_ROOT" "$image/opt/dotnet"
+  environment+=(DOTNET_ROOT=/opt/dotnet)
+fi
 chroot "$image" sh -ec "$(instruction RUN)"
 
 # The host, here, has 127.0.0.1 and one end of a cable; the container has the other end. 8101 and 8301 of the host are mapped, as by -p 127.0.0.1:8101:7101 -p 127.0.0.1:8301:7301.
@@ -62,7 +75,7 @@ RULES
 
 # run [NAME=VALUE...]: starts the container; what is given is as `docker run -e`.
 run() {
-  ip netns exec node env -i "PATH=/opt/dotnet:/usr/sbin:/usr/bin:/sbin:/bin" DOTNET_ROOT=/opt/dotnet HOME=/tmp "${environment[@]}" "$@" \
+  ip netns exec node env -i HOME=/tmp "${environment[@]}" "$@" \
     chroot --userspec="$user:$user" "$image" "${entry[@]}" >"$home/log" 2>&1 &
   echo $! >"$home/pid"
 }
@@ -75,10 +88,15 @@ stop() {
   same $code 0
 }
 at() { local endpoint=$1; shift; KVCTL_ENDPOINTS=http://$endpoint "$kvctl" "$@"; }
+# inside COMMAND...: as `docker exec`.
+inside() { ip netns exec node env -i HOME=/tmp "${environment[@]}" chroot --userspec="$user:$user" "$image" "$@"; }
 
 run
 ready
 same "$(at 127.0.0.1:8101 put a 1)" "revision 1"
+same "$(inside kvctl get a)" 1
+same "$(inside dotnet /opt/kvstore/kvctl/kvctl.dll get a)" 1
+same "$(find "$image/data" -perm /077)" ""
 same "$(at 10.77.0.2:7101 get a)" 1
 same "$(at localhost:8101 get a --quorum)" 1
 same "$(at 127.0.0.1:8101 node list | grep -c 0.0.0.0:7101)" 0

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # config/kubernetes without Kubernetes: three processes with the variables of its pods and the certificates of the manual, each at the address of its service.
-# They are restarted as a rollout does it, by their probes, and no call fails.
+# rollout.sh restarts them under load, starting while one node is down, and no call fails.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
@@ -34,27 +34,56 @@ start() {
     sed -E "s/[$]\(KVSTORE_(.)_SERVICE_HOST\)/127.0.1.\1/; s/[$]\(KVSTORE_NodeId\)/$1/; s|=/tls/|=$home/tls/|")
   env "${variables[@]}" KVSTORE_NodeId="$1" KVSTORE_DataDirectory="$home/data-$1" KVSTORE_ClientAddress="127.0.1.$1:7101" \
     KVSTORE_PeerAddress="127.0.1.$1:7201" KVSTORE_HttpAddress="127.0.1.$1:7301" "$server" >>"node-$1.log" 2>&1 &
-  pods[$1]=$!
+  processes[$1]=$!
 }
 # probe KIND NODE: the limit is there for a product that does not work.
 probe() {
   local begin=$SECONDS url
   url=$(sed -nE "s|.*$1Probe.*path: ([/a-z]+).*scheme: (\w+).*|\2://127.0.1.$2:7301\1|p" "$manifest")
   until curl -fsS -m 10 --cacert tls/ca.crt "$url" >probe.log 2>&1; do
-    kill -0 "${pods[$2]}" && [ $((SECONDS - begin)) -lt 90 ] || fail "node $2 fails its $1 probe"
+    kill -0 "${processes[$2]}" && [ $((SECONDS - begin)) -lt 90 ] || fail "node $2 fails its $1 probe"
     read -rt 0.2 <> <(:) || true
   done
 }
 
 for node in 1 2 3; do start $node; done
-for node in 1 2 3; do probe readiness $node; probe liveness $node; done
+for node in 1 2 3; do probe startup $node; probe readiness $node; probe liveness $node; done
 export KVCTL_ENDPOINTS=https://127.0.1.1:7101,https://127.0.1.2:7101,https://127.0.1.3:7101 KVCTL_CA=certs/ca.crt KVCTL_CERT=certs/client-app.crt
 until [ -e stop ]; do kvctl bench put --operations 1000 --callers 4 --timeout 60s >>load.log 2>&1; done & load=$!
-for node in 3 2 1; do
-  kill "${pods[node]}"
-  wait "${pods[node]}" || fail "node $node ended with $?"
-  start $node
-  probe readiness $node
-done
+
+# The rest of the script plays the API server and the StatefulSet controller for rollout.sh.
+grep -q 'updateStrategy: { type: OnDelete }' "$manifest" || fail "Kubernetes would delete pods regardless of the quorum"
+outdated=(3 2 1) stopped=() refusals=0
+is_ready() { curl -fsS -m 10 --cacert tls/ca.crt "https://127.0.1.$1:7301/readyz" >/dev/null 2>&1; }
+# evict NODE: enforces maxUnavailable: 1 of the disruption budget.
+evict() {
+  local other
+  for other in 1 2 3; do
+    [ "$other" = "$1" ] || is_ready $other || { refusals=$((refusals + 1)); return 1; }
+  done
+  if kill "${processes[$1]}" 2>/dev/null; then wait "${processes[$1]}" || fail "node $1 exited with $?"; fi
+  outdated=(${outdated[@]/$1})
+  stopped+=("$1")
+}
+kubectl() {
+  case $* in
+    "create --raw /api/v1/namespaces/kvstore/pods/kvstore-"?"/eviction -f -") evict "${3: -10:1}" ;;
+    *"get pods"*) for other in "${outdated[@]}"; do echo "kvstore-$other uid-$other"; done ;;
+    *"get statefulset"*|*"get poddisruptionbudget kvstore"|*" wait statefulset/kvstore "*) echo 3 ;;
+    *) fail "unexpected: kubectl $*" ;;
+  esac
+}
+# The controller replaces the evicted pods while the script waits.
+sleep() {
+  for node in "${stopped[@]}"; do start "$node"; probe startup "$node"; probe readiness "$node"; done
+  stopped=()
+}
+
+# Node 1 is down when the rollout begins, so the other two must keep running until it is back.
+kill "${processes[1]}"
+wait "${processes[1]}" || fail "node 1 exited with $?"
+set --
+. "$root/config/kubernetes/rollout.sh" >rollout.log
+[ ${#outdated[@]} -eq 0 ] && [ $refusals -ge 2 ] || fail "the rollout did not wait for each node"
 touch stop
 wait $load || fail "a call failed"
