@@ -12,6 +12,8 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     public bool OutcomeUnknown { get; init; }
     public TimeSpan RetryAfter { get; init; }
     public StateMachine.Placement.RangeDescriptor? Range { get; init; }
+    /// <summary>The name of the keyspace of <see cref="Range"/>, under which clients store their routes.</summary>
+    public string? Keyspace { get; init; }
     /// <summary>
     /// Of <see cref="NodeErrorCode.Compacted"/> from a watch: history up to this is gone; a watch may begin at the next
     /// revision.

@@ -32,11 +32,15 @@ public sealed class FailureTests
     }
 
     [Theory]
-    [InlineData(KvTransport.Session)]
-    [InlineData(KvTransport.Unary)]
-    public async Task A_write_whose_session_ended_before_it_was_sent_gets_a_new_one(KvTransport transport)
+    [InlineData(KvTransport.Session, false)]
+    [InlineData(KvTransport.Session, true)]
+    [InlineData(KvTransport.Unary, false)]
+    [InlineData(KvTransport.Unary, true)]
+    public async Task A_write_whose_session_ended_before_it_was_sent_gets_a_new_one(KvTransport transport,
+        bool earlierRelease)
     {
         await using var cluster = await FakeCluster.StartAsync(nodes: 1);
+        cluster.State.FlagsExpiredSessions = earlierRelease;
         await using var client = await cluster.ConnectAsync(transport);
         await client.PutAsync("a", "0");
         cluster.State.ExpireSessions();

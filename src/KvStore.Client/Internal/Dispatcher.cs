@@ -43,6 +43,7 @@ internal sealed class Dispatcher
         _backoff = backoff;
         Connections = connections;
         Topology = topology;
+        Completions = new CompletionQueue(log);
         Log = log;
         _askAgainTicks = backoff.ToTicks(AskAgain);
         AttemptTicks = backoff.ToTicks(options.AttemptTimeout);
@@ -59,7 +60,7 @@ internal sealed class Dispatcher
 
     public ILogger Log { get; }
 
-    public CompletionQueue Completions { get; } = new();
+    public CompletionQueue Completions { get; }
 
     /// <summary>Timestamp ticks of silence after which an operation may be sent elsewhere.</summary>
     public long AttemptTicks { get; }
@@ -125,7 +126,10 @@ internal sealed class Dispatcher
     /// <summary>An attempt failed. Takes over the engine's hold.</summary>
     public void OnFailure(Operation operation, Failure failure)
     {
-        operation.MayBeApplied |= failure.OutcomeUnknown && operation.IsWrite;
+        // The attempt that finds its session expired is never applied. A node sets the flag because it cannot know
+        // about earlier attempts, but MayBeApplied records those.
+        operation.MayBeApplied |=
+            failure.OutcomeUnknown && operation.IsWrite && failure.Code != ErrorCode.SessionExpired;
         operation.LastFailure = failure;
         if (operation.IsClaimed)
         {
@@ -289,7 +293,7 @@ internal sealed class Dispatcher
             operation.LastFailure = failure ?? operation.LastFailure;
             Retry(operation, Pause(operation.Attempts));
         }
-        Completions.Drain();
+        Completions.DrainElsewhere();
     }
 
     private void Fail(Operation operation, Failure failure) =>
@@ -309,6 +313,7 @@ internal sealed class Dispatcher
     /// <summary>Deadlines, due retries, and whatever stands still. Called by the pulse, one at a time.</summary>
     private bool Sweep()
     {
+        using var deferred = CompletionQueue.Defer();
         var now = Now;
         var pending = false;
         foreach (var connection in Connections.Made) pending |= connection.Sender.Sweep(now);

@@ -38,4 +38,7 @@ internal static partial class Log
 
     [LoggerMessage(40, LogLevel.Warning, "{Name} could not be kept up to date and will be tried again: {Reason}")]
     public static partial void RecipeRetry(ILogger logger, string name, string reason);
+
+    [LoggerMessage(41, LogLevel.Error, "An application callback threw an exception: {Callback}")]
+    public static partial void CallbackFailed(ILogger logger, string callback, Exception exception);
 }

@@ -90,10 +90,14 @@ public sealed class KvServiceRegistration : IAsyncDisposable
         var failures = 0;
         while (!_stop.IsCancellationRequested && !_client.IsDisposed)
         {
-            using (var either =
-                CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, Volatile.Read(ref _lease)!.Lost))
+            // After a failure the new lease may be alive while the key is still missing.
+            if (failures == 0)
+            {
+                using var either =
+                    CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, Volatile.Read(ref _lease)!.Lost);
                 await Task.Delay(Timeout.InfiniteTimeSpan, _client.Options.TimeProvider, either.Token).ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing);
+            }
             try
             {
                 await _gate.WaitAsync(_stop.Token).ConfigureAwait(false);

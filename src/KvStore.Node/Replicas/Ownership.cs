@@ -19,6 +19,9 @@ internal static class Ownership
             ? owned.Descriptor : known;
         var message = current is null
             ? $"range {route.Range} is not known" : $"range {route.Range} has epoch {current.Epoch}, not {route.Epoch}";
-        return new NodeError(NodeErrorCode.EpochNotMatch, message) { Range = current };
+        return new NodeError(NodeErrorCode.EpochNotMatch, message)
+        {
+            Range = current, Keyspace = current is null ? null : map?.Find(current.Keyspace)?.Name,
+        };
     }
 }

@@ -189,7 +189,7 @@ internal sealed class WatchHub : NodeWorker
                 new NodeError(NodeErrorCode.EpochNotMatch,
                     $"range {range.Id} has epoch {range.Epoch}, not {feed.Range.Epoch}")
                 {
-                    Range = range,
+                    Range = range, Keyspace = _view().Map?.Find(range.Keyspace)?.Name,
                 });
             feed.Detach();
             _feeds[range.Id] = feed = new RangeFeed(range);

@@ -17,12 +17,16 @@ internal sealed class AwaitedWrite<TResponse>(WriteCompletions completions, Rang
     /// <summary>Faults with <see cref="NodeException"/>.</summary>
     public Task<TResponse> Response => _response.Task;
 
+    /// <summary>The request names a route: see <see cref="CommandResponses.ForThisAttempt"/>.</summary>
+    public bool IsRouted { get; init; }
+
     public override void Complete()
     {
         TResponse response;
         try
         {
-            if ((Error ?? CommandResponses.ErrorOf(Result)) is { } error) throw new NodeException(error);
+            if ((Error ?? CommandResponses.ErrorOf(Result)) is { } error)
+                throw new NodeException(IsRouted ? CommandResponses.ForThisAttempt(error) : error);
             response =
                 respond(Result,
                     new ResponseHeader

@@ -63,6 +63,14 @@ internal static class CommandResponses
         _ => new NodeError(NodeErrorCode.Internal, $"unknown command status {result.Status}"),
     };
 
+    /// <summary>
+    /// The error for a client that routes its own requests and tracks its own attempts, as every SDK does. The attempt
+    /// that finds its session expired is never applied. Released SDKs open a new session only if the flag says so, and
+    /// they report an unknown outcome themselves when an earlier attempt may have been applied.
+    /// </summary>
+    public static NodeError ForThisAttempt(NodeError error) =>
+        error.Code == NodeErrorCode.SessionExpired ? error with { OutcomeUnknown = false } : error;
+
     private static string ReasonOr(in CommandResult result, string text) =>
         result.Response is { Length: > 0 } reason ? Encoding.UTF8.GetString(reason) : text;
 
@@ -71,7 +79,7 @@ internal static class CommandResponses
         var operation = new OperationResult { Id = id };
         if (ErrorOf(result) is { } error)
         {
-            operation.Error = Errors.ToProto(error);
+            operation.Error = Errors.ToProto(ForThisAttempt(error));
             return operation;
         }
 

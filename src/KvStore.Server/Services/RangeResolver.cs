@@ -67,7 +67,7 @@ internal sealed class RangeResolver(KvNode node)
                 ? $"route: there is no range {range}"
                 : $"route: range {range} at epoch {epoch} does not hold this key now")
         {
-            Range = owner,
+            Range = owner, Keyspace = owner is null ? null : map.Find(owner.Keyspace)?.Name,
         };
     }
 }

@@ -40,6 +40,9 @@ internal sealed class FakeState
 
     public ulong MapRevision { get; set; } = 1;
 
+    /// <summary>Marks every expired session as an unknown outcome, as nodes of earlier releases do.</summary>
+    public bool FlagsExpiredSessions { get; set; }
+
     /// <summary>Writes that took effect.</summary>
     public int Applied { get; private set; }
 
@@ -120,7 +123,11 @@ internal sealed class FakeState
         {
             if (id is null || id.Sequence == 0) return Execute(operation, range);
             if (!_sessions.TryGetValue((id.SessionGroup, id.SessionIndex), out var results))
-                return Error(operation.Id, ErrorCode.SessionExpired, "the session has ended");
+            {
+                var expired = Error(operation.Id, ErrorCode.SessionExpired, "the session has ended");
+                expired.Error.OutcomeUnknown = FlagsExpiredSessions;
+                return expired;
+            }
             LowestAwaitedMax = Math.Max(LowestAwaitedMax, id.LowestAwaited);
             foreach (var forgotten in results.Keys.Where(s => s < id.LowestAwaited).ToList()) results.Remove(forgotten);
             if (id.Sequence < id.LowestAwaited)

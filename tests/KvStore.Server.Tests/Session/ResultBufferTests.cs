@@ -69,7 +69,7 @@ public sealed class ResultBufferTests
                     result.ResultCase.ToString());
                 if (result.ResultCase == OperationResult.ResultOneofCase.Increment)
                     Assert.Equal((-7L, 6ul), (result.Increment.Value, result.Increment.Revision));
-                if (status == CommandStatus.SessionExpired) Assert.True(result.Error.OutcomeUnknown);
+                if (status == CommandStatus.SessionExpired) Assert.False(result.Error.OutcomeUnknown);
             }
     }
 

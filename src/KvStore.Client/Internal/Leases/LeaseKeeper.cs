@@ -1,5 +1,6 @@
 using Grpc.Core;
 using KvStore.Protocol.V1;
+using Microsoft.Extensions.Logging;
 
 namespace KvStore.Client.Internal.Leases;
 
@@ -21,6 +22,8 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
     private TaskCompletionSource _changed = New();
     private bool _running;
     private LeaseStream? _stream;
+
+    public ILogger Logger => client.Dispatcher.Log;
 
     public void Add(RenewedLease lease)
     {

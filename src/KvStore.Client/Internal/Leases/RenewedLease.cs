@@ -92,9 +92,22 @@ internal sealed class RenewedLease : ILeaseTerm
         {
             if (_ended || _disposed) return;
             Volatile.Write(ref _ended, true);
-            _ = _lost.CancelAsync();
+            _ = SignalLostAsync();
         }
         _keeper.Remove(this);
+    }
+
+    /// <summary>The application's registrations run on the thread pool, never on the keeper's loop.</summary>
+    private async Task SignalLostAsync()
+    {
+        try
+        {
+            await _lost.CancelAsync().ConfigureAwait(false);
+        }
+        catch (AggregateException e)
+        {
+            Log.CallbackFailed(_keeper.Logger, $"registration on the Lost token of lease {Id}", e);
+        }
     }
 
     /// <summary>

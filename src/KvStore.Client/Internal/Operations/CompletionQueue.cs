@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using KvStore.Client.Internal.Transport;
+using Microsoft.Extensions.Logging;
 
 namespace KvStore.Client.Internal.Operations;
 
@@ -8,7 +9,7 @@ namespace KvStore.Client.Internal.Operations;
 /// a thread, and whatever operations they start are sent together afterwards. A continuation that blocks delays the
 /// rest only until the client's pulse finds the queue standing still and lets another thread go on with it.
 /// </summary>
-internal sealed class CompletionQueue : IThreadPoolWorkItem
+internal sealed class CompletionQueue(ILogger log) : IThreadPoolWorkItem
 {
     /// <summary>
     /// After so many continuations what they started is sent, so that a long queue does not leave the nodes idle.
@@ -17,6 +18,7 @@ internal sealed class CompletionQueue : IThreadPoolWorkItem
 
     [ThreadStatic] private static List<IOperationSender>? _unflushed;
     [ThreadStatic] private static bool _draining;
+    [ThreadStatic] private static int _deferrals;
 
     private readonly ConcurrentQueue<Operation> _completed = new();
     private long _drained;
@@ -33,6 +35,15 @@ internal sealed class CompletionQueue : IThreadPoolWorkItem
         return true;
     }
 
+    /// <summary>
+    /// Until the result is disposed, this thread runs no continuations: it does work that they must not block.
+    /// </summary>
+    public static Deferral Defer()
+    {
+        _deferrals++;
+        return default;
+    }
+
     public bool IsEmpty => _completed.IsEmpty;
 
     /// <summary>Takes over the engine's hold.</summary>
@@ -42,6 +53,11 @@ internal sealed class CompletionQueue : IThreadPoolWorkItem
     public void Drain()
     {
         if (_draining) return;
+        if (_deferrals > 0)
+        {
+            DrainElsewhere();
+            return;
+        }
         _draining = true;
         try
         {
@@ -49,7 +65,7 @@ internal sealed class CompletionQueue : IThreadPoolWorkItem
             while (_completed.TryDequeue(out var operation))
             {
                 Interlocked.Increment(ref _drained);
-                operation.Signal();
+                Signal(operation);
                 if (++count % FlushEvery == 0) Flush();
             }
         }
@@ -75,6 +91,20 @@ internal sealed class CompletionQueue : IThreadPoolWorkItem
         _drainedAtLastPulse = drained;
     }
 
+    private void Signal(Operation operation)
+    {
+        try
+        {
+            operation.Signal();
+        }
+        catch (Exception e)
+        {
+            // A raw continuation or a synchronization context threw. The other callers still get their results.
+            Log.CallbackFailed(log, "continuation of a call", e);
+            operation.ReleaseAfterSignal();
+        }
+    }
+
     private static void Flush()
     {
         // What a flush does may leave further senders to be flushed.
@@ -84,5 +114,10 @@ internal sealed class CompletionQueue : IThreadPoolWorkItem
             unflushed.RemoveAt(unflushed.Count - 1);
             sender.Flush();
         }
+    }
+
+    internal readonly struct Deferral : IDisposable
+    {
+        public void Dispose() => _deferrals--;
     }
 }

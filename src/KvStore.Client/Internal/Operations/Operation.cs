@@ -115,6 +115,12 @@ internal sealed class Operation
         Telemetry?.End(Error);
         if (Error is { } error) _source.SetException(error);
         else _source.SetResult(true);
+        ReleaseAfterSignal();
+    }
+
+    /// <summary>Gives up the completion queue's hold, also when the continuation has thrown.</summary>
+    public void ReleaseAfterSignal()
+    {
         if (Cancelled) DropHolder();
         else LetGo();
     }

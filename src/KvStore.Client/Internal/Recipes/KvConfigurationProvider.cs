@@ -80,6 +80,15 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source) : Co
         var isChanged = Data.Count != settings.Count
             || settings.Any(pair => !Data.TryGetValue(pair.Key, out var value) || value != pair.Value);
         if (isChanged) Data = settings;
-        if (!_first.TrySetResult() && isChanged) OnReload();
+        if (_first.TrySetResult() || !isChanged) return;
+        try
+        {
+            OnReload();
+        }
+        catch (Exception e)
+        {
+            // Change callbacks and options binding run here. Later changes must arrive even if these fail.
+            Log.CallbackFailed(_client.Dispatcher.Log, $"reload of configuration '{source.Prefix}'", e);
+        }
     }
 }

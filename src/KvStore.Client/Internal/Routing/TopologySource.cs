@@ -59,6 +59,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     public void Learn(RangeDescriptor range)
     {
+        // Earlier releases omit the keyspace's name from errors. The next map supplies the range instead.
+        if (range.Keyspace.Length == 0) return;
         lock (_gate) Volatile.Write(ref _current, _current.With(RouteOf(range)));
     }
 

@@ -44,7 +44,15 @@ internal sealed class CallTelemetry
         if (!Source.HasListeners()) return;
         // The span is the call's alone: what the caller does while it waits is not below it.
         var current = Activity.Current;
-        _span = Source.StartActivity(keyspace.Length == 0 ? operation : $"{operation} {keyspace}", ActivityKind.Client);
+        try
+        {
+            _span =
+                Source.StartActivity(keyspace.Length == 0 ? operation : $"{operation} {keyspace}", ActivityKind.Client);
+        }
+        catch (Exception e)
+        {
+            ListenerFailures.Instance.ListenerFailed(e.ToString());
+        }
         Activity.Current = current;
         if (_span is not { IsAllDataRequested: true }) return;
         _span.SetTag("db.system.name", System).SetTag("db.operation.name", operation);
@@ -128,8 +136,16 @@ internal sealed class CallTelemetry
             tags.Add("server.port", port);
         }
         if (type is not null) tags.Add("error.type", type);
-        if (Duration.Enabled) Duration.Record(Stopwatch.GetElapsedTime(_begin).TotalSeconds, tags);
-        if (_span is not null) EndSpan(tags, error);
+        try
+        {
+            if (Duration.Enabled) Duration.Record(Stopwatch.GetElapsedTime(_begin).TotalSeconds, tags);
+            if (_span is not null) EndSpan(tags, error);
+        }
+        catch (Exception e)
+        {
+            // The application's listeners run here, on the thread that completes other callers' operations too.
+            ListenerFailures.Instance.ListenerFailed(e.ToString());
+        }
     }
 
     private void EndSpan(in TagList tags, Exception? error)

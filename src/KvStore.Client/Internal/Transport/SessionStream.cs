@@ -1,4 +1,5 @@
 using Grpc.Core;
+using KvStore.Client.Internal.Operations;
 using KvStore.Client.Internal.Wire;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
@@ -44,6 +45,8 @@ internal sealed class SessionStream
     /// <summary>Starts to read. Not in the constructor, because an answer may arrive at once.</summary>
     public void Start()
     {
+        // The caller is the sender's pump, which a blocking continuation would stop.
+        using var deferred = CompletionQueue.Defer();
         _next = _call.ResponseStream.MoveNext(CancellationToken.None);
         Read();
     }
