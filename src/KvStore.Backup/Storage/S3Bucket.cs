@@ -218,7 +218,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         }
     }
 
-    /// <summary>Repeats a request once with reloaded credentials, and a few times when the store throttles it.</summary>
+    /// <summary>Repeats a request once with reloaded credentials, and a few times if it is throttled.</summary>
     private async Task<T> RetryAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
     {
         var (throttled, renewed) = (0, false);

@@ -2,7 +2,7 @@ using Amazon.Runtime;
 
 namespace KvStore.Backup.Storage;
 
-/// <summary>The keys that sign S3 requests. They are loaded on first use and again after the store rejects them.</summary>
+/// <summary>The keys that sign S3 requests, loaded on first use and again after the store rejects them.</summary>
 /// <param name="load">Reads the current keys from their source.</param>
 internal sealed class S3Credentials(Func<CancellationToken, Task<ImmutableCredentials>> load) : AWSCredentials
 {
