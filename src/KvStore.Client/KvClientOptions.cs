@@ -79,6 +79,9 @@ public sealed class KvClientOptions
     /// <summary>The clock of deadlines and pauses.</summary>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
 
+    /// <summary>Maps a node's URL to the URL that is dialled. Tests use it to make addresses unreachable.</summary>
+    internal Func<string, string> DialAddress { get; set; } = static url => url;
+
     /// <summary>The scheme of endpoints that name none.</summary>
     internal string Scheme =>
         string.IsNullOrEmpty(AuthorityFile) && string.IsNullOrEmpty(CertificateFile) && string.IsNullOrEmpty(User)

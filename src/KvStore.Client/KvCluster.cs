@@ -37,8 +37,8 @@ public sealed class KvCluster : IKvCluster
                 var map =
                     await _dispatcher.Connections.To(address).Cluster.GetMapAsync(new GetMapRequest(),
                         Options(cancellationToken)).ConfigureAwait(false);
-                _dispatcher.Topology.Learn(map);
-                return KvClusterMap.From(map);
+                if (_dispatcher.Topology.Learn(map, address) is not { } foreign) return KvClusterMap.From(map);
+                failures.Add(foreign);
             }
             catch (RpcException e) when (!cancellationToken.IsCancellationRequested)
             {

@@ -7,8 +7,9 @@ namespace KvStore.Protocol;
 /// </summary>
 /// <param name="open">Makes a connection.</param>
 /// <param name="credentials">What connections are opened with: once that is another, so are they.</param>
-internal sealed class ConnectionSpread(Func<HttpMessageHandler> open, Func<object?>? credentials = null)
-    : HttpMessageHandler
+/// <param name="observer">Learns whether requests reach the node.</param>
+internal sealed class ConnectionSpread(Func<HttpMessageHandler> open, Func<object?>? credentials = null,
+    IConnectionObserver? observer = null) : HttpMessageHandler
 {
     internal const int CallsPerConnection = 100;
 
@@ -28,7 +29,7 @@ internal sealed class ConnectionSpread(Func<HttpMessageHandler> open, Func<objec
     private bool _disposed;
 
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request,
-        CancellationToken cancellationToken) => Choose().SendAsync(request, cancellationToken);
+        CancellationToken cancellationToken) => Choose().SendAsync(request, observer, cancellationToken);
 
     protected override void Dispose(bool disposing)
     {
@@ -90,13 +91,20 @@ internal sealed class ConnectionSpread(Func<HttpMessageHandler> open, Func<objec
 
         public int Waiting => Volatile.Read(ref _waiting);
 
-        public async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request,
+        public async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, IConnectionObserver? watcher,
             CancellationToken cancellationToken)
         {
             Interlocked.Increment(ref _waiting);
             try
             {
-                return await _http.SendAsync(request, cancellationToken).ConfigureAwait(false);
+                var response = await _http.SendAsync(request, cancellationToken).ConfigureAwait(false);
+                watcher?.Answered(response);
+                return response;
+            }
+            catch (HttpRequestException e)
+            {
+                watcher?.Failed(e);
+                throw;
             }
             finally
             {

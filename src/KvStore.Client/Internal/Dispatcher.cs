@@ -43,6 +43,7 @@ internal sealed class Dispatcher
         _backoff = backoff;
         Connections = connections;
         Topology = topology;
+        Paths = new NodePaths(connections, topology);
         Completions = new CompletionQueue(log);
         Log = log;
         _askAgainTicks = backoff.ToTicks(AskAgain);
@@ -57,6 +58,8 @@ internal sealed class Dispatcher
     public ConnectionTable Connections { get; }
 
     public TopologySource Topology { get; }
+
+    public NodePaths Paths { get; }
 
     public ILogger Log { get; }
 
@@ -176,10 +179,6 @@ internal sealed class Dispatcher
         choice == ReplicaChoice.Any && route.Group.Replicas is { Length: > 0 } replicas
             ? replicas[(_replicaChoice + attempt) % replicas.Length] : route.Group.Leader;
 
-    /// <summary>Null: the cluster map does not name the node.</summary>
-    public NodeConnection? ConnectionTo(ulong node) =>
-        node != 0 && Topology.AddressOf(node) is { } address ? Connections.To(address) : null;
-
     public void Close()
     {
         _disposed = true;
@@ -231,15 +230,23 @@ internal sealed class Dispatcher
         operation.Route = place.Route;
         operation.Node = place.Node;
         operation.Telemetry?.Attempt(place.Connection.Address);
-        place.Connection.Sender.Enqueue(operation);
+        place.Path.Sender.Enqueue(operation);
     }
 
     private Place? Locate(Operation operation, int attempt)
     {
         if (Topology.Current.Find(operation.Keyspace, operation.Key.Span) is not { } route) return null;
         var node = NodeFor(route, operation.FromAnyReplica ? ReplicaChoice.Any : ReplicaChoice.Leader, attempt);
-        return ConnectionTo(node) is { } connection ? new Place(route, node, connection) : null;
+        if (Paths.To(route.Group, node, attempt) is not { } path) return null;
+        if (operation.LastFailure is { } last && RedirectsToSameAddress(operation, last))
+            path = path with { IsForwarded = true };
+        return new Place(route, node, path);
     }
+
+    /// <summary>The leader's advertised address led to another node, as it does when it is a load balancer's.</summary>
+    private bool RedirectsToSameAddress(Operation operation, Failure failure) =>
+        failure.Code == ErrorCode.NotLeader && Topology.AddressOf(failure.LeaderNode) is { } address
+        && address == Topology.AddressOf(operation.Node);
 
     private void WaitForMap(Operation operation)
     {
@@ -262,7 +269,8 @@ internal sealed class Dispatcher
             _ = Topology.RefreshAsync();
         if (failure.Code != ErrorCode.NotLeader || operation.Route is not { } route) return;
         var hint = Topology.AddressOf(failure.LeaderNode) is null ? 0 : failure.LeaderNode;
-        if (!operation.FromAnyReplica) route.Group.Deny(operation.Node, hint);
+        if (RedirectsToSameAddress(operation, failure)) _ = Topology.RefreshAsync();
+        else if (!operation.FromAnyReplica) route.Group.Deny(operation.Node, hint);
         if (hint == 0) _ = Topology.RefreshAsync();
     }
 
@@ -329,7 +337,10 @@ internal sealed class Dispatcher
         return pending || !Completions.IsEmpty;
     }
 
-    private readonly record struct Place(RangeRoute Route, ulong Node, NodeConnection Connection);
+    private readonly record struct Place(RangeRoute Route, ulong Node, NodePath Path)
+    {
+        public NodeConnection Connection => Path.Connection;
+    }
 }
 
 internal enum ReplicaChoice

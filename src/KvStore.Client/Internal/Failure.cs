@@ -16,8 +16,12 @@ internal sealed record Failure(ErrorCode Code, string Message)
     public Exception? Cause { get; init; }
     /// <summary>Set when the node refuses the caller, which no retry changes.</summary>
     public bool Denied { get; init; } = Code is ErrorCode.PermissionDenied or ErrorCode.Unauthenticated;
+    /// <summary>A node of another cluster answered. Another address may still work.</summary>
+    public bool IsOtherCluster { get; init; }
+    /// <summary>All of the client's endpoints lead to another cluster, and no node of its own answers.</summary>
+    public bool IsClusterReplaced { get; init; }
     /// <summary>It is the same at the next attempt.</summary>
-    public bool IsFinal => Denied || Code == ErrorCode.InvalidArgument;
+    public bool IsFinal => Denied || IsClusterReplaced || Code == ErrorCode.InvalidArgument;
 
     /// <summary>A token that has ended is no reason to give up: the next attempt signs in anew.</summary>
     public static Failure From(Error error) =>

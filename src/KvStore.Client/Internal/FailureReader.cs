@@ -21,6 +21,8 @@ internal static class FailureReader
             };
         if (call.Status.DebugException is SignInException { InnerException: { } refusal })
             return Read(refusal, address) with { OutcomeUnknown = false };
+        if (call.Trailers.Get(CallHeaders.OtherCluster) is not null)
+            return new Failure(ErrorCode.Unavailable, $"{address}: {call.Status.Detail}") { IsOtherCluster = true };
         if (call.Trailers.Get(ErrorTrailer) is { } trailer)
         {
             try

@@ -26,6 +26,7 @@ internal static class FailureTranslation
     {
         var cause = failure.Cause;
         if (failure.Denied) return new KvPermissionDeniedException(message, outcome, cause);
+        if (failure.IsClusterReplaced) return new KvPreconditionFailedException(message, outcome, cause);
         return failure.Code switch
         {
             ErrorCode.InvalidArgument => new KvInvalidArgumentException(message, outcome, cause),

@@ -43,9 +43,9 @@ internal sealed class RangeReading(Dispatcher dispatcher, KvRangePlace range, Kv
         CancellationToken cancellationToken)
     {
         var route = dispatcher.Topology.Current.Ranges.FirstOrDefault(known => known.RangeId == range.Id);
-        if (route is null
-            || dispatcher.ConnectionTo(dispatcher.NodeFor(route, ReplicaChoice.Any, attempt)) is not { } node)
-            return null;
+        if (route is null) return null;
+        var replica = dispatcher.NodeFor(route, ReplicaChoice.Any, attempt);
+        if (dispatcher.Paths.To(route.Group, replica, attempt)?.Connection is not { } node) return null;
         var request = new ReadRangeRequest
         {
             Route = new Route { RangeId = range.Id, Epoch = range.Epoch }, Revision = revision,

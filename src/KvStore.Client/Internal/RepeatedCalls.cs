@@ -68,10 +68,11 @@ internal sealed class RepeatedCalls(KvClient client)
             if (!MayTryAgain(failure) || _time.GetElapsedTime(started) + pause >= limit)
                 throw FailureTranslation.ToException(failure, $"{what}: {failure.Message}", outcome);
             var refresh = _dispatcher.Topology.RefreshAsync();
-            if (_dispatcher.Topology.Current.ClusterId.Length == 0
+            if ((_dispatcher.Topology.Current.ClusterId.Length == 0 || failure.IsOtherCluster)
                 && await refresh.WaitAsync(cancellationToken)
                     .ConfigureAwait(false) is { IsFinal: true } wrong)
-                throw FailureTranslation.ToException(wrong, $"{what}: {wrong.Message}", KvOutcome.NotApplied);
+                throw FailureTranslation.ToException(wrong, $"{what}: {wrong.Message}",
+                    wrong.IsClusterReplaced ? outcome : KvOutcome.NotApplied);
             await Task.Delay(pause, _time, cancellationToken).ConfigureAwait(false);
         }
     }
@@ -82,7 +83,8 @@ internal sealed class RepeatedCalls(KvClient client)
         var topology = _dispatcher.Topology;
         var leader = group == 0 || attempt % 2 == 1
             ? 0 : topology.Current.Ranges.FirstOrDefault(range => range.Group.GroupId == group)?.Group.Leader ?? 0;
-        return leader != 0 && topology.AddressOf(leader) is { } address ? address : topology.Candidates()[0];
+        return leader != 0 && topology.AddressOf(leader) is { } address
+            && !_dispatcher.Connections.To(address).Reachability.IsUnreachable ? address : topology.Candidates()[0];
     }
 
     public CallInvoker InvokerTo(string address) => _dispatcher.Connections.To(address).Invoker;

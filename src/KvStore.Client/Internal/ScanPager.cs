@@ -130,7 +130,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         cursor.Route = route;
         cursor.Part = Clip(cursor.Left, route);
         cursor.Node = dispatcher.NodeFor(route, Choice, attempt);
-        return dispatcher.ConnectionTo(cursor.Node);
+        return dispatcher.Paths.To(route.Group, cursor.Node, attempt)?.Connection;
     }
 
     private async Task PauseAsync(int attempt, Failure failure, CancellationToken cancellationToken)

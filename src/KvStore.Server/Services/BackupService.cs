@@ -11,7 +11,8 @@ using V1 = KvStore.Protocol.V1;
 namespace KvStore.Server.Services;
 
 /// <summary>kvstore.v1.Backup: what backups are made of.</summary>
-internal sealed class BackupService(KvNode node, RangeResolver ranges, ITimeSource time) : V1.Backup.BackupBase
+internal sealed class BackupService(KvNode node, RangeResolver ranges, Router router, ITimeSource time)
+    : V1.Backup.BackupBase
 {
     private const int PieceBytesMax = 1 << 20;
     private const int PieceKeysMax = 20_000;
@@ -26,7 +27,15 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, ITimeSour
     {
         try
         {
-            await ReadAsync(request, responses, context.CancellationToken).ConfigureAwait(false);
+            if (router.ChannelToReplica(Find(request.Route).Group, context) is not { } channel)
+            {
+                await ReadAsync(request, responses, context.CancellationToken).ConfigureAwait(false);
+                return;
+            }
+            using var call = new V1.Backup.BackupClient(channel).ReadRange(request, Router.Options(context));
+            while (await call.ResponseStream.MoveNext(context.CancellationToken).ConfigureAwait(false))
+                await responses.WriteAsync(call.ResponseStream.Current, context.CancellationToken)
+                    .ConfigureAwait(false);
         }
         catch (NodeException e)
         {
@@ -66,6 +75,9 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, ITimeSour
         AnswerAsync(async () =>
     {
         var range = Find(request.Route);
+        if (router.ChannelToReplica(range.Group, context) is { } channel)
+            return await new V1.Backup.BackupClient(channel).ReadChangesAsync(request, Router.Options(context))
+                .ResponseAsync.ConfigureAwait(false);
         var page =
             await _backups.ReadChangesAsync(new RangeRoute(range.Id, range.Epoch), new Revision(request.After),
                 request.Skip, new Revision(request.Through), context.CancellationToken).ConfigureAwait(false);

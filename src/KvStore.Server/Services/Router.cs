@@ -25,8 +25,12 @@ namespace KvStore.Server.Services;
 internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<NodeId, bool> takesTls) : IDisposable
 {
     private const string Header = "kvstore-forwarded";
+    /// <summary>As much as the SDK accepts: a watch event carries two values.</summary>
+    private const int ResponseBytesMax = 256 << 20;
     private readonly ConcurrentDictionary<(NodeId Node, string Address, bool HasTls), GrpcChannel> _channels = [];
     private readonly FirstGuesses _guesses = new();
+    private readonly ConcurrentDictionary<GroupId, int> _turns = [];
+    private readonly string _clusterId = Convert.ToHexStringLower(node.ClusterId.Span);
 
     /// <summary>Asked of every call: looks at the one header instead of making metadata of all.</summary>
     public static bool IsForwarded(ServerCallContext context) => IsForwarded(context.GetHttpContext());
@@ -111,10 +115,20 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         node.Map?.Find(id) is { } descriptor
             && ClientAddresses.Find(node, descriptor, authority: null) is { Length: > 0 } known
             ? _channels.GetOrAdd((id, known, tls is not null && takesTls(id)),
-                static (way, own) => way.HasTls
-                    ? NodeChannel.Open($"https://{way.Address}", tls: own!.ClientTo(way.Node))
-                    : NodeChannel.Open($"http://{way.Address}"), tls)
+                static (way, router) => router.Open(way.Node, way.Address, way.HasTls), this)
             : null;
+
+    /// <summary>
+    /// The channel for a request that needs a replica of the group, to each of the replicas in turn. Null if this node
+    /// answers: it has a replica, the request was forwarded already, or no replica is known.
+    /// </summary>
+    public GrpcChannel? ChannelToReplica(GroupId group, ServerCallContext context) =>
+        node.Hears(group) || IsForwarded(context) || node.Map?.Find(group) is null ? null : ChannelTo(
+            node.NodeToAsk(group, NodeId.None, _turns.AddOrUpdate(group, 0, static (_, n) => (n + 1) & int.MaxValue)));
+
+    private GrpcChannel Open(NodeId id, string address, bool hasTls) =>
+        NodeChannel.Open($"{(hasTls ? "https" : "http")}://{address}", ResponseBytesMax,
+            hasTls ? tls!.ClientTo(id) : null, clusterId: () => _clusterId);
 }
 
 /// <summary>How a request finds who answers it.</summary>

@@ -228,19 +228,18 @@ internal sealed class PeerLink
         PeerTls? secure = null;
         try
         {
-            var endPoint = addresses.Find(_transport.Resolve);
-            socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
+            // The timeout ends before TCP would retransmit, so a new dial finds a repaired network sooner.
+            socket = StaggeredDialer.Connect(addresses.Find(_transport.Resolve), _transport.ConnectTimeout, each =>
             {
-                NoDelay = true, SendBufferSize = 4 << 20,
-            };
+                (each.NoDelay, each.SendBufferSize) = (true, 4 << 20);
+                SilenceLimit.Set(each, _transport.SilenceMax);
+            });
             lock (_lock)
             {
                 if (_stopping) throw new ObjectDisposedException(nameof(PeerLink));
                 _dialled = socket;
             }
 
-            SilenceLimit.Set(socket, _transport.SilenceMax);
-            Connect(socket, endPoint);
             socket.SendTimeout = socket.ReceiveTimeout = (int)_transport.GreetingTimeout.TotalMilliseconds;
             socket.Blocking = true;
             if (tls is not null) secure = PeerTls.Call(socket, tls, _node);
@@ -257,27 +256,6 @@ internal sealed class PeerLink
             addresses.Failed();
             if (!_stopping) PeerLog.DialFailed(_logger, _node.Value, address, e.Message);
             return default;
-        }
-    }
-
-    /// <summary>
-    /// Gives up before TCP would ask a second time: a new attempt asks at once, so that a network that works again is
-    /// found within one timeout. On this thread alone: the system has the answer in time on a machine that is too busy
-    /// to have a task told of it.
-    /// </summary>
-    private void Connect(Socket socket, IPEndPoint endPoint)
-    {
-        socket.Blocking = false;
-        try
-        {
-            socket.Connect(endPoint);
-        }
-        catch (SocketException e) when (e.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
-        {
-            if (!socket.Poll(_transport.ConnectTimeout, SelectMode.SelectWrite))
-                throw new IOException($"no answer within {_transport.ConnectTimeout.TotalMilliseconds} ms");
-            var error = (int)socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
-            if (error != 0) throw new SocketException(error);
         }
     }
 
@@ -320,17 +298,17 @@ internal sealed class PeerLink
         public string Current => list[_failures % list.Count];
         public void Failed() => _failures++;
 
-        /// <summary>Of the addresses that a name has, another one after each failure.</summary>
+        /// <summary>All addresses of the name, starting with another one after each failure.</summary>
         /// <exception cref="SocketException">Nobody knows the name.</exception>
-        public IPEndPoint Find(Func<string, IPAddress[]> resolve)
+        public IPEndPoint[] Find(Func<string, IPAddress[]> resolve)
         {
-            if (IPEndPoint.TryParse(Current, out var known)) return known;
+            if (IPEndPoint.TryParse(Current, out var known)) return [known];
             var colon = Current.LastIndexOf(':');
             var (host, port) = (Current[..colon], int.Parse(Current.AsSpan(colon + 1), CultureInfo.InvariantCulture));
-            if (host == "localhost") return new IPEndPoint(IPAddress.Loopback, port);
-            var found = resolve(host);
-            return found.Length > 0 ? new IPEndPoint(found[_failures / list.Count % found.Length], port)
-                : throw new SocketException((int)SocketError.HostNotFound);
+            if (host == "localhost") return [new IPEndPoint(IPAddress.Loopback, port)];
+            var found = StaggeredDialer.EndPointsOf(resolve(host), port);
+            var first = _failures / list.Count % found.Length;
+            return [.. found[first..], .. found[..first]];
         }
     }
 }

@@ -9,7 +9,7 @@ namespace KvStore.Server.Watches;
 
 /// <summary>kvstore.v1.Watch: streams that carry many watches.</summary>
 internal sealed class WatchService(KvNode node, RangeResolver ranges, TimeSpan bookmarkInterval,
-    Func<ServerCallContext, WatchAccess?> accessOf) : V1.Watch.WatchBase
+    Func<ServerCallContext, WatchAccess?> accessOf, Router? router = null) : V1.Watch.WatchBase
 {
     // Not disposed: a call may come in after the node has begun to go down, and links to it.
     private readonly CancellationTokenSource _closing = new();
@@ -21,7 +21,9 @@ internal sealed class WatchService(KvNode node, RangeResolver ranges, TimeSpan b
         var stream = new WatchStream(node, ranges, responseStream, bookmarkInterval, accessOf(context));
         try
         {
-            await stream.RunAsync(requestStream, ended).ConfigureAwait(false);
+            if (router is not null && WatchRelay.TargetOf(context, router) is { } target)
+                await WatchRelay.RunAsync(target, requestStream, responseStream, context, ended).ConfigureAwait(false);
+            else await stream.RunAsync(requestStream, ended).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (_closing.IsCancellationRequested
             && !context.CancellationToken.IsCancellationRequested)

@@ -52,9 +52,31 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         }
     }
 
-    public void Learn(ClusterMap map)
+    /// <summary>The addresses that the application gave.</summary>
+    public IReadOnlyList<string> Endpoints => seeds;
+
+    /// <returns>Null, or the failure if the map describes another cluster.</returns>
+    public Failure? Learn(ClusterMap map, string address)
     {
         if (TakeIn(map)) LeaderChanged?.Invoke();
+        var reachability = connections.To(address).Reachability;
+        if (map.ClusterId == Current.ClusterId)
+        {
+            reachability.MarkOwnCluster();
+            return null;
+        }
+        // A node of an earlier release does not check the cluster id of requests.
+        reachability.MarkOtherCluster();
+        return new Failure(ErrorCode.Unavailable, $"{address}: this node belongs to another cluster, {map.ClusterId}")
+        {
+            IsOtherCluster = true,
+        };
+    }
+
+    /// <summary>Checks in the background, at a limited rate, whether a failing address works again.</summary>
+    public void Probe(NodeConnection connection)
+    {
+        if (connection.Reachability.TryBeginProbe()) _ = Task.Run(() => AskAsync(connection.Address));
     }
 
     public void Learn(RangeDescriptor range)
@@ -68,13 +90,16 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     public string? AddressOf(ulong node) => Current.Nodes.GetValueOrDefault(node);
 
     /// <summary>
-    /// Addresses to try for a call that any node answers, in an order that changes from call to call.
+    /// Addresses to try for a call that any node answers, in an order that changes from call to call. Addresses that
+    /// are failing come last.
     /// </summary>
     public string[] Candidates()
     {
         var all = Current.Nodes.Values.Concat(seeds).Distinct().ToArray();
         var first = (int)((uint)Interlocked.Increment(ref _rotation) % (uint)all.Length);
-        return [.. all[first..], .. all[..first]];
+        var rotated = all[first..].Concat(all[..first]).Select(connections.To).ToList();
+        foreach (var failing in rotated.Where(each => each.Reachability.IsFailing)) Probe(failing);
+        return [.. rotated.OrderBy(each => each.Reachability.IsFailing).Select(each => each.Address)];
     }
 
     /// <returns>Whether a group has another leader than was believed.</returns>
@@ -123,6 +148,13 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
                     .ConfigureAwait(false);
             if (failure is null) break;
         }
+        if (failure is not null && seeds.All(seed => connections.To(seed).Reachability.IsOtherCluster))
+            failure = new Failure(ErrorCode.Unavailable,
+                $"this client belongs to cluster {Current.ClusterId}, but its endpoints now lead to another cluster. "
+                + "If the cluster was replaced on purpose, create a new client")
+            {
+                IsClusterReplaced = true,
+            };
         if (failure is not null) Log.NoMap(log, failure.Message);
         Volatile.Write(ref _refreshedAt, time.GetTimestamp());
         lock (_gate) _refreshing = false;
@@ -179,6 +211,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         }
         catch (TimeoutException)
         {
+            if (connections.To(address).Reachability is { HasAnswered: false } silent) silent.MarkFailing();
             // Its failure is the one that is told here.
             _ = answer.ContinueWith(static late => late.Exception, TaskScheduler.Default);
             throw new RpcException(new Status(StatusCode.DeadlineExceeded, ""));
@@ -192,8 +225,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
             var map = await MapOfAsync(address).ConfigureAwait(false);
             if (map.Ranges.Count == 0)
                 return new Failure(ErrorCode.Unavailable, $"{address}: the cluster is not initialized yet");
-            Learn(map);
-            return null;
+            return Learn(map, address);
         }
         catch (Exception e) when (e is RpcException or ObjectDisposedException or InvalidOperationException)
         {

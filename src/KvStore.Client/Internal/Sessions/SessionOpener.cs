@@ -11,6 +11,9 @@ internal sealed class SessionOpener(Dispatcher dispatcher, SessionDirectory sess
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>Only varies the choice of endpoint, so a lost update is harmless.</summary>
+    private int _opened;
+
     /// <summary>
     /// Makes one attempt. If it fails, the waiting writes are retried as if it had been their own attempt.
     /// </summary>
@@ -22,15 +25,16 @@ internal sealed class SessionOpener(Dispatcher dispatcher, SessionDirectory sess
         var leader = route.Group.Leader;
         ClientSession? session = null;
         var failure = new Failure(ErrorCode.Unavailable, $"the leader of group {route.Group.GroupId} is not known");
+        var connection = dispatcher.Paths.To(route.Group, leader, _opened++ & int.MaxValue)?.Connection;
         try
         {
-            if (dispatcher.ConnectionTo(leader) is { } connection)
+            if (connection is not null)
                 session = await CallAsync(connection, route, keyspace, key).ConfigureAwait(false);
         }
         catch (Exception e) when (e is RpcException or InvalidOperationException or IOException
             or ObjectDisposedException or OperationCanceledException)
         {
-            failure = FailureReader.Read(e, dispatcher.Topology.AddressOf(leader) ?? $"node {leader}");
+            failure = FailureReader.Read(e, connection!.Address);
         }
         // A session that was opened but never heard of harms nobody: its group ends it.
         foreach (var operation in sessions.Opened(route.Group.GroupId, session))

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Watching;
 using KvStore.Protocol.V1;
 
@@ -14,8 +15,8 @@ internal sealed class NodeConnection
     private long _restsUntil;
     private Failure? _lastFailure;
 
-    public NodeConnection(string address, ChannelBase channel, Backoff backoff,
-        Func<NodeConnection, IOperationSender> createSender, Func<NodeConnection, WatchLines> createWatches)
+    public NodeConnection(string address, ChannelBase channel, Reachability reachability, Backoff backoff,
+        KvTransport transport, Dispatcher dispatcher)
     {
         Address = address;
         _channel = channel;
@@ -23,8 +24,10 @@ internal sealed class NodeConnection
         Invoker = channel.CreateCallInvoker();
         Kv = new Kv.KvClient(Invoker);
         Cluster = new Cluster.ClusterClient(Invoker);
-        Sender = createSender(this);
-        Watches = createWatches(this);
+        Reachability = reachability;
+        ForwardingSender = new UnarySender(this, dispatcher);
+        Sender = transport == KvTransport.Session ? new SessionSender(this, dispatcher) : ForwardingSender;
+        Watches = new WatchLines(this, dispatcher);
     }
 
     public string Address { get; }
@@ -36,6 +39,11 @@ internal sealed class NodeConnection
     public Cluster.ClusterClient Cluster { get; }
 
     public IOperationSender Sender { get; }
+
+    /// <summary>Sends unary calls, which a node forwards to the leader. It never forwards a session stream.</summary>
+    public IOperationSender ForwardingSender { get; }
+
+    public Reachability Reachability { get; }
 
     public WatchLines Watches { get; }
 

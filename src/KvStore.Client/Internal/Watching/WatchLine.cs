@@ -1,6 +1,8 @@
+using System.Globalization;
 using System.Threading.Channels;
 using Grpc.Core;
 using KvStore.Client.Internal.Transport;
+using KvStore.Protocol;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Watching;
@@ -21,11 +23,13 @@ internal sealed class WatchLine
     private ulong _lastId;
     private bool _isClosed;
 
-    public WatchLine(NodeConnection connection, Dispatcher dispatcher)
+    public WatchLine(NodeConnection connection, Dispatcher dispatcher, ulong? relayedGroup)
     {
         _connection = connection;
         _dispatcher = dispatcher;
-        _call = new Protocol.V1.Watch.WatchClient(connection.Invoker).Watch();
+        var headers = relayedGroup is { } group
+            ? new Metadata { { CallHeaders.WatchGroup, group.ToString(CultureInfo.InvariantCulture) } } : null;
+        _call = new Protocol.V1.Watch.WatchClient(connection.Invoker).Watch(headers);
     }
 
     public void Start()

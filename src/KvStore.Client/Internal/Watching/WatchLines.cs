@@ -7,17 +7,19 @@ namespace KvStore.Client.Internal.Watching;
 internal sealed class WatchLines(NodeConnection connection, Dispatcher dispatcher)
 {
     private readonly Lock _gate = new();
-    private WatchLine? _line;
+    /// <summary>The direct stream is stored under 0, and each relayed stream under its data group.</summary>
+    private readonly Dictionary<ulong, WatchLine> _lines = [];
     private bool _isClosed;
 
     /// <summary>Begins a watch on the present stream or a new one.</summary>
-    public (WatchLine Line, ulong Id) Add(WatchCreate create, IWatchListener listener)
+    public (WatchLine Line, ulong Id) Add(WatchCreate create, IWatchListener listener, ulong? relayedGroup)
     {
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isClosed, typeof(KvClient));
-            if (_line is not null && _line.Add(create, listener) is var id and not 0) return (_line, id);
-            var line = _line = new WatchLine(connection, dispatcher);
+            if (_lines.TryGetValue(relayedGroup ?? 0, out var open) && open.Add(create, listener) is var id and not 0)
+                return (open, id);
+            var line = _lines[relayedGroup ?? 0] = new WatchLine(connection, dispatcher, relayedGroup);
             id = line.Add(create, listener);
             line.Start();
             return (line, id);
@@ -26,12 +28,12 @@ internal sealed class WatchLines(NodeConnection connection, Dispatcher dispatche
 
     public void Close()
     {
-        WatchLine? line;
+        WatchLine[] lines;
         lock (_gate)
         {
             _isClosed = true;
-            line = _line;
+            lines = [.. _lines.Values];
         }
-        line?.Close();
+        foreach (var line in lines) line.Close();
     }
 }

@@ -136,7 +136,8 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         }
         var leader = route.Group.Leader;
         var node = attempts == 0 && leader != 0 ? leader : dispatcher.NodeFor(route, ReplicaChoice.Any, attempts);
-        return dispatcher.ConnectionTo(node) is { } connection ? new Place(route, connection) : null;
+        return dispatcher.Paths.To(route.Group, node, attempts) is { } path
+            ? new Place(route, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
     }
 
     private async Task<WatchOutcome> TryAsync(Place place, WatchAttempt attempt, CancellationToken cancellationToken)
@@ -146,7 +147,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         ulong id;
         try
         {
-            (line, id) = place.Connection.Watches.Add(Request(place.Route), attempt);
+            (line, id) = place.Connection.Watches.Add(Request(place.Route), attempt, place.RelayedGroup);
         }
         catch (Exception e) when (e is RpcException or ObjectDisposedException or InvalidOperationException)
         {
@@ -201,11 +202,13 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
     private async Task PauseAsync(int attempts, Failure failure, CancellationToken cancellationToken)
     {
         var refreshed = await dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (refreshed is { IsClusterReplaced: true })
+            throw FailureTranslation.ToException(refreshed, $"watch: {refreshed.Message}", KvOutcome.NotApplied);
         if (refreshed is null && attempts == 0) return;
         var pause = dispatcher.Pause(attempts);
         await Task.Delay(failure.RetryAfter > pause ? failure.RetryAfter : pause, session.Time, cancellationToken)
             .ConfigureAwait(false);
     }
 
-    private sealed record Place(RangeRoute Route, NodeConnection Connection);
+    private sealed record Place(RangeRoute Route, NodeConnection Connection, ulong? RelayedGroup);
 }

@@ -1,0 +1,75 @@
+using KvStore.Protocol;
+
+namespace KvStore.Client.Internal.Routing;
+
+/// <summary>Records whether one address leads to a node of this client's cluster. Thread-safe.</summary>
+/// <param name="isEndpoint">The application gave this address, as opposed to the cluster advertising it.</param>
+/// <param name="time">The client's clock.</param>
+internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnectionObserver
+{
+    private const long Never = long.MinValue;
+    private static readonly TimeSpan FirstDialMax = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RepeatedDialMax = TimeSpan.FromMilliseconds(50);
+    /// <summary>Longer than an election, so that an ordinary failover does not involve forwarding.</summary>
+    private static readonly TimeSpan OutageMax = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(2);
+
+    private volatile bool _hasAnswered;
+    private volatile bool _isOtherCluster;
+    private long _failingSince = Never;
+    private long _probedAt = Never;
+
+    public bool HasAnswered => _hasAnswered;
+
+    public bool IsOtherCluster => _isOtherCluster;
+
+    /// <summary>The most recent contact failed.</summary>
+    public bool IsFailing => _isOtherCluster || Volatile.Read(ref _failingSince) != Never;
+
+    /// <summary>Requests for this node should go through one of the client's endpoints.</summary>
+    public bool IsUnreachable => _isOtherCluster
+        || (Volatile.Read(ref _failingSince) is var since and not Never
+            && (!_hasAnswered || time.GetElapsedTime(since) >= OutageMax));
+
+    /// <summary>
+    /// An advertised address that has never answered gets little time, because an endpoint can serve instead. Probes,
+    /// and calls that only this node can answer, get the full time.
+    /// </summary>
+    public TimeSpan? DialLimit(HttpRequestMessage request)
+    {
+        if (isEndpoint || _hasAnswered) return null;
+        var path = request.RequestUri!.AbsolutePath;
+        if (path is "/kvstore.v1.Cluster/Status" or "/kvstore.v1.Users/SignIn"
+            || path.StartsWith("/kvstore.v1.Recovery/", StringComparison.Ordinal))
+            return null;
+        return !IsFailing ? FirstDialMax : path == "/kvstore.v1.Cluster/GetMap" ? null : RepeatedDialMax;
+    }
+
+    public void Answered(HttpResponseMessage response)
+    {
+        if (response.Headers.NonValidated.Contains(CallHeaders.OtherCluster)) _isOtherCluster = true;
+        if (!_hasAnswered) _hasAnswered = true;
+        if (Volatile.Read(ref _failingSince) != Never) Volatile.Write(ref _failingSince, Never);
+    }
+
+    public void Failed(HttpRequestException failure)
+    {
+        if (!_hasAnswered || failure.HttpRequestError is HttpRequestError.ConnectionError
+            or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError)
+            MarkFailing();
+    }
+
+    public void MarkFailing() => Interlocked.CompareExchange(ref _failingSince, time.GetTimestamp(), Never);
+
+    public void MarkOtherCluster() => _isOtherCluster = true;
+
+    public void MarkOwnCluster() => _isOtherCluster = false;
+
+    /// <summary>Returns true at most once per probe interval.</summary>
+    public bool TryBeginProbe()
+    {
+        var last = Volatile.Read(ref _probedAt);
+        return (last == Never || time.GetElapsedTime(last) >= ProbeInterval)
+            && Interlocked.CompareExchange(ref _probedAt, time.GetTimestamp(), last) == last;
+    }
+}

@@ -1,0 +1,17 @@
+namespace KvStore.Protocol;
+
+/// <summary>Names of gRPC metadata that clients and nodes share.</summary>
+internal static class CallHeaders
+{
+    /// <summary>Request header: the hexadecimal id of the cluster that the request is meant for.</summary>
+    public const string ClusterId = "kvstore-cluster-id";
+
+    /// <summary>Trailer: the node refused the request because it belongs to another cluster.</summary>
+    public const string OtherCluster = "kvstore-other-cluster";
+
+    /// <summary>
+    /// Request header of a watch stream: all its watches are on this group, and a node without a replica of the group
+    /// relays the stream.
+    /// </summary>
+    public const string WatchGroup = "kvstore-watch-group";
+}

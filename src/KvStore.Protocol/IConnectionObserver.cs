@@ -1,0 +1,12 @@
+namespace KvStore.Protocol;
+
+/// <summary>Learns whether the requests of a channel reach a node, and limits how long they wait to connect.</summary>
+internal interface IConnectionObserver
+{
+    /// <summary>The time allowed for a connection that this request opens; null selects the default.</summary>
+    TimeSpan? DialLimit(HttpRequestMessage request);
+
+    void Answered(HttpResponseMessage response);
+
+    void Failed(HttpRequestException failure);
+}

@@ -1,0 +1,48 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Protocol;
+using KvStore.Server.Services;
+
+namespace KvStore.Server.Grpc;
+
+/// <summary>Refuses requests that carry the id of another cluster. Requests without an id are served.</summary>
+internal sealed class ClusterIdCheck(ServerServiceDefinition.Builder builder, string clusterId) : PassingBinder(builder)
+{
+    public static ServerServiceDefinition Wrap(ServerServiceDefinition service, ReadOnlyMemory<byte> clusterId)
+    {
+        var builder = ServerServiceDefinition.CreateBuilder();
+        service.BindService(new ClusterIdCheck(builder, Convert.ToHexStringLower(clusterId.Span)));
+        return builder.Build();
+    }
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        UnaryServerMethod<TRequest, TResponse>? handler) =>
+        base.AddMethod<TRequest, TResponse>(method, (request, context) => handler!(request, Checked(context)));
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
+        Builder.AddMethod(method,
+            (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
+                handler!(request, responses, Checked(context)));
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
+        Builder.AddMethod(method,
+            (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
+                ServerCallContext context) => handler!(requests, responses, Checked(context)));
+
+    private ServerCallContext Checked(ServerCallContext context)
+    {
+        var wanted = context.GetHttpContext().Request.Headers[CallHeaders.ClusterId].ToString();
+        if (wanted.Length == 0 || wanted.Equals(clusterId, StringComparison.OrdinalIgnoreCase)) return context;
+        // The client of a forwarding node has reached the right cluster, so it sees only an unavailable node.
+        if (Router.IsForwarded(context))
+            throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable,
+                "the request was forwarded to an address where another cluster answers; nothing was done"));
+        var refusal = Errors.ToRpc(new NodeError(NodeErrorCode.FailedPrecondition,
+            "this node belongs to another cluster than the request names; nothing was done. Check the endpoints and "
+            + "the nodes' ClientAddress"));
+        refusal.Trailers.Add(CallHeaders.OtherCluster, "1");
+        throw refusal;
+    }
+}

@@ -1,0 +1,68 @@
+using System.Globalization;
+using Grpc.Core;
+using Grpc.Net.Client;
+using KvStore.Node;
+using KvStore.Protocol;
+using KvStore.Protocol.V1;
+using KvStore.Raft;
+using KvStore.Server.Services;
+using V1 = KvStore.Protocol.V1;
+
+namespace KvStore.Server.Watches;
+
+/// <summary>
+/// Relays a whole watch stream to a replica, for a client that can reach only a node without one. The replica checks
+/// the caller's permissions, and flow control reaches it through the relay.
+/// </summary>
+internal static class WatchRelay
+{
+    /// <summary>Returns the channel to relay to, or null if this node serves the stream.</summary>
+    public static GrpcChannel? TargetOf(ServerCallContext context, Router router)
+    {
+        if (context.RequestHeaders.GetValue(CallHeaders.WatchGroup) is not { } text) return null;
+        return ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var group)
+            ? router.ChannelToReplica(new GroupId(group), context)
+            : throw Errors.ToRpc(
+                new NodeError(NodeErrorCode.InvalidArgument, $"{CallHeaders.WatchGroup}: expected a group id"));
+    }
+
+    public static async Task RunAsync(GrpcChannel target, IAsyncStreamReader<WatchRequest> requests,
+        IServerStreamWriter<WatchResponse> responses, ServerCallContext context, CancellationTokenSource ended)
+    {
+        using var call =
+            new V1.Watch.WatchClient(target).Watch(Router.Options(context).WithCancellationToken(ended.Token));
+        var sending = SendAsync(requests, call.RequestStream, ended.Token);
+        try
+        {
+            while (await call.ResponseStream.MoveNext(ended.Token).ConfigureAwait(false))
+            {
+                var response = call.ResponseStream.Current;
+                await responses.WriteAsync(response).ConfigureAwait(false);
+                // The client's next stream is relayed to another replica.
+                if (response.Updates.Any(
+                    update => update.Ended?.Error?.Code is ErrorCode.Unavailable or ErrorCode.NotLeader))
+                    throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, "the replica cannot serve watches"));
+            }
+        }
+        finally
+        {
+            await ended.CancelAsync().ConfigureAwait(false);
+            // When either direction breaks, the receiving side reports the cause.
+            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private static async Task SendAsync(IAsyncStreamReader<WatchRequest> requests,
+        IClientStreamWriter<WatchRequest> target, CancellationToken cancellationToken)
+    {
+        try
+        {
+            while (await requests.MoveNext(cancellationToken).ConfigureAwait(false))
+                await target.WriteAsync(requests.Current, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            await target.CompleteAsync().ConfigureAwait(false);
+        }
+    }
+}
