@@ -9,6 +9,7 @@ using KvStore.Client.Internal.Transport;
 using KvStore.Client.Internal.Wire;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
+using Microsoft.Extensions.Logging.Abstractions;
 using Operation = KvStore.Client.Internal.Operations.Operation;
 
 namespace KvStore.Client.Tests;
@@ -256,7 +257,7 @@ public sealed class WireTests
     }
 
     private static Operation New(OperationKind kind) =>
-        new(new OperationPool(new CompletionQueue(), Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance))
+        new(new OperationPool(new CompletionQueue(NullLogger.Instance), NullLogger.Instance))
         {
             Kind = kind, Key = "key"u8.ToArray(),
         };
