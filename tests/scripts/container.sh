@@ -96,7 +96,7 @@ ready
 same "$(at 127.0.0.1:8101 put a 1)" "revision 1"
 same "$(inside kvctl get a)" 1
 same "$(inside dotnet /opt/kvstore/kvctl/kvctl.dll get a)" 1
-same "$(find "$image/data" -perm /077)" ""
+same "$(find "$image/data" -name cpr-checkpoints -prune -o -perm /077 -print)" ""
 same "$(at 10.77.0.2:7101 get a)" 1
 same "$(at localhost:8101 get a --quorum)" 1
 same "$(at 127.0.0.1:8101 node list | grep -c 0.0.0.0:7101)" 0

@@ -55,8 +55,8 @@ until [ -e stop ]; do kvctl bench put --operations 1000 --callers 4 --timeout 60
 grep -q 'updateStrategy: { type: OnDelete }' "$manifest" || fail "Kubernetes would delete pods regardless of the quorum"
 outdated=(3 2 1) stopped=() refusals=0
 is_ready() { curl -fsS -m 10 --cacert tls/ca.crt "https://127.0.1.$1:7301/readyz" >/dev/null 2>&1; }
-# evict NODE: enforces maxUnavailable: 1 of the disruption budget.
-evict() {
+# admit_eviction NODE: enforces maxUnavailable: 1 of the disruption budget.
+admit_eviction() {
   local other
   for other in 1 2 3; do
     [ "$other" = "$1" ] || is_ready $other || { refusals=$((refusals + 1)); return 1; }
@@ -67,7 +67,7 @@ evict() {
 }
 kubectl() {
   case $* in
-    "create --raw /api/v1/namespaces/kvstore/pods/kvstore-"?"/eviction -f -") evict "${3: -10:1}" ;;
+    "create --raw /api/v1/namespaces/kvstore/pods/kvstore-"?"/eviction -f -") admit_eviction "${3: -10:1}" ;;
     *"get pods"*) for other in "${outdated[@]}"; do echo "kvstore-$other uid-$other"; done ;;
     *"get statefulset"*|*"get poddisruptionbudget kvstore"|*" wait statefulset/kvstore "*) echo 3 ;;
     *) fail "unexpected: kubectl $*" ;;
