@@ -109,8 +109,10 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     /// <summary>The kept results in order of sequence.</summary>
     public IEnumerable<StoredAnswer> Answers()
     {
-        for (var sequence = LowestAwaited; sequence <= _highest; sequence++)
+        // Counts offsets, because an earlier release may have logged the greatest sequence number.
+        for (var offset = 0UL; offset < Span; offset++)
         {
+            var sequence = LowestAwaited + offset;
             var answer = _ring[SlotOf(sequence)];
             if (answer.Sequence == sequence) yield return answer;
         }
