@@ -203,6 +203,10 @@ public sealed class KvKeyspace : IKvKeyspace
             throw new KvInvalidArgumentException($"{nameof(KvWriteOptions.Lease)} is given; only a put takes one.");
         if (options is { Version: not 0 } && kind != OperationKind.Put)
             throw new KvInvalidArgumentException($"{nameof(KvWriteOptions.Version)} is given; only a put takes one.");
+        // Checked here because a node refuses the whole batch, including the writes of other callers.
+        if (options is { Version: > long.MaxValue })
+            throw new KvInvalidArgumentException(
+                $"{nameof(KvWriteOptions.Version)} is {options.Version}; the limit is {long.MaxValue}.");
         var fence = options?.Fence is { } given ? Checked(given) : null;
         var operation = Begin(kind, key, options?.Timeout, cancellationToken);
         if (options is null) return operation;

@@ -15,8 +15,8 @@ public sealed record KvWriteOptions
     public KvLeaseId Lease { get; init; }
 
     /// <summary>
-    /// The version that the key has afterwards, for who restores it; 0: as usual, one more than before. Only puts take
-    /// one, from cluster version 2 on.
+    /// The key's version after the put, for restoring keys; at most <see cref="long.MaxValue"/>. With 0 the version
+    /// rises by one. Only puts accept a version, and only from cluster version 2 on.
     /// </summary>
     public ulong Version { get; init; }
 

@@ -72,6 +72,12 @@ public static class CommandValidator
         if (command.Sequence != 0 && session.IsNone)
             return Invalid(
                 Text($"operations[{i}].sequence is {command.Sequence}, but the batch names no client session"));
+        if (command.Sequence > CounterLimits.ValueMax)
+            return Invalid(
+                CounterLimits.Exceeded(Text($"operations[{i}].sequence"), command.Sequence, CounterLimits.ValueMax));
+        if (command.Version > CounterLimits.ValueMax)
+            return Invalid(
+                CounterLimits.Exceeded(Text($"operations[{i}].put.version"), command.Version, CounterLimits.ValueMax));
         return command.Kind == CommandKind.Transaction
             ? CheckTransaction(command, i, limits, colocation, ref leases) : CheckContent(command, i, limits);
     }

@@ -17,6 +17,10 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
     private static readonly CommandResult NotFound = new(CommandStatus.LeaseNotFound, default);
     private static readonly CommandResult Full = new(CommandStatus.ResourceExhausted, default);
     private static readonly CommandResult Refused = new(CommandStatus.InvalidArgument, default);
+    private static readonly CommandResult OutOfIds = new(CommandStatus.FailedPrecondition, default)
+    {
+        Response = "The group has used all of its lease ids. Grant the lease near a key of another group."u8.ToArray(),
+    };
 
     public void StartAbove(ulong number, ulong gap) => leases.StartAbove(number, gap);
 
@@ -50,6 +54,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         // Before the look at the room: a table that is full gets some by a greater limit.
         leases.Limit(command.TableBytesMax);
         if (!leases.HasRoom(LeaseLimits.LeaseBytes)) return Full;
+        if (chosen.IsNone && !leases.HasNumbersLeft) return OutOfIds;
         return Changed with { Number = (long)leases.Grant(chosen, command.TimeToLiveUs, command.Granter).Id.Value };
     }
 

@@ -88,6 +88,9 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
     public void StartAbove(ulong number, ulong gap) =>
         _lastNumber = Math.Max(LeaseId.HasRoomFor(_lastNumber + 2 * gap) ? _lastNumber + gap : _lastNumber, number);
 
+    /// <summary>Whether this group can number another lease.</summary>
+    public bool HasNumbersLeft => LeaseId.HasRoomFor(_lastNumber + 1);
+
     /// <param name="chosen">None: the next number of this group.</param>
     public Lease Grant(LeaseId chosen, ulong timeToLive, uint granter = 0)
     {
