@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using KvStore.Backup.Encryption;
 using KvStore.Backup.Files;
 using KvStore.Backup.Storage;
 using KvStore.Server.Tests.EndToEnd;
@@ -58,13 +57,13 @@ public sealed class BackupTests(SingleNode node) : IClassFixture<SingleNode>, ID
         var whole = await folder.ReadManifestAsync(BackupKeyFile.Read(KeyFile), default);
         var kept = whole.Files.Take(3).ToList();
         var ranges = whole.Ranges.Select((range, i) => i < 2 ? range : range with { Complete = false }).ToList();
-        var key = folder.Open(whole, BackupKeyFile.Read(KeyFile));
+        var key = folder.UnwrapKey(whole, BackupKeyFile.Read(KeyFile));
         File.Delete(folder.PathOf("manifest.json"));
         await folder.WriteProgressAsync(whole with { Finished = null, Ranges = ranges, Files = kept }, key, default);
         Assert.Contains("unfinished", (await RunAsync("list", Backups)).Output, StringComparison.Ordinal);
 
         var (code, output, error) = await RunAsync("create", Backups, "--key-file", KeyFile);
-        Assert.Equal((0, folder.Path + "\n", $"kvctl: going on with {folder.Path}\n"), (code, output, error));
+        Assert.Equal((0, folder.Path + "\n", $"kvctl: resuming {folder.Path}\n"), (code, output, error));
         var after = await folder.ReadManifestAsync(BackupKeyFile.Read(KeyFile), default);
         Assert.Equal(kept, after.Files.Take(3));
         Assert.Equal(whole.Keys, after.Keys);
@@ -101,7 +100,7 @@ public sealed class BackupTests(SingleNode node) : IClassFixture<SingleNode>, ID
         BackupFolder[] made = [await CreateAsync(false), await CreateAsync(false), await CreateAsync(false)];
         Assert.Equal((0, "", ""), await RunAsync("prune", Backups, "--keep", "3"));
         Assert.Equal((0, $"{made[0].Name}\n{made[1].Name}\n", ""), await RunAsync("prune", Backups, "--keep", "1"));
-        Assert.Equal([made[2].Path], Directory.GetDirectories(Backups));
+        Assert.Equal([made[2].Path], Directory.GetDirectories(Backups, "2*"));
         Assert.Equal(2, (await RunAsync("prune", Backups, "--keep", "0")).Code);
     }
 

@@ -70,7 +70,7 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
             StringComparison.Ordinal);
         Assert.Equal("1\n", (await RunAsync(old, [.. restore, "--as", "was/", "--into", "etcd"])).Output);
         Assert.Equal("2", await client.Keyspace("etcd").GetStringAsync("was/1"));
-        Assert.Contains("is of this very cluster", (await RunAsync(old, "restore", Backups)).Error,
+        Assert.Contains("comes from this cluster", (await RunAsync(old, "restore", Backups)).Error,
             StringComparison.Ordinal);
         Assert.Equal(2, (await RunAsync(old, "restore", Backups, "--as", "x")).ExitCode);
     }
@@ -81,12 +81,12 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
         await using var client = await old.ConnectAsync();
         await client.PutAsync("safe/1", "1");
         await RunAsync(old, "backup", "create", Backups);
-        var file = Directory.GetFiles(Backups, "000002.*", SearchOption.AllDirectories).Single();
+        var file = Directory.GetFiles(Backups, "000001.*", SearchOption.AllDirectories).Single();
         var bytes = await File.ReadAllBytesAsync(file);
         bytes[^1] ^= 1;
         await File.WriteAllBytesAsync(file, bytes);
         var run = await RunAsync(old, "restore", Backups, "--prefix", "safe/", "--as", "again/");
-        Assert.Equal((1, "", $"kvctl: {file} is damaged: it is not what was written\n"),
+        Assert.Equal((1, "", $"kvctl: {file} is corrupt: its checksum does not match\n"),
             (run.ExitCode, run.Output, run.Error));
         Assert.Equal(0, await client.CountAsync("again/"));
     }
@@ -103,11 +103,11 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
         {
             var run = await RunAsync(old, "restore", Backups, "--prefix", "long/", "--as", place);
             Assert.Equal((2, again == 1),
-                (run.ExitCode, run.Error.Contains("going on with a restore", StringComparison.Ordinal)));
+                (run.ExitCode, run.Error.Contains("resuming an unfinished restore", StringComparison.Ordinal)));
             Assert.Contains("key has 4200 bytes", run.Error, StringComparison.Ordinal);
             Assert.Equal(1, await client.CountAsync(place));
         }
-        Assert.Contains("was begun here and not finished",
+        Assert.Contains("into this target is unfinished",
             (await RunAsync(old, "restore", Backups, "--prefix", "", "--as", place)).Error, StringComparison.Ordinal);
     }
 

@@ -1,6 +1,7 @@
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Continuous;
 using KvStore.Backup.Files;
+using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Client.Users;
@@ -43,12 +44,12 @@ public sealed class RestoredUsersTests(SingleNode plain) : IClassFixture<SingleN
     {
         var (root, late) = (_authority.MakeClient("root"), _authority.MakeClient("late"));
         await SaveAsync(root);
-        var file = Directory.GetFiles(_backups, BackupManifest.UsersName, SearchOption.AllDirectories).Single();
+        var file = Directory.GetFiles(_backups, BackupFormat.UsersFile, SearchOption.AllDirectories).Single();
         var bytes = await File.ReadAllBytesAsync(file);
         foreach (var damaged in (byte[][])[bytes[..^1], [.. bytes[..^1], (byte)(bytes[^1] ^ 1)]])
         {
             await File.WriteAllBytesAsync(file, damaged);
-            Assert.StartsWith($"kvctl: {file} is damaged", (await RunAsync(_new, root, "restore", _backups)).Error,
+            Assert.StartsWith($"kvctl: {file} is corrupt", (await RunAsync(_new, root, "restore", _backups)).Error,
                 StringComparison.Ordinal);
         }
         await File.WriteAllBytesAsync(file, bytes);
@@ -76,9 +77,9 @@ public sealed class RestoredUsersTests(SingleNode plain) : IClassFixture<SingleN
         var certificate = _authority.MakeClient("saver");
         await using var saver = Connect(certificate);
         using var storage = new DirectoryStorage(_backups);
-        var (cluster, options) = (new ConnectedCluster(saver), new ContinuousBackupSettings(null, null, default,
-            default, null, 0));
-        var start = await OpenedLog.InAsync(storage, cluster, options, TimeProvider.System, Assert.Fail, default);
+        var cluster = new ConnectedCluster(saver);
+        var start = await new LogOpener(cluster, storage, null, null, TimeProvider.System,
+            new Notices(Assert.Fail, Assert.Fail)).OpenAsync(null, default);
         var lease = await root.Leases.GrantUnattendedAsync(TimeSpan.FromHours(1));
         await root.PutAsync("app/1", "1", new KvWriteOptions { Lease = lease });
         var created = await RunAsync(_old, certificate, "backup", "create", _backups);

@@ -3,6 +3,8 @@ using System.Text;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Continuous;
 using KvStore.Backup.Encryption;
+using KvStore.Backup.Files;
+using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 using KvStore.Client;
 using KvStore.Server.Tests.EndToEnd;
@@ -29,9 +31,10 @@ public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNo
         await client.PutAsync("kind/1", "1", new KvWriteOptions { Lease = lease });
         await SaveAsync(client, key, async () => await client.PutAsync("kind/2", "2"));
         string[] restore = ["restore", Backups, "--prefix", "kind/", "--as", $"{encrypted}/", .. key];
-        var files = Directory.GetFiles(Backups, "*", SearchOption.AllDirectories);
+        var files = Directory.GetFiles(Backups, "*", SearchOption.AllDirectories)
+            .Where(file => !file.Contains(FormatGuard.LogName, StringComparison.Ordinal)).ToList();
         Assert.Superset(
-            new HashSet<string?> { "manifest.json", "leases.jsonl.gz", "000001.jsonl.gz", "0000000001.json" },
+            new HashSet<string?> { "manifest.json", "leases.jsonl.zst", "000001.jsonl.zst", "0000000001.json" },
             files.Select(Path.GetFileName).ToHashSet());
         foreach (var file in files)
         {
@@ -40,8 +43,8 @@ public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNo
                 Flipped(bytes, bytes.Length - 3), bytes[..^1], []])
             {
                 await File.WriteAllBytesAsync(file, damaged);
-                await RefusedAsync(1, $"{file} is damaged", restore);
-                await RefusedAsync(1, $"{file} is damaged", ["backup", "verify", Backups, .. key]);
+                await RefusedAsync(1, $"{file} is corrupt", restore);
+                await RefusedAsync(1, $"{file} is corrupt", ["backup", "verify", Backups, .. key]);
             }
             await File.WriteAllBytesAsync(file, bytes);
         }
@@ -77,7 +80,7 @@ public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNo
             await http.GetStringAsync(metrics), StringComparison.Ordinal);
         Assert.Equal(0, (await RunAsync("backup", "stop", Backups)).ExitCode);
         Assert.DoesNotContain(segment.Name, await http.GetStringAsync(metrics), StringComparison.Ordinal);
-        await RefusedAsync(3, "the cluster keeps nothing for", "backup", "stop", "--name", segment.Name);
+        await RefusedAsync(3, "has no retention hold", "backup", "stop", "--name", segment.Name);
     }
 
     [Fact]
@@ -89,10 +92,10 @@ public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNo
         string[] run = ["backup", "run", Backups];
         foreach (var command in (string[][])[run, ["restore", Backups]])
         {
-            await RefusedAsync(2, "is encrypted: give --key-file", command);
+            await RefusedAsync(2, "is encrypted: provide its encryption key", command);
             await RefusedAsync(2, "is encrypted with another key", [.. command, "--key-file", NewKey()]);
         }
-        await RefusedAsync(2, "is of the keyspaces default,etcd,system", [.. run, .. key, "--keyspaces", "etcd"]);
+        await RefusedAsync(2, "covers the keyspaces default,etcd,system", [.. run, .. key, "--keyspaces", "etcd"]);
         await RefusedAsync(3, "there is no keyspace 'none'", [.. run, .. key, "--keyspaces", "none"]);
         await RefusedAsync(3, "not cover 2001-01-01T00:00:00Z", "restore", Backups, "--at", "2001-01-01T01:00:00+01:00");
         await RefusedAsync(3, "has no users", ["restore", Backups, .. key, "--users", "only"]);
@@ -100,13 +103,16 @@ public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNo
         await using (await storage.ClaimAsync(LogFolder.Parent, default))
             await RefusedAsync(1, "another kvctl is at", [.. run, .. key]);
 
-        const string Newer = """{"format":2}""";
+        const string Newer = """{"format":3}""";
         var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Newer)));
         foreach (var name in (string[])["manifest.json", "0000000001.json"])
         {
             var file = Directory.GetFiles(Backups, name, SearchOption.AllDirectories).Single();
+            var original = await File.ReadAllBytesAsync(file);
             await File.WriteAllTextAsync(file, $$"""{"manifest":{{Newer}},"sha256":"{{hash}}"}""");
-            await RefusedAsync(1, $"{file} has format 2; this kvctl knows 1", ["restore", Backups, .. key]);
+            await RefusedAsync(1, $"{file} has backup format 3", ["restore", Backups, .. key]);
+            await RefusedAsync(1, $"{file} has backup format 3", "backup", "prune", Backups, "--keep", "1");
+            await File.WriteAllBytesAsync(file, original);
         }
     }
 
@@ -117,9 +123,10 @@ public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNo
     [InlineData("backup run b --every 0s", "--every: '0s' is no time")]
     [InlineData("backup run b --keep-for 7", "--keep-for: '7' is no time")]
     [InlineData("backup run b --rate -1", "must not be negative")]
+    [InlineData("backup create b --parallel 0", "must be between 1 and 64")]
     [InlineData("backup stop", "either DIR or --name")]
     [InlineData("backup stop --name a/b", "letters, digits")]
-    [InlineData("backup prune b", "say what stays")]
+    [InlineData("backup prune b", "specify what to keep")]
     public Task Wrong_usage_is_explained(string command, string error) => RefusedAsync(2, error, command.Split(' '));
 
     private static byte[] Flipped(byte[] bytes, int place) =>
@@ -130,10 +137,8 @@ public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNo
     {
         using var storage = new DirectoryStorage(Backups);
         var cluster = new ConnectedCluster(client);
-        var options = new ContinuousBackupSettings(null, key is [_, var file] ? BackupKeyFile.Read(file) : null,
-            default, default,
-            null, 0);
-        var start = await OpenedLog.InAsync(storage, cluster, options, TimeProvider.System, Assert.Fail, default);
+        var start = await new LogOpener(cluster, storage, key is [_, var file] ? BackupKeyFile.Read(file) : null, null,
+            TimeProvider.System, new Notices(Assert.Fail, Assert.Fail)).OpenAsync(null, default);
         Assert.Equal(0, (await RunAsync(["backup", "create", Backups, .. key])).ExitCode);
         await write();
         var log = new LogWriter(cluster, start, null, TimeProvider.System, Assert.Fail);

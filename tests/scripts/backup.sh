@@ -3,6 +3,7 @@
 # The writer sets 4096 keys to 1, all of them, then to 2, and so on. So at any moment a range has at most two numbers that follow each other, none older than what was written before the backup.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
+command -v zstdcat >/dev/null || { echo "skipped backup: zstdcat is not installed"; exit 0; }
 build_product
 claim_cluster
 cd "$directory"
@@ -20,13 +21,13 @@ awk 'BEGIN {
 until before=$("$kvctl" get u4095 2>/dev/null); do kill -0 $writer || fail "the writer ended: $(cat import)"; done
 before=${before%% *}
 # So slow that others are written many times before the last key is read.
-"$kvctl" backup create backups --rate 1 >created 2>err & backup=$!
-until [ -f backups/*/000001.jsonl.gz ]; do kill -0 $backup || fail "the backup ended"; done
+"$kvctl" backup create backups --rate 1 --parallel 1 >created 2>err & backup=$!
+until [ -f backups/*/000001.jsonl.zst ]; do kill -0 $backup || fail "the backup ended"; done
 "$kvctl" local kill 2 >killed
 wait $backup || fail "the backup failed"
 kill $writer; wait $writer || true
 
-zcat backups/*/0*.jsonl.gz >lines
+zstdcat backups/*/0*.jsonl.zst >lines
 [ "$(wc -l <lines)" -eq 4096 ] || fail "the backup has $(wc -l <lines) keys"
 numbers lines >numbers
 awk -v before="$before" '

@@ -76,5 +76,5 @@ wait $backup || fail "the running backup failed"
 AWS_ACCESS_KEY_ID=example AWS_SECRET_ACCESS_KEY=mistyped refused 8 "check the keys" backup list "$place"
 refused 3 "there is no bucket 'none'" backup list s3://none/shop
 shop=$("$kvctl" backup verify s3://backups/shop 2>err)
-store PUT "${shop#s3://}/000001.jsonl.gz" -H 'Content-Type: text/plain' -d other
-refused 1 "$shop/000001.jsonl.gz is damaged" backup verify s3://backups/shop
+store PUT "${shop#s3://}/000001.jsonl.zst" -H 'Content-Type: text/plain' -d other
+refused 1 "$shop/000001.jsonl.zst is corrupt" backup verify s3://backups/shop

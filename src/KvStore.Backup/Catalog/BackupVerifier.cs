@@ -4,30 +4,45 @@ using KvStore.Backup.Storage;
 
 namespace KvStore.Backup.Catalog;
 
-/// <summary>Reads the newest backup, all logs, and the backups that these build on.</summary>
+/// <summary>
+/// Verifies every manifest of a location, the newest full backup, all logs, and the full backups that the logs build
+/// on. Full backups are also decoded, unless they are encrypted and no key is given.
+/// </summary>
 internal static class BackupVerifier
 {
-    /// <returns>The newest backup.</returns>
-    /// <exception cref="KvBackupException">A file is missing or not what was written; it is named.</exception>
-    public static async Task<(BackupFolder Folder, BackupManifest Manifest)> RunAsync(IBackupStorage storage,
-        byte[]? given, CancellationToken cancellationToken)
-    {
-        var newest = await BackupFolder.FindAsync(storage, cancellationToken).ConfigureAwait(false);
-        foreach (var log in await LogFolder.InAsync(storage, given, cancellationToken).ConfigureAwait(false))
-            if (await log.NumbersAsync(cancellationToken).ConfigureAwait(false) is { Count: > 0 } numbers)
-                await log.CheckAsync(numbers[0], numbers[^1], cancellationToken).ConfigureAwait(false);
-        foreach (var span in await RecoveryWindow.InAsync(storage, cancellationToken).ConfigureAwait(false))
-            if (span.Folder.Name != newest.Name)
-                await CheckAsync(span.Folder, given, cancellationToken).ConfigureAwait(false);
-        return (newest, await CheckAsync(newest, given, cancellationToken).ConfigureAwait(false));
-    }
-
-    private static async Task<BackupManifest> CheckAsync(BackupFolder folder, byte[]? given,
+    /// <returns>The newest full backup.</returns>
+    /// <exception cref="KvBackupException">A file is missing or corrupt. The message names it.</exception>
+    public static async Task<StoredBackup> RunAsync(IBackupStorage storage, byte[]? userKey,
         CancellationToken cancellationToken)
     {
-        var manifest = await folder.ReadManifestAsync(given, cancellationToken).ConfigureAwait(false);
-        var files = new BackupFileReader(folder, null);
-        foreach (var file in manifest.Files) await files.CheckAsync(file, cancellationToken).ConfigureAwait(false);
-        return manifest;
+        var catalog = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
+        var newest = catalog.RequireNewest();
+        if (catalog.Unreadable is [var unreadable, ..]) throw unreadable.Error;
+        foreach (var found in await LogFolder.ListAllAsync(storage, cancellationToken).ConfigureAwait(false))
+        {
+            var log = found.WithKey(userKey);
+            if (await log.ListSegmentsAsync(cancellationToken).ConfigureAwait(false) is { Count: > 0 } segments)
+                await log.CheckAsync(segments[0].Number, segments[^1].Number, cancellationToken).ConfigureAwait(false);
+        }
+        var logs = await LogCatalog.ReadAsync(storage, catalog.Finished, cancellationToken).ConfigureAwait(false);
+        foreach (var folder in logs.Windows.Select(window => window.Base.Folder).Append(newest.Folder).Distinct())
+            await VerifyAsync(folder, userKey, cancellationToken).ConfigureAwait(false);
+        return newest;
+    }
+
+    private static async Task VerifyAsync(BackupFolder folder, byte[]? userKey, CancellationToken cancellationToken)
+    {
+        var manifest = await folder.ReadManifestAsync(userKey, cancellationToken).ConfigureAwait(false);
+        var key = userKey is null ? null : folder.UnwrapKey(manifest, userKey);
+        foreach (var file in manifest.Files)
+        {
+            var content = await folder.ReadFileAsync(file, cancellationToken).ConfigureAwait(false);
+            if (manifest.Key is not null && key is null) continue;
+            var count = file == manifest.UsersFile ? Math.Min(1, content.ReadBytes(key).Length)
+                : file == manifest.LeasesFile ? content.ReadLines(key, BackupLease.Read).LongCount()
+                : content.ReadLines(key, json => BackupEntry.Read(json, "")).LongCount();
+            if (count != file.Keys)
+                throw Corruption.Of(folder.PathOf(file.Name), $"it has {count} entries instead of {file.Keys}");
+        }
     }
 }

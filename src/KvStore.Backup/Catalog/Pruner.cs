@@ -1,86 +1,132 @@
-using KvStore.Backup.Continuous;
 using KvStore.Backup.Files;
 using KvStore.Backup.Full;
+using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 
 namespace KvStore.Backup.Catalog;
 
 /// <summary>
-/// Removes old full backups, and then the segments that only they needed. Broken off anywhere, it leaves nothing that
-/// passes for more than it is, and the next one removes the rest.
+/// Deletes old full backups, and then the log segments that only those backups needed. If pruning is interrupted,
+/// everything that still looks restorable is restorable, and the next run deletes the rest.
 /// </summary>
-internal sealed class Pruner(IBackupStorage storage, DateTimeOffset now, Action<string> tell)
+/// <remarks>
+/// A backup is deleted only in favor of newer backups whose checksums were just verified. Backups with a corrupt
+/// manifest and backups that a user renamed are neither counted nor deleted.
+/// </remarks>
+internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, DateTimeOffset now, Notices notices)
 {
-    /// <summary>So long after its last segment a log may still be gone on with, and keeps a full backup.</summary>
-    private static readonly TimeSpan Paused = TimeSpan.FromDays(1);
+    /// <summary>For this long after its last segment, a log may still be resumed and keeps a full backup.</summary>
+    private static readonly TimeSpan LogResumableFor = TimeSpan.FromDays(1);
 
-    /// <param name="keep">So many whole backups stay at least.</param>
-    /// <param name="keepFor">Moments of this age stay, as do those that a log has promised.</param>
-    /// <param name="cancellationToken">Stops it.</param>
-    /// <returns>The folders that are gone.</returns>
-    public async Task<List<string>> RunAsync(int keep, TimeSpan keepFor, CancellationToken cancellationToken)
+    private readonly Dictionary<string, bool> _isIntact = [];
+
+    /// <returns>The names of the backups and logs that were deleted, or that a dry run would delete.</returns>
+    public async Task<List<string>> RunAsync(CancellationToken cancellationToken)
     {
-        var whole = new List<string>();
-        var backups = await BackupFolder.InAsync(storage, cancellationToken).ConfigureAwait(false);
-        foreach (var folder in backups)
-            if (BackupFolder.TimeOf(folder.Name) is not null
-                && await folder.IsWholeAsync(cancellationToken).ConfigureAwait(false))
-                whole.Add(folder.Name);
-        var first = Math.Min(whole.Count - keep, whole.FindLastIndex(name => Age(name) >= keepFor));
-        if (first < 0) return [];
-        var spans = await RecoveryWindow.InAsync(storage, cancellationToken).ConfigureAwait(false);
-        var promised = Promised(spans, keepFor).ToLookup(span => span.Folder.Name);
-        var removed = new List<string>();
-        var listing = await storage.ListAsync("", cancellationToken).ConfigureAwait(false);
-        foreach (var name in listing!.Folders.Where(name => Age(name) > Age(whole[first])))
+        var catalog = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
+        catalog.RequireLocation();
+        catalog.RequireKnownFormats();
+        catalog.WarnOfUnreadable(notices);
+        var backups = catalog.Finished.FindAll(backup => BackupFolder.TimeOf(backup.Folder.Name) is not null);
+        var oldestKept =
+            Math.Min(backups.Count - options.KeepCount, backups.FindLastIndex(backup => IsOldEnough(backup.Manifest)));
+        if (oldestKept < 0) return [];
+        var horizon = backups[oldestKept].Manifest.Started;
+        var logs = await LogCatalog.ReadAsync(storage, catalog.Finished, cancellationToken).ConfigureAwait(false);
+        logs.WarnOfCorruption(notices);
+
+        var obsolete = await FindObsoleteAsync(backups, oldestKept, logs.Windows, cancellationToken)
+            .ConfigureAwait(false);
+        obsolete.AddRange(FindAbandoned(catalog, horizon));
+        if (!options.DryRun)
+            foreach (var folder in obsolete) await folder.DeleteAsync(cancellationToken).ConfigureAwait(false);
+
+        var removed = obsolete.ConvertAll(folder => folder.Name);
+        var kept = logs.Windows.FindAll(window => !obsolete.Contains(window.Base.Folder));
+        foreach (var (log, last) in logs.Logs)
         {
-            var folder = new BackupFolder(storage, name);
-            if (promised[name].FirstOrDefault() is { } span)
-                tell($"{folder.Path} stays: {span.Log.Name} needs it for moments that are promised");
-            else if (!await MayGoOnAsync(folder, cancellationToken).ConfigureAwait(false))
-            {
-                await folder.DeleteAsync(cancellationToken).ConfigureAwait(false);
-                removed.Add(name);
-            }
+            var needed = kept.Where(window => window.Log == log).Min(window => (long?)window.First);
+            var written = last?.Written ?? BackupFolder.TimeOf(log.Files.Name);
+            if (needed is null && (written >= horizon || now - written <= LogResumableFor)) continue;
+            if (!options.DryRun)
+                await log.DeleteBeforeAsync(needed ?? long.MaxValue, cancellationToken).ConfigureAwait(false);
+            if (needed is null) removed.Add(log.Name);
         }
-        spans.RemoveAll(span => removed.Contains(span.Folder.Name));
-        foreach (var log in await LogFolder.InAsync(storage, null, cancellationToken).ConfigureAwait(false))
-            if (await PruneAsync(log, spans, now - Age(whole[first]), cancellationToken).ConfigureAwait(false))
-                removed.Add(log.Name);
         return removed;
     }
 
-    private TimeSpan? Age(string name) => now - BackupFolder.TimeOf(name);
+    private bool IsOldEnough(BackupManifest manifest) => now - manifest.Started >= options.KeepFor;
 
-    private async Task<bool> MayGoOnAsync(BackupFolder folder, CancellationToken cancellationToken) =>
-        await folder.ReadProgressAsync(cancellationToken).ConfigureAwait(false) is { } progress
-        && now - progress.Written <= PendingBackup.GoneOnWithin;
+    private static bool Replaces(BackupManifest newer, BackupManifest older) =>
+        newer.ClusterId == older.ClusterId && !older.Keyspaces.Except(newer.Keyspaces).Any() && !newer.IsBehind(older);
 
-    /// <summary>Of each stretch of log the last span that has the oldest promised moment, and all later ones.</summary>
-    private IEnumerable<RecoveryWindow> Promised(List<RecoveryWindow> spans, TimeSpan keepFor)
+    /// <summary>Interrupted backups that can no longer be resumed, and the remains of interrupted deletions.</summary>
+    private IEnumerable<BackupFolder> FindAbandoned(BackupCatalog catalog, DateTimeOffset horizon) =>
+        catalog.Unfinished.Where(backup => !PendingBackup.IsRecent(backup.Manifest, now))
+            .Select(backup => backup.Folder).Concat(catalog.OtherFolders)
+            .Where(folder => BackupFolder.TimeOf(folder.Name) < horizon);
+
+    private async Task<List<BackupFolder>> FindObsoleteAsync(List<StoredBackup> backups, int candidates,
+        List<RecoveryWindow> windows, CancellationToken cancellationToken)
     {
-        foreach (var stretch in spans.GroupBy(span => span.Last))
+        var obsolete = new List<BackupFolder>();
+        if (candidates == 0) return obsolete;
+        var retained = await FindRetainedAsync(windows, cancellationToken).ConfigureAwait(false);
+        for (var i = 0; i < candidates; i++)
         {
-            var oldest = now.AddSeconds(-Math.Max(keepFor.TotalSeconds, stretch.Key.PromisedSeconds));
-            if (stretch.Key.Written < oldest && now - stretch.Key.Written > Paused) continue;
-            var moment = Math.Min(oldest.ToUnixTimeSeconds(), stretch.Key.Until);
-            var first = stretch.ToList().FindLastIndex(span => span.From <= moment);
-            foreach (var span in stretch.Skip(first)) yield return span;
+            var backup = backups[i];
+            if (retained.Find(window => window.Base.Folder == backup.Folder) is { } window)
+                notices.Inform($"keeping {backup.Folder.Path}: the retention period of {window.Log.Name} needs it");
+            else if (!await IsReplacedAsync(backup, backups[(i + 1)..], cancellationToken).ConfigureAwait(false))
+                notices.Inform($"keeping {backup.Folder.Path}: too few newer, intact backups of its cluster cover its "
+                    + $"keyspaces ({string.Join(',', backup.Manifest.Keyspaces)})");
+            else obsolete.Add(backup.Folder);
         }
+        return obsolete;
     }
 
-    /// <returns>Whether all of the log is gone.</returns>
-    private async Task<bool> PruneAsync(LogFolder log, List<RecoveryWindow> kept, DateTimeOffset? oldestKept,
+    /// <summary>Whether enough newer, intact backups replace one, and one of them reaches back far enough.</summary>
+    private async Task<bool> IsReplacedAsync(StoredBackup backup, List<StoredBackup> newer,
         CancellationToken cancellationToken)
     {
-        var needed = kept.Where(span => span.Log.Name == log.Name).Min(span => (long?)span.First);
-        if (needed is null)
+        var (count, reachesBack) = (0, false);
+        foreach (var other in Enumerable.Reverse(newer).Where(other => Replaces(other.Manifest, backup.Manifest)))
         {
-            var written = (await log.LastAsync(cancellationToken).ConfigureAwait(false))?.Written
-                ?? BackupFolder.TimeOf(log.Files.Name);
-            if (written >= oldestKept || now - written <= Paused) return false;
+            // Verification reads the whole backup, so it is skipped where the result cannot matter.
+            if (count >= options.KeepCount && !IsOldEnough(other.Manifest)) continue;
+            if (!await IsIntactAsync(other, cancellationToken).ConfigureAwait(false)) continue;
+            reachesBack |= IsOldEnough(other.Manifest);
+            if (++count >= options.KeepCount && reachesBack) return true;
         }
-        await log.DeleteBeforeAsync(needed ?? long.MaxValue, cancellationToken).ConfigureAwait(false);
-        return needed is null;
+        return false;
+    }
+
+    /// <summary>
+    /// For each gapless run of segments, the last intact window that contains the oldest retained recovery point, and
+    /// all later windows.
+    /// </summary>
+    private async Task<List<RecoveryWindow>> FindRetainedAsync(List<RecoveryWindow> windows,
+        CancellationToken cancellationToken)
+    {
+        var retained = new List<RecoveryWindow>();
+        foreach (var group in windows.GroupBy(window => window.Last))
+        {
+            var (last, run) = (group.Key, group.ToList());
+            var oldest = now.AddSeconds(-Math.Max(options.KeepFor.TotalSeconds, last.PromisedSeconds));
+            if (last.Written < oldest && now - last.Written > LogResumableFor) continue;
+            var point = Math.Min(oldest.ToUnixTimeSeconds(), last.Until);
+            var first = run.FindLastIndex(window => window.From <= point);
+            while (first > 0 && !await IsIntactAsync(run[first].Base, cancellationToken).ConfigureAwait(false)) first--;
+            retained.AddRange(run.Skip(first));
+        }
+        return retained;
+    }
+
+    private async Task<bool> IsIntactAsync(StoredBackup backup, CancellationToken cancellationToken)
+    {
+        if (_isIntact.TryGetValue(backup.Folder.Name, out var known)) return known;
+        var error = await backup.Folder.FindCorruptionAsync(backup.Manifest, cancellationToken).ConfigureAwait(false);
+        if (error is not null) BackupCatalog.WarnOfSkipping(backup.Folder, error, notices);
+        return _isIntact[backup.Folder.Name] = error is null;
     }
 }

@@ -5,27 +5,29 @@ using KvStore.Client.Leases;
 
 namespace KvStore.Backup.Clusters;
 
-/// <summary>A real cluster, by the SDK.</summary>
-internal sealed class ConnectedCluster(KvClient client) : IBackupCluster
+/// <summary>Accesses a real cluster through the SDK.</summary>
+internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
 {
-    public IKvHistory History => client.Cluster.History;
+    private readonly IKvClient _client = client ?? throw new ArgumentNullException(nameof(client));
+
+    public IKvHistory History => _client.Cluster.History;
 
     public Task<KvClusterMap> MapAsync(CancellationToken cancellationToken) =>
-        client.Cluster.MapAsync(cancellationToken);
+        _client.Cluster.MapAsync(cancellationToken);
 
     public IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision, KvBytes start,
         CancellationToken cancellationToken) =>
-        client.Cluster.ReadRangeAsync(range, revision, start, cancellationToken);
+        _client.Cluster.ReadRangeAsync(range, revision, start, cancellationToken);
 
     public IAsyncEnumerable<KvLeaseId> ListLeasesAsync(CancellationToken cancellationToken) =>
-        client.Leases.ListAsync(cancellationToken);
+        _client.Leases.ListAsync(cancellationToken);
 
     public async Task<BackupLease?> FindLeaseAsync(KvLeaseId lease, CancellationToken cancellationToken)
     {
         try
         {
             var status =
-                await client.Leases.TimeToLiveAsync(lease, cancellationToken: cancellationToken).ConfigureAwait(false);
+                await _client.Leases.TimeToLiveAsync(lease, cancellationToken: cancellationToken).ConfigureAwait(false);
             return new BackupLease(lease.ToString(), (long)status.TimeToLive.TotalMilliseconds,
                 (long)status.Remaining.TotalMilliseconds, DateTimeOffset.UtcNow);
         }
@@ -37,25 +39,25 @@ internal sealed class ConnectedCluster(KvClient client) : IBackupCluster
 
     public async Task<KvLeaseId> GrantAsync(TimeSpan timeToLive, string keyspace, KvBytes near,
         CancellationToken cancellationToken) =>
-        await client.Leases.GrantUnattendedAsync(timeToLive, new KvLeaseOptions { Keyspace = keyspace, NearKey = near },
-            cancellationToken).ConfigureAwait(false);
+        await _client.Leases.GrantUnattendedAsync(timeToLive,
+            new KvLeaseOptions { Keyspace = keyspace, NearKey = near }, cancellationToken).ConfigureAwait(false);
 
     public Task<byte[]> ExportUsersAsync(CancellationToken cancellationToken) =>
-        client.Users.ExportAsync(cancellationToken);
+        _client.Users.ExportAsync(cancellationToken);
 
     public Task StartAboveAsync(ulong number, ulong leaseNumber, CancellationToken cancellationToken) =>
-        client.Cluster.StartAboveAsync(number, leaseNumber, cancellationToken);
+        _client.Cluster.StartAboveAsync(number, leaseNumber, cancellationToken);
 
     public async Task<long> CountAsync(string keyspace, KvBytes prefix, CancellationToken cancellationToken) =>
-        await client.Keyspace(keyspace).CountAsync(KvRange.Prefix(prefix), cancellationToken).ConfigureAwait(false);
+        await _client.Keyspace(keyspace).CountAsync(KvRange.Prefix(prefix), cancellationToken).ConfigureAwait(false);
 
     public async Task<string?> GetAsync(string keyspace, KvBytes key, CancellationToken cancellationToken) =>
-        await client.Keyspace(keyspace).GetStringAsync(key, cancellationToken).ConfigureAwait(false);
+        await _client.Keyspace(keyspace).GetStringAsync(key, cancellationToken).ConfigureAwait(false);
 
     public async Task PutAsync(string keyspace, KvBytes key, KvBytes value, KvWriteOptions? options,
         CancellationToken cancellationToken) =>
-        await client.Keyspace(keyspace).PutAsync(key, value, options, cancellationToken).ConfigureAwait(false);
+        await _client.Keyspace(keyspace).PutAsync(key, value, options, cancellationToken).ConfigureAwait(false);
 
     public async Task DeleteAsync(string keyspace, KvBytes key, CancellationToken cancellationToken) =>
-        await client.Keyspace(keyspace).DeleteAsync(key, cancellationToken).ConfigureAwait(false);
+        await _client.Keyspace(keyspace).DeleteAsync(key, cancellationToken).ConfigureAwait(false);
 }

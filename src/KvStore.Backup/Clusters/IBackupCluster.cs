@@ -4,7 +4,7 @@ using KvStore.Client.History;
 
 namespace KvStore.Backup.Clusters;
 
-/// <summary>All that backups and restores ask of a cluster, so that they run on a simulated one, too.</summary>
+/// <summary>The cluster operations that backup and restore use. Tests implement it on a simulated cluster.</summary>
 internal interface IBackupCluster
 {
     IKvHistory History { get; }
@@ -17,13 +17,13 @@ internal interface IBackupCluster
 
     IAsyncEnumerable<KvLeaseId> ListLeasesAsync(CancellationToken cancellationToken);
 
-    /// <summary>Null: it has ended.</summary>
+    /// <summary>Returns null if the lease has expired or was revoked.</summary>
     Task<BackupLease?> FindLeaseAsync(KvLeaseId lease, CancellationToken cancellationToken);
 
-    /// <summary>A lease of the group that holds a key, which nobody keeps alive.</summary>
+    /// <summary>Grants a lease that is never renewed, in the group that owns the given key.</summary>
     Task<KvLeaseId> GrantAsync(TimeSpan timeToLive, string keyspace, KvBytes near, CancellationToken cancellationToken);
 
-    /// <summary>Users and roles; empty: there are none.</summary>
+    /// <summary>Exports the users and roles. The result is empty if there are none.</summary>
     Task<byte[]> ExportUsersAsync(CancellationToken cancellationToken);
 
     /// <inheritdoc cref="KvCluster.StartAboveAsync"/>

@@ -2,16 +2,17 @@ using KvStore.Client;
 
 namespace KvStore.Backup.Clusters;
 
-/// <summary>The cluster version that holds history and takes restores.</summary>
+/// <summary>Checks for the cluster version that introduced retention holds and restore.</summary>
 internal static class RequiredClusterVersion
 {
-    private const int Needed = 2;
+    private const int Version = 2;
 
-    /// <exception cref="KvBackupException">The cluster has an earlier one.</exception>
-    public static void Require(KvClusterMap map, string what)
+    /// <exception cref="KvBackupException">The cluster has an earlier version.</exception>
+    public static void Require(KvClusterMap map, string feature)
     {
-        if (map.ClusterVersion < Needed)
+        if (map.ClusterVersion < Version)
             throw new KvBackupException(KvBackupError.Failed,
-                $"the cluster has version {map.ClusterVersion}; {what} from version {Needed} on: kvctl cluster upgrade");
+                $"{feature} requires cluster version {Version}, but the cluster has version {map.ClusterVersion}. "
+                + "Run kvctl cluster upgrade.");
     }
 }

@@ -1,132 +1,150 @@
 using KvStore.Backup.Catalog;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Full;
+using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 using KvStore.Client;
 
 namespace KvStore.Backup.Continuous;
 
 /// <summary>
-/// Keeps a backup going: a segment in each step, and beside that a full backup when the log has none or an old one.
-/// What may pass by itself (a cluster that does not answer, a full disk) is told and tried again.
+/// Runs a continuous backup. Each step stores a log segment, and starts a full backup in the background if the log has
+/// none or its newest one is too old. Transient failures, such as an unavailable cluster or a full disk, are reported
+/// and retried.
 /// </summary>
-/// <param name="cluster">What is saved.</param>
-/// <param name="storage">Where to.</param>
-/// <param name="options">How.</param>
-/// <param name="time">The clock.</param>
-/// <param name="tell">Takes lines about progress and trouble, from any thread.</param>
-internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage storage,
-    ContinuousBackupSettings options, TimeProvider time,
-    Action<string> tell) : IAsyncDisposable
+internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage storage, byte[]? userKey,
+    KvContinuousBackupOptions options, TimeProvider time, Notices notices) : IAsyncDisposable
 {
-    /// <summary>Between steps while the first moment is waited for.</summary>
-    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(0.5);
+    /// <summary>The interval between steps while the first recovery point is imminent.</summary>
+    private static readonly TimeSpan ShortInterval = TimeSpan.FromSeconds(0.5);
 
-    private readonly CancellationTokenSource _ending = new();
+    private IAsyncDisposable? _lock;
     private LogWriter? _log;
-    private Task<DateTimeOffset?>? _taking;
-    /// <summary>When the newest full backup of this log was begun; null: it has none.</summary>
-    private DateTimeOffset? _taken;
+    private RestorabilityMonitor _monitor = new(storage, time);
+    private (Task<StoredBackup?> Task, CancellationTokenSource Cancellation)? _fullBackup;
 
-    /// <summary>The first moment from which on all is covered up to the last step; null: there is none yet.</summary>
-    public long? CoveredFrom { get; private set; }
+    /// <summary>The last segment of a log whose files were lost, until a new log has replaced it.</summary>
+    private LogSegment? _abandoned;
 
-    /// <summary>Until it is cancelled. What fails at its start ends it, since that is most often a mistake.</summary>
-    /// <param name="covered">Called with <see cref="CoveredFrom"/> when there is one, and again after a gap.</param>
-    /// <param name="cancellationToken">Ends it.</param>
-    public async Task RunAsync(Action<long> covered, CancellationToken cancellationToken)
+    /// <summary>Runs until it is cancelled. A failure of the first step is fatal: it is usually a mistake.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
     {
-        await using var claim = await storage.ClaimAsync(LogFolder.Parent, cancellationToken).ConfigureAwait(false);
         for (var isFirst = true; ; isFirst = false)
         {
-            var (began, before) = (time.GetTimestamp(), CoveredFrom);
+            var (began, wasRestorable) = (time.GetTimestamp(), _monitor.RestorableFrom is not null);
             try
             {
                 await StepAsync(cancellationToken).ConfigureAwait(false);
             }
             catch (Exception e) when (!isFirst && e is IOException or KvException { IsTransient: true })
             {
-                tell($"{e.Message}; trying again");
+                notices.Warn($"{e.Message}; trying again");
             }
-            if (before is null && CoveredFrom is { } from) covered(from);
-            var isNear = CoveredFrom is null && _log is { HasFullBackup: true } && Soon < options.Every;
-            var pause = (isNear ? Soon : options.Every) - time.GetElapsedTime(began);
+            if (!wasRestorable && _monitor.RestorableFrom is { } from)
+                options.OnRestorable?.Invoke(DateTimeOffset.FromUnixTimeSeconds(from));
+            var isImminent = _monitor is { Base: not null, RestorableFrom: null } && ShortInterval < options.Interval;
+            var pause = (isImminent ? ShortInterval : options.Interval) - time.GetElapsedTime(began);
             cancellationToken.ThrowIfCancellationRequested();
             if (pause <= TimeSpan.Zero || _log is { IsBehind: true }) continue;
             var due = Task.Delay(pause, time, cancellationToken);
-            await Task.WhenAny(due, _taking as Task ?? due).ConfigureAwait(false);
+            await Task.WhenAny(due, _fullBackup?.Task ?? due).ConfigureAwait(false);
         }
     }
 
     /// <summary>May be called again after a failure.</summary>
     public async Task StepAsync(CancellationToken cancellationToken)
     {
-        // The next one waits for the next step, so that one that fails at once is not tried without a pause.
-        var mayTake = _taking is null;
-        if (_taking is { IsCompleted: true }) (_taken, _taking) = (await _taking.ConfigureAwait(false) ?? _taken, null);
+        // A full backup that has just failed is not restarted before the next step, which limits the rate of retries.
+        var mayStartFullBackup = _fullBackup is null;
+        if (_fullBackup is { Task.IsCompleted: true } completed)
+        {
+            if (await completed.Task.ConfigureAwait(false) is { } backup) _monitor.Adopt(backup);
+            await StopFullBackupAsync().ConfigureAwait(false);
+        }
+        if (_log is not null && await _monitor.FindLossAsync(_log.Folder, _log.Last, cancellationToken)
+            .ConfigureAwait(false) is { } loss)
+        {
+            notices.Warn($"the newest writes cannot be restored: {loss}. Starting a new log and a new full backup.");
+            _abandoned = _log.Last;
+            await CloseAsync().ConfigureAwait(false);
+        }
         var log = _log ??= await OpenAsync(cancellationToken).ConfigureAwait(false);
-        log.HasFullBackup = _taken >= log.Last.Started;
+        log.HasFullBackup = _monitor.Base is not null;
         try
         {
             await log.SaveAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (KvException e) when (e is KvCompactedException or KvFutureRevisionException)
         {
-            tell(e.Message);
-            (_log, CoveredFrom) = (null, null);
+            notices.Warn(e.Message);
+            await CloseLogAsync().ConfigureAwait(false);
             return;
         }
-        if (log.HasFullBackup && CoveredFrom is null)
-            CoveredFrom = RecoveryWindow.Longest(await SpansAsync(log, cancellationToken).ConfigureAwait(false))
-                .FirstOrDefault()?.From;
-        if (mayTake && (!log.HasFullBackup || time.GetUtcNow() - _taken >= options.FullEvery))
-            _taking = TakeFullAsync(log.Last.Started, _ending.Token);
+        await _monitor.FindFirstRecoveryPointAsync(log.Last, cancellationToken).ConfigureAwait(false);
+        if (mayStartFullBackup && (_monitor.Base is not { } newest
+            || time.GetUtcNow() - newest.Manifest.Started >= options.FullBackupInterval))
+        {
+            var cancellation = new CancellationTokenSource();
+            _fullBackup = (TakeFullBackupAsync(log.Last.Started, cancellation.Token), cancellation);
+        }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _ending.CancelAsync().ConfigureAwait(false);
-        // However it ends, the next run goes on with it.
-        if (_taking is Task taking) await taking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _ending.Dispose();
-    }
+    public async ValueTask DisposeAsync() => await CloseAsync().ConfigureAwait(false);
 
     private async Task<LogWriter> OpenAsync(CancellationToken cancellationToken)
     {
-        var start =
-            await OpenedLog.InAsync(storage, cluster, options, time, tell, cancellationToken).ConfigureAwait(false);
-        var log = new LogWriter(cluster, start, options.KeepFor, time, tell);
-        _taken = (await SpansAsync(log, cancellationToken).ConfigureAwait(false)).LastOrDefault()?.Full.Started;
-        return log;
+        _lock ??= await storage.ClaimAsync(LogFolder.Parent, cancellationToken).ConfigureAwait(false);
+        var opened =
+            await new LogOpener(cluster, storage, userKey, options.FullBackup.Keyspaces, time, notices)
+                .OpenAsync(_abandoned, cancellationToken).ConfigureAwait(false);
+        await _monitor.AuditAsync(opened.Last, cancellationToken).ConfigureAwait(false);
+        _abandoned = null;
+        return new LogWriter(cluster, opened, options.Retention, time, notices.Warn);
     }
 
-    /// <summary>Those that reach to the log's end.</summary>
-    private async Task<List<RecoveryWindow>> SpansAsync(LogWriter log, CancellationToken cancellationToken) =>
-        (await RecoveryWindow.InAsync(storage, cancellationToken).ConfigureAwait(false))
-            .FindAll(span => span.Last.Log == log.Last.Log && span.Last.Number == log.Last.Number);
-
-    /// <returns>When it was begun; null: it has failed in a way that must not stop the log.</returns>
-    private async Task<DateTimeOffset?> TakeFullAsync(DateTimeOffset notBefore, CancellationToken cancellationToken)
+    /// <summary>Also releases the lock, whose file is gone if the location was moved.</summary>
+    private async Task CloseAsync()
     {
-        DateTimeOffset? taken = null;
+        await CloseLogAsync().ConfigureAwait(false);
+        (var held, _lock) = (_lock, null);
+        if (held is not null) await held.DisposeAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>A full backup in progress is cancelled, because it could not be the base of a new log.</summary>
+    private Task CloseLogAsync()
+    {
+        (_log, _monitor) = (null, new RestorabilityMonitor(storage, time));
+        return StopFullBackupAsync();
+    }
+
+    private async Task StopFullBackupAsync()
+    {
+        if (_fullBackup is not var (task, cancellation)) return;
+        _fullBackup = null;
+        await cancellation.CancelAsync().ConfigureAwait(false);
+        // Its outcome does not matter here: a later step or the next run resumes or repeats it.
+        await ((Task)task).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.Dispose();
+    }
+
+    /// <returns>The new backup, or null after a failure that must not stop the log.</returns>
+    private async Task<StoredBackup?> TakeFullBackupAsync(DateTimeOffset logStarted,
+        CancellationToken cancellationToken)
+    {
+        var warningsOnly = notices with { Inform = static _ => { } };
+        StoredBackup? backup = null;
         try
         {
-            var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-            await using (var start = await PendingBackup.InAsync(storage, map, options.Keyspaces, options.Key,
-                time.GetUtcNow(), notBefore, cancellationToken).ConfigureAwait(false))
-            {
-                await new FullBackupWriter(cluster, start.Folder, start.Manifest, start.Key, time)
-                    .RunAsync(options.BytesPerSecondMax, tell, cancellationToken).ConfigureAwait(false);
-                taken = start.Manifest.Started;
-            }
-            if (options.KeepFor is { } age)
-                await new Pruner(storage, time.GetUtcNow(), static _ => { }).RunAsync(1, age, cancellationToken)
-                    .ConfigureAwait(false);
+            backup = await new FullBackupWriter(cluster, storage, userKey, options.FullBackup, time, warningsOnly)
+                .CreateBaseAsync(logStarted, cancellationToken).ConfigureAwait(false);
+            if (options.Retention is { } retention)
+                await new Pruner(storage, new KvPruneOptions { KeepFor = retention }, time.GetUtcNow(), warningsOnly)
+                    .RunAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or KvBackupException or KvException { IsTransient: true })
         {
-            tell($"{(taken is null ? "full backup" : "prune")}: {e.Message}; trying again later");
+            notices.Warn($"{(backup is null ? "the full backup" : "pruning")} failed: {e.Message}; trying again later");
         }
-        return taken;
+        return backup;
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using KvStore.Backup.Encryption;
 using KvStore.Backup.Files;
@@ -6,144 +7,143 @@ using KvStore.Backup.Storage;
 namespace KvStore.Backup.Continuous;
 
 /// <summary>
-/// The folder of one log: numbered segments, each a file of writes and a manifest that is written after it.
+/// The folder of one log. A segment consists of a numbered data file and a manifest that is written after it.
 /// </summary>
-/// <param name="storage">Where backups are kept.</param>
-/// <param name="name">When it was begun.</param>
-/// <param name="given">The user's key; null: only what encrypted segments say openly is asked for.</param>
-internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? given)
+/// <param name="storage">The backup location.</param>
+/// <param name="name">The folder's name, which is the time at which the log started.</param>
+/// <param name="userKey">The user's key, or null to read manifests without verifying their signatures.</param>
+internal sealed class LogFolder(IBackupStorage storage, string name, byte[]? userKey)
 {
-    /// <summary>The folder of all logs, beside the full backups.</summary>
+    /// <summary>The folder that contains all logs of a location, next to the full backups.</summary>
     public const string Parent = "log";
 
     private const int Digits = 10;
+    private const int ConcurrentReads = 4;
+
+    private readonly ConcurrentDictionary<long, KvBackupException> _corruptSegments = new();
 
     public BackupFolder Files { get; } = new(storage, $"{Parent}/{name}");
 
     public string Name => $"{Parent}/{name}";
 
-    /// <summary>Oldest first.</summary>
-    public static async Task<List<LogFolder>> InAsync(IBackupStorage storage, byte[]? given,
+    /// <summary>The segments whose manifests this instance has failed to read, by number.</summary>
+    public IReadOnlyDictionary<long, KvBackupException> CorruptSegments => _corruptSegments;
+
+    /// <summary>Lists the logs of a location, oldest first.</summary>
+    public static async Task<List<LogFolder>> ListAllAsync(IBackupStorage storage,
         CancellationToken cancellationToken) =>
         [.. ((await storage.ListAsync(Parent, cancellationToken).ConfigureAwait(false))?.Folders ?? [])
-            .Where(found => BackupFolder.TimeOf(found) is not null)
-            .Select(found => new LogFolder(storage, found, given))];
+            .Where(found => found != FormatGuard.LogName && BackupFolder.TimeOf(found) is not null)
+            .Select(found => new LogFolder(storage, found, null))];
 
     public static string ManifestName(long number) => $"{number:D10}.json";
 
-    public static string FileName(long number) => $"{number:D10}.jsonl.gz";
+    public static string FileName(long number) => $"{number:D10}{BackupFormat.LinesExtension}";
 
-    /// <summary>The same log, read with a key.</summary>
-    public LogFolder With(byte[]? key) => new(storage, name, key);
+    public LogFolder WithKey(byte[]? key) => new(storage, name, key);
 
-    /// <summary>The runs of segments of which no file is missing, in order.</summary>
-    public async Task<List<(long First, long Last)>> StretchesAsync(CancellationToken cancellationToken)
+    /// <summary>Lists the segments that have a manifest, in order, and whether each has its data file.</summary>
+    public async Task<List<(long Number, bool HasFile)>> ListSegmentsAsync(CancellationToken cancellationToken)
     {
-        var names = await ListAsync(cancellationToken).ConfigureAwait(false);
-        var stretches = new List<(long First, long Last)>();
-        foreach (var number in Numbers(names))
-        {
-            if (!names.Contains(ManifestName(number)) || !names.Contains(FileName(number))) continue;
-            if (stretches is [.., var open] && open.Last == number - 1) stretches[^1] = (open.First, number);
-            else stretches.Add((number, number));
-        }
-        return stretches;
+        var files = await ListFilesAsync(cancellationToken).ConfigureAwait(false);
+        List<(long Number, bool HasFile)> segments =
+        [
+            .. files.Where(segment => segment.Contains(ManifestName(segment.Key))).OrderBy(segment => segment.Key)
+                .Select(segment => (segment.Key, segment.Any(IsDataFile))),
+        ];
+        // A store may list the newest segments late.
+        var next = segments.LastOrDefault().Number + 1;
+        while (await HasAsync(next, cancellationToken).ConfigureAwait(false)) segments.Add((next++, true));
+        return segments;
     }
 
-    /// <summary>The numbers of the segments that have a manifest, in order.</summary>
-    public async Task<List<long>> NumbersAsync(CancellationToken cancellationToken)
-    {
-        var names = await ListAsync(cancellationToken).ConfigureAwait(false);
-        return [.. Numbers(names).Where(number => names.Contains(ManifestName(number)))];
-    }
+    public Task<bool> HasAsync(long number, CancellationToken cancellationToken) =>
+        Files.HasAsync(ManifestName(number), cancellationToken);
 
-    /// <summary>Null: it has no segment.</summary>
-    public async Task<LogSegment?> LastAsync(CancellationToken cancellationToken) =>
-        await NumbersAsync(cancellationToken).ConfigureAwait(false) is [.., var last]
-            ? await ReadAsync(last, cancellationToken).ConfigureAwait(false) : null;
-
-    public async Task<bool> HasAsync(long number, CancellationToken cancellationToken) =>
-        await Files.FindFileAsync(ManifestName(number), cancellationToken).ConfigureAwait(false) is not null;
-
-    /// <exception cref="KvBackupException">It is missing or damaged, or the key is another one.</exception>
+    /// <exception cref="KvBackupException">The manifest is missing or corrupt, or the key is wrong.</exception>
     public async Task<LogSegment> ReadAsync(long number, CancellationToken cancellationToken)
     {
-        var segment =
-            await Files.ReadSealedAsync(ManifestName(number), BackupJson.Default.LogSegment, given, cancellationToken)
-                .ConfigureAwait(false);
-        return segment.Number == number ? segment : throw Misplaced(number);
+        try
+        {
+            var segment =
+                await Files.ReadSealedAsync(ManifestName(number), BackupJson.Default.LogSegment, userKey,
+                    cancellationToken).ConfigureAwait(false);
+            return segment.Number == number ? segment : throw OutOfSequence(number);
+        }
+        catch (KvBackupException e) when (e.Error == KvBackupError.Corrupt)
+        {
+            _corruptSegments[number] = e;
+            throw;
+        }
     }
 
-    /// <summary>Reads segments with their files, and sees that each goes on where the one before ended.</summary>
-    /// <exception cref="KvBackupException">One does not, or is missing or damaged; the file is named.</exception>
+    /// <summary>Verifies the checksums of segments, and that each one continues the previous one.</summary>
+    /// <exception cref="KvBackupException">A segment is missing, corrupt or out of sequence.</exception>
     public async Task<List<LogSegment>> CheckAsync(long first, long last, CancellationToken cancellationToken)
     {
-        const int ReadTogether = 4;
         var segments = new List<LogSegment>();
-        for (var next = first; next <= last; next += ReadTogether)
+        for (var next = first; next <= last; next += ConcurrentReads)
         {
-            var reads = Enumerable.Range(0, (int)Math.Min(ReadTogether, last - next + 1)).Select(i => One(next + i));
+            var reads = Enumerable.Range(0, (int)Math.Min(ConcurrentReads, last - next + 1))
+                .Select(i => CheckOneAsync(next + i));
             foreach (var segment in await Task.WhenAll(reads).ConfigureAwait(false))
             {
-                if (segments is [.., var before] && !segment.Follows(before)) throw Misplaced(segment.Number);
+                if (segments is [.., var previous] && !segment.Follows(previous)) throw OutOfSequence(segment.Number);
                 segments.Add(segment);
             }
         }
         return segments;
 
-        async Task<LogSegment> One(long number)
+        async Task<LogSegment> CheckOneAsync(long number)
         {
             var segment = await ReadAsync(number, cancellationToken).ConfigureAwait(false);
-            await new BackupFileReader(Files, null).CheckAsync(segment.File, cancellationToken).ConfigureAwait(false);
+            await Files.ReadFileAsync(segment.File, cancellationToken).ConfigureAwait(false);
             return segment;
         }
     }
 
-    /// <summary>The first segment of which something holds that holds of all later ones; null: of none.</summary>
-    public async Task<LogSegment?> SearchAsync(long first, long last, Func<LogSegment, bool> holds,
+    /// <summary>
+    /// Finds the first segment that satisfies a condition, by binary search. The condition must hold for
+    /// <paramref name="last"/> and for every segment after one that satisfies it.
+    /// </summary>
+    public async Task<LogSegment> SearchAsync(long first, LogSegment last, Func<LogSegment, bool> condition,
         CancellationToken cancellationToken)
     {
-        LogSegment? found = null;
-        while (first <= last)
+        while (first < last.Number)
         {
-            var middle = await ReadAsync((first + last) / 2, cancellationToken).ConfigureAwait(false);
-            if (holds(middle)) (found, last) = (middle, middle.Number - 1);
+            var middle = await ReadAsync((first + last.Number) / 2, cancellationToken).ConfigureAwait(false);
+            if (condition(middle)) last = middle;
             else first = middle.Number + 1;
         }
-        return found;
+        return last;
     }
 
-    /// <summary>From here on the segment counts.</summary>
+    /// <summary>Writes the manifest of a segment, which makes the segment part of the log.</summary>
     public Task AppendAsync(LogSegment segment, BackupKey? key, CancellationToken cancellationToken) =>
         storage.CreateAsync($"{Name}/{ManifestName(segment.Number)}",
-            BackupFolder.Seal(segment, BackupJson.Default.LogSegment, key), cancellationToken);
+            ManifestEnvelope.Seal(segment, BackupJson.Default.LogSegment, key), cancellationToken);
 
-    /// <summary>Oldest first and manifest first, so that what is left at any time is whole.</summary>
+    /// <summary>Deletes the oldest segment first and its manifest first, so the rest is always a valid log.</summary>
     public async Task DeleteBeforeAsync(long kept, CancellationToken cancellationToken)
     {
-        foreach (var number in Numbers(await ListAsync(cancellationToken).ConfigureAwait(false)))
+        var files = await ListFilesAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var segment in files.Where(segment => segment.Key < kept).OrderBy(segment => segment.Key))
         {
-            if (number >= kept) return;
-            await Files.DeleteFileAsync(ManifestName(number), cancellationToken).ConfigureAwait(false);
-            await Files.DeleteFileAsync(FileName(number), cancellationToken).ConfigureAwait(false);
+            await Files.DeleteFileAsync(ManifestName(segment.Key), cancellationToken).ConfigureAwait(false);
+            foreach (var file in segment.Where(IsDataFile))
+                await Files.DeleteFileAsync(file, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    /// <summary>With the newest segments, which a storage may list late.</summary>
-    private async Task<HashSet<string>> ListAsync(CancellationToken cancellationToken)
-    {
-        var listing = await storage.ListAsync(Name, cancellationToken).ConfigureAwait(false);
-        var names = (listing?.Files ?? []).Select(file => file.Name).ToHashSet();
-        var next = Numbers(names).LastOrDefault(number => names.Contains(ManifestName(number))) + 1;
-        for (; await HasAsync(next, cancellationToken).ConfigureAwait(false); next++)
-            names.UnionWith([ManifestName(next), FileName(next)]);
-        return names;
-    }
+    private static bool IsDataFile(string file) =>
+        file.AsSpan(Digits) is BackupFormat.LinesExtension or BackupFormat.Format1LinesExtension;
 
-    private static IEnumerable<long> Numbers(HashSet<string> names) =>
-        names.Where(file => file.Length > Digits && file[..Digits].All(char.IsAsciiDigit))
-            .Select(file => long.Parse(file.AsSpan(0, Digits), CultureInfo.InvariantCulture)).Distinct().Order();
+    /// <summary>Lists the names of the files by segment number.</summary>
+    private async Task<ILookup<long, string>> ListFilesAsync(CancellationToken cancellationToken) =>
+        (await Files.ListAsync(cancellationToken).ConfigureAwait(false)).Select(file => file.Name)
+            .Where(file => file.Length > Digits && file[..Digits].All(char.IsAsciiDigit))
+            .ToLookup(file => long.Parse(file.AsSpan(0, Digits), CultureInfo.InvariantCulture));
 
-    private KvBackupException Misplaced(long number) =>
-        new(KvBackupError.Failed, $"{Files.PathOf(ManifestName(number))} is not the segment that follows the one before it");
+    private KvBackupException OutOfSequence(long number) =>
+        Corruption.Of(Files.PathOf(ManifestName(number)), "it does not continue the previous segment");
 }

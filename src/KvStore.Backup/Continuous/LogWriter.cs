@@ -7,37 +7,37 @@ using KvStore.Client.History;
 namespace KvStore.Backup.Continuous;
 
 /// <summary>
-/// Adds segments to a log. A range that cannot be reached is told of and stays where it was, while the others go on.
+/// Appends segments to a log. An unreachable range is reported and stays at its revision while the others advance.
 /// </summary>
-internal sealed class LogWriter(IBackupCluster cluster, OpenedLog start, TimeSpan? promised, TimeProvider time,
-    Action<string> tell)
+internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan? retention, TimeProvider time,
+    Action<string> warn)
 {
-    /// <summary>Of one range in one segment, but for its last revision: a segment is made in memory.</summary>
+    /// <summary>Limits a range's share of a segment, which is built in memory. One revision may exceed it.</summary>
     private const long RangeBytesMax = 8 << 20;
     private const int LineBytes = 80;
-    private const int LeasesAskedTogether = 64;
-    private const int ClockSecondsOffMax = 5;
+    private const int LeasesPerBatch = 64;
+    private const int ClockSkewSecondsMax = 5;
 
-    private readonly Dictionary<ulong, KvRangePlace> _places = start.Map.Ranges.ToDictionary(place => place.Id);
-    /// <summary>Those that writes have named and that no segment has told of since.</summary>
+    private readonly Dictionary<ulong, KvRangePlace> _places = log.Map.Ranges.ToDictionary(place => place.Id);
+    /// <summary>The leases that writes have referred to and that no segment has recorded since.</summary>
     private readonly HashSet<KvLeaseId> _leases = [];
-    /// <summary>As last saved; null: not known.</summary>
+    /// <summary>The users as they were last stored, or null if that is unknown.</summary>
     private byte[]? _users;
-    private bool _hasToldOfClock;
+    private bool _hasWarnedOfClock;
 
-    public LogFolder Folder => start.Folder;
+    public LogFolder Folder => log.Folder;
 
-    /// <summary>Is in the storage. The cluster is never told of more.</summary>
-    public LogSegment Last { get; private set; } = start.Last;
+    /// <summary>The last stored segment. The retention hold never advances beyond it.</summary>
+    public LogSegment Last { get; private set; } = log.Last;
 
-    /// <summary>Without a full backup nothing can be restored, so the nodes' metrics say that nothing is.</summary>
+    /// <summary>Without a full backup nothing is restorable, so no recovery point is reported to the nodes.</summary>
     public bool HasFullBackup { get; set; }
 
-    /// <summary>The last segment had no room for all that waited.</summary>
+    /// <summary>Whether the last segment was too small for all pending writes.</summary>
     public bool IsBehind { get; private set; }
 
     /// <summary>Writes one segment. May be called again after a failure.</summary>
-    /// <exception cref="KvCompactedException">The log cannot be gone on with.</exception>
+    /// <exception cref="KvCompactedException">The cluster no longer has writes that the log needs.</exception>
     public async Task SaveAsync(CancellationToken cancellationToken)
     {
         IsBehind = false;
@@ -49,29 +49,29 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog start, TimeSpa
             await Task.WhenAll(Last.Ranges.Select(range => AdvanceAsync(range, cancellationToken)))
                 .ConfigureAwait(false);
         if (marks.All(mark => mark is null)) return;
-        using var file = new BackupFileWriter(Folder.Files, LogFolder.FileName(Last.Number + 1), start.Key);
-        using var lines = new JsonLines(file.Lines);
+        using var file = new BackupFileWriter(Folder.Files, log.Key);
         var (ranges, writes, isBehind) = (new List<LogRange>(), 0L, false);
         foreach (var (saved, mark) in Last.Ranges.Zip(marks))
         {
-            var copy = new RangeCopier(saved, lines, _leases);
+            var copy = new RangeCopier(saved, file, _leases);
             if (mark is { Second: > 0 } end)
                 isBehind |= await CopyAsync(copy, end, cancellationToken).ConfigureAwait(false);
             ranges.Add(copy.Range);
             writes += copy.Writes;
         }
-        var told = await WriteLeasesAsync(lines, cancellationToken).ConfigureAwait(false);
-        var users = await WriteUsersAsync(lines, cancellationToken).ConfigureAwait(false);
+        var recorded = await WriteLeasesAsync(file, cancellationToken).ConfigureAwait(false);
+        var users = await WriteUsersAsync(file, cancellationToken).ConfigureAwait(false);
         var segment = Last with
         {
             Number = Last.Number + 1, Written = now > Last.Written ? now : Last.Written, Ranges = ranges,
-            PromisedSeconds = promised is { } age ? (long)Math.Ceiling(age.TotalSeconds) : Last.PromisedSeconds,
-            HasUsers = users is not null,
-            File = await file.CompleteAsync(0, writes, cancellationToken).ConfigureAwait(false),
+            PromisedSeconds = retention is { } age ? (long)Math.Ceiling(age.TotalSeconds) : Last.PromisedSeconds,
+            Format = BackupFormat.Current, HasUsers = users is not null,
+            File = await file.StoreAsync(LogFolder.FileName(Last.Number + 1), 0, writes, cancellationToken)
+                .ConfigureAwait(false),
         };
-        await Folder.AppendAsync(segment, start.Key, cancellationToken).ConfigureAwait(false);
+        await Folder.AppendAsync(segment, log.Key, cancellationToken).ConfigureAwait(false);
         (Last, _users, IsBehind) = (segment, users ?? _users, isBehind);
-        _leases.ExceptWith(told);
+        _leases.ExceptWith(recorded);
     }
 
     private async Task<KvHistoryMark?> AdvanceAsync(LogRange saved, CancellationToken cancellationToken)
@@ -80,23 +80,23 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog start, TimeSpa
         {
             var asked = time.GetUtcNow().ToUnixTimeSeconds();
             var mark =
-                await cluster.History.AdvanceAsync(_places[saved.Range], start.Hold,
+                await cluster.History.AdvanceAsync(_places[saved.Range], log.Hold,
                     new(saved.Through, HasFullBackup ? Math.Min(saved.Second, asked) : 0), cancellationToken)
                     .ConfigureAwait(false);
             var off = Math.Max(asked - mark.Second, mark.Second - time.GetUtcNow().ToUnixTimeSeconds());
-            if (mark.Second > 0 && off > ClockSecondsOffMax && !Interlocked.Exchange(ref _hasToldOfClock, true))
-                tell($"range {saved.Range} dates its writes {RecoveryPoints.Format(mark.Second)}, {off} s off this machine's "
-                    + "clock: moments are as wrong as the nodes' clocks");
+            if (mark.Second > 0 && off > ClockSkewSecondsMax && !Interlocked.Exchange(ref _hasWarnedOfClock, true))
+                warn($"range {saved.Range} dates its writes {RecoveryPoints.Format(mark.Second)}, which differs from "
+                    + $"this machine's clock by {off} s. Recovery points are only as accurate as the nodes' clocks.");
             return mark;
         }
         catch (KvException e) when (e.IsTransient && e is not KvFutureRevisionException)
         {
-            tell(e.Message);
+            warn(e.Message);
             return null;
         }
     }
 
-    /// <returns>Whether there is more than a segment takes.</returns>
+    /// <returns>Whether the range has more writes than fit into the segment.</returns>
     private async Task<bool> CopyAsync(RangeCopier copy, KvHistoryMark end, CancellationToken cancellationToken)
     {
         try
@@ -112,46 +112,46 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog start, TimeSpa
         }
         catch (KvException e) when (e.IsTransient)
         {
-            tell(e.Message);
+            warn(e.Message);
         }
         return false;
     }
 
-    /// <returns>Those of which the cluster has answered.</returns>
-    private async Task<List<KvLeaseId>> WriteLeasesAsync(JsonLines lines, CancellationToken cancellationToken)
+    /// <returns>The leases for which the cluster has answered.</returns>
+    private async Task<List<KvLeaseId>> WriteLeasesAsync(BackupFileWriter file, CancellationToken cancellationToken)
     {
-        var told = new List<KvLeaseId>();
+        var recorded = new List<KvLeaseId>();
         try
         {
-            foreach (var leases in _leases.Chunk(LeasesAskedTogether))
+            foreach (var leases in _leases.Chunk(LeasesPerBatch))
             {
                 var asked = leases.Select(lease => cluster.FindLeaseAsync(lease, cancellationToken));
                 foreach (var lease in await Task.WhenAll(asked).ConfigureAwait(false))
-                    if (lease is not null) SegmentLines.Write(lines, lease);
-                told.AddRange(leases);
+                    if (lease is not null) SegmentLines.Write(file, lease);
+                recorded.AddRange(leases);
             }
         }
         catch (KvException e) when (e.IsTransient)
         {
-            tell(e.Message);
+            warn(e.Message);
         }
-        return told;
+        return recorded;
     }
 
-    /// <returns>Null: none were written.</returns>
-    private async Task<byte[]?> WriteUsersAsync(JsonLines lines, CancellationToken cancellationToken)
+    /// <returns>The users, or null if they were not written.</returns>
+    private async Task<byte[]?> WriteUsersAsync(BackupFileWriter file, CancellationToken cancellationToken)
     {
         if (Last.Ranges.Count != _places.Count) return null;
         try
         {
             var users = await cluster.ExportUsersAsync(cancellationToken).ConfigureAwait(false);
             if (_users is not null && users.AsSpan().SequenceEqual(_users)) return null;
-            SegmentLines.WriteUsers(lines, users, time.GetUtcNow().ToUnixTimeSeconds());
+            SegmentLines.WriteUsers(file, users, time.GetUtcNow().ToUnixTimeSeconds());
             return users;
         }
         catch (KvException e) when (e.IsTransient)
         {
-            tell(e.Message);
+            warn(e.Message);
             return null;
         }
     }

@@ -4,23 +4,23 @@ using KvStore.Client.History;
 
 namespace KvStore.Backup.Continuous;
 
-/// <summary>Puts a range's writes into a segment in whole revisions, so that it can be broken off anywhere.</summary>
-/// <param name="saved">What the segment before has.</param>
-/// <param name="lines">The segment's.</param>
-/// <param name="leases">Gets those that the writes name.</param>
-internal sealed class RangeCopier(LogRange saved, JsonLines lines, HashSet<KvLeaseId> leases)
+/// <summary>Copies a range's writes into a segment in whole revisions, so that copying can stop at any time.</summary>
+/// <param name="saved">The state of the range in the previous segment.</param>
+/// <param name="file">The data file of the segment.</param>
+/// <param name="leases">Collects the leases that the writes refer to.</param>
+internal sealed class RangeCopier(LogRange saved, BackupFileWriter file, HashSet<KvLeaseId> leases)
 {
-    /// <summary>Of one revision, which is not known to be whole.</summary>
+    /// <summary>The writes of the current revision, which may still be incomplete.</summary>
     private readonly List<KvChange> _open = [];
 
-    /// <summary>What is in the lines.</summary>
+    /// <summary>Describes the revisions that have been copied.</summary>
     public LogRange Range { get; private set; } = saved with { After = saved.Through };
 
     public long Writes { get; private set; }
 
     public long Bytes { get; private set; }
 
-    /// <exception cref="KvBackupException">A revision was left out.</exception>
+    /// <exception cref="KvBackupException">A revision is missing.</exception>
     public void Add(KvChange change)
     {
         if (_open is [var first, ..] && first.Entry.ModRevision != change.Entry.ModRevision) Close();
@@ -28,8 +28,8 @@ internal sealed class RangeCopier(LogRange saved, JsonLines lines, HashSet<KvLea
         _open.Add(change);
     }
 
-    /// <summary>All up to the mark was added.</summary>
-    /// <exception cref="KvBackupException">A revision was left out.</exception>
+    /// <summary>Declares that all writes up to the mark have been added.</summary>
+    /// <exception cref="KvBackupException">A revision is missing.</exception>
     public void End(KvHistoryMark mark)
     {
         if (_open.Count > 0) Close();
@@ -41,7 +41,7 @@ internal sealed class RangeCopier(LogRange saved, JsonLines lines, HashSet<KvLea
     {
         foreach (var change in _open)
         {
-            SegmentLines.Write(lines, Range.Range, change);
+            SegmentLines.Write(file, Range.Range, change);
             if (!change.Entry.Lease.IsNone) leases.Add(change.Entry.Lease);
             Bytes += change.Entry.Key.Length + change.Entry.Value.Length;
         }
@@ -50,11 +50,12 @@ internal sealed class RangeCopier(LogRange saved, JsonLines lines, HashSet<KvLea
         _open.Clear();
     }
 
-    /// <summary>Each revision has a write, so a gap shows.</summary>
+    /// <summary>Every revision has at least one write, so a gap is always detectable.</summary>
     private void RequireSaved(ulong revision)
     {
         if (revision != Range.Through)
             throw new KvBackupException(KvBackupError.Failed,
-                $"range {Range.Range} goes on after revision {revision} instead of {Range.Through}: no gap is saved");
+                $"range {Range.Range} continues after revision {revision} instead of {Range.Through}: refusing to "
+                + "write a backup with missing revisions");
     }
 }

@@ -1,70 +1,71 @@
 using System.Text.Json;
+using KvStore.Backup.Encryption;
 using KvStore.Backup.Files;
 using KvStore.Client;
 using KvStore.Client.History;
 
 namespace KvStore.Backup.Continuous;
 
-/// <summary>The lines of a segment's file: how they are written, and what they say up to a moment.</summary>
+/// <summary>Writes the lines of a segment's data file, and collects their effect up to a recovery point.</summary>
 internal sealed class SegmentLines
 {
-    /// <summary>The last write to each key, with version 0 where that deleted it.</summary>
+    /// <summary>The last write to each key. A deletion has version 0.</summary>
     public Dictionary<(string Keyspace, KvBytes Key), BackupEntry> Writes { get; } = [];
 
     public List<BackupLease> Leases { get; } = [];
 
-    /// <summary>Null: they are as before.</summary>
+    /// <summary>The users and roles, or null if they did not change.</summary>
     public byte[]? Users { get; private set; }
 
-    public static void Write(JsonLines lines, ulong range, KvChange change)
+    public static void Write(BackupFileWriter file, ulong range, KvChange change)
     {
-        var json = lines.Begin();
+        var json = file.BeginLine();
         json.WriteNumber("range", range);
         json.WriteNumber("revision", change.Entry.ModRevision);
         json.WriteNumber("second", change.Second);
         BackupEntry.Write(json, change.Entry);
-        lines.End();
+        file.EndLine();
     }
 
-    public static void Write(JsonLines lines, BackupLease lease)
+    public static void Write(BackupFileWriter file, BackupLease lease)
     {
-        var json = lines.Begin();
+        var json = file.BeginLine();
         json.WritePropertyName("alive");
         JsonSerializer.Serialize(json, lease, BackupJson.Default.BackupLease);
-        lines.End();
+        file.EndLine();
     }
 
-    public static void WriteUsers(JsonLines lines, byte[] users, long second)
+    public static void WriteUsers(BackupFileWriter file, byte[] users, long second)
     {
-        var json = lines.Begin();
+        var json = file.BeginLine();
         json.WriteNumber("second", second);
         json.WriteBase64String("users", users);
-        lines.End();
+        file.EndLine();
     }
 
-    /// <summary>Reads what happened after a full backup and before a second, from a file that was checked.</summary>
-    public static SegmentLines Read(Stream content, BackupManifest full, long before)
+    /// <summary>Reads what happened after a full backup and before the given second.</summary>
+    /// <exception cref="KvBackupException">The content is invalid.</exception>
+    public static SegmentLines Read(BackupFileContent content, BackupKey? key, BackupManifest full, long before)
     {
         var ranges = full.Ranges.ToDictionary(range => range.Range);
-        var read = new SegmentLines();
-        using var text = new StreamReader(content, bufferSize: 1 << 16);
-        while (text.ReadLine() is { } line)
-        {
-            using var document = JsonDocument.Parse(line);
-            var json = document.RootElement;
-            if (json.TryGetProperty("alive", out var lease))
-                read.Leases.Add(lease.Deserialize(BackupJson.Default.BackupLease)!);
-            else if (json.GetProperty("second").GetInt64() >= before) continue;
-            else if (json.TryGetProperty("users", out var users)) read.Users = users.GetBytesFromBase64();
-            else read.Add(json, ranges[json.GetProperty("range").GetUInt64()]);
-        }
-        return read;
+        var lines = new SegmentLines();
+        foreach (var write in content.ReadLines(key, json => lines.ReadLine(json, ranges, before)))
+            if (write is { } entry) lines.Writes[(entry.Keyspace, entry.Key)] = entry;
+        return lines;
     }
 
-    private void Add(JsonElement json, BackupRange range)
+    /// <summary>Returns the line's write if it applies. Lines with leases and users are recorded directly.</summary>
+    private BackupEntry? ReadLine(JsonElement json, Dictionary<ulong, BackupRange> ranges, long before)
     {
-        if (json.GetProperty("revision").GetUInt64() <= range.Revision) return;
-        var write = BackupEntry.Read(json, range.Keyspace);
-        Writes[(range.Keyspace, write.Key)] = write;
+        if (json.TryGetProperty("alive", out var lease)) Leases.Add(BackupLease.Read(lease));
+        else if (json.GetProperty("second").GetInt64() >= before) return null;
+        else if (json.TryGetProperty("users", out var users)) Users = users.GetBytesFromBase64();
+        else
+        {
+            var range = ranges[json.GetProperty("range").GetUInt64()];
+            if (json.GetProperty("revision").GetUInt64() > range.Revision)
+                return BackupEntry.Read(json, range.Keyspace);
+        }
+        return null;
     }
 }

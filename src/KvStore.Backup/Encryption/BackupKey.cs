@@ -1,42 +1,45 @@
+using System.Buffers.Text;
 using System.Security.Cryptography;
 
 namespace KvStore.Backup.Encryption;
 
 /// <summary>
-/// The random key that a backup's files are encrypted with. It stands in the manifest, wrapped by a key that the user
-/// keeps.
+/// The random data key of one backup or log. The manifest stores it wrapped (encrypted) with the user's key.
 /// </summary>
 internal sealed class BackupKey
 {
     public const int Bytes = 32;
     private const int NonceBytes = 12;
     private const int TagBytes = 16;
+    private const int WrappedBytes = NonceBytes + Bytes + TagBytes;
 
     private readonly byte[] _key;
 
     private BackupKey(byte[] key, string wrapped) => (_key, Wrapped) = (key, wrapped);
 
-    /// <summary>Nonce, encrypted key and tag, in base64.</summary>
+    /// <summary>The nonce, the encrypted key and the tag, in base64.</summary>
     public string Wrapped { get; }
 
-    public static BackupKey New(byte[] given)
+    public static bool IsWellFormed(string wrapped) =>
+        Base64.IsValid(wrapped, out var length) && length == WrappedBytes;
+
+    public static BackupKey Generate(byte[] userKey)
     {
         var key = RandomNumberGenerator.GetBytes(Bytes);
-        var wrapped = new byte[NonceBytes + Bytes + TagBytes];
+        var wrapped = new byte[WrappedBytes];
         RandomNumberGenerator.Fill(wrapped.AsSpan(0, NonceBytes));
-        using var cipher = new AesGcm(given, TagBytes);
+        using var cipher = new AesGcm(userKey, TagBytes);
         cipher.Encrypt(wrapped.AsSpan(0, NonceBytes), key, wrapped.AsSpan(NonceBytes, Bytes),
             wrapped.AsSpan(NonceBytes + Bytes));
         return new BackupKey(key, Convert.ToBase64String(wrapped));
     }
 
-    /// <summary>Null: the given key is not the one.</summary>
-    public static BackupKey? Open(string wrapped, byte[] given)
+    /// <summary>Returns null if the key was wrapped with a different user key.</summary>
+    public static BackupKey? Unwrap(string wrapped, byte[] userKey)
     {
         var bytes = Convert.FromBase64String(wrapped);
-        if (bytes.Length != NonceBytes + Bytes + TagBytes) return null;
         var key = new byte[Bytes];
-        using var cipher = new AesGcm(given, TagBytes);
+        using var cipher = new AesGcm(userKey, TagBytes);
         try
         {
             cipher.Decrypt(bytes.AsSpan(0, NonceBytes), bytes.AsSpan(NonceBytes, Bytes),
@@ -50,7 +53,7 @@ internal sealed class BackupKey
     }
 
     /// <summary>
-    /// A key for one file. A file that is written anew has another salt, so that no two texts share key and nonce.
+    /// Derives the key of one file. A rewritten file gets a new salt, so no two plaintexts share a key and a nonce.
     /// </summary>
     public AesGcm ForFile(ReadOnlySpan<byte> salt)
     {
@@ -59,6 +62,6 @@ internal sealed class BackupKey
         return new AesGcm(key, TagBytes);
     }
 
-    /// <summary>What only who has the key can say of a text.</summary>
+    /// <summary>Computes the HMAC-SHA-256 of a manifest.</summary>
     public string Sign(ReadOnlySpan<byte> text) => Convert.ToHexStringLower(HMACSHA256.HashData(_key, text));
 }

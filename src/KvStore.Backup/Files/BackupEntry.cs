@@ -27,17 +27,6 @@ internal readonly record struct BackupEntry(string Keyspace, KvBytes Key, KvByte
         json.TryGetProperty("lease"u8, out var lease) ? lease.GetString() : null,
         json.TryGetProperty("version"u8, out var version) ? version.GetUInt64() : 0);
 
-    /// <summary>Reads all lines of a file of a full backup.</summary>
-    public static IEnumerable<BackupEntry> ReadAll(Stream content, string keyspace)
-    {
-        using var text = new StreamReader(content, bufferSize: 1 << 16);
-        while (text.ReadLine() is { } line)
-        {
-            using var json = JsonDocument.Parse(line);
-            yield return Read(json.RootElement, keyspace);
-        }
-    }
-
     private static void WriteBytes(Utf8JsonWriter json, ReadOnlySpan<byte> textName, ReadOnlySpan<byte> base64Name,
         ReadOnlySpan<byte> bytes)
     {

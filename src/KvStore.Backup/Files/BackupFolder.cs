@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using System.Text;
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using KvStore.Backup.Encryption;
 using KvStore.Backup.Storage;
@@ -9,69 +7,86 @@ using KvStore.Backup.Storage;
 namespace KvStore.Backup.Files;
 
 /// <summary>
-/// The folder of one backup, named after when it was begun. It is whole when it has a manifest, which is written last;
-/// until then another file says how far it is.
+/// The folder of one full backup or one log. A full backup is finished once it has a manifest, which is written last.
+/// Until then, a progress file records how far it is.
 /// </summary>
-/// <param name="storage">Where it is.</param>
-/// <param name="folder">Its name there; "": the storage is the backup's own folder.</param>
+/// <param name="storage">The backup location.</param>
+/// <param name="folder">The folder's name in the location, or "" if the location is the folder itself.</param>
 internal sealed class BackupFolder(IBackupStorage storage, string folder)
 {
-    private const string ManifestName = "manifest.json";
-    private const string ProgressName = "unfinished.json";
+    public const string ManifestName = "manifest.json";
+    public const string ProgressName = "unfinished.json";
     private const string NameFormat = "yyyyMMdd'T'HHmmss.fff'Z'";
 
     public string Path => storage.PathOf(folder);
 
     public string Name => System.IO.Path.GetFileName(Path);
 
-    public string PathOf(string file) => storage.PathOf(NameOf(file));
+    /// <summary>The name for a backup or log that starts at the given time.</summary>
+    public static string NameAt(DateTimeOffset time) =>
+        time.UtcDateTime.ToString(NameFormat, CultureInfo.InvariantCulture);
 
-    /// <summary>The backups in a storage, oldest first.</summary>
-    /// <exception cref="KvBackupException">There is no such place.</exception>
-    public static async Task<List<BackupFolder>> InAsync(IBackupStorage storage, CancellationToken cancellationToken)
-    {
-        var listing = await storage.ListAsync("", cancellationToken).ConfigureAwait(false)
-            ?? throw new KvBackupException(KvBackupError.NotFound, $"there is no {storage.PathOf("")}");
-        var backups = new List<BackupFolder>();
-        foreach (var found in listing.Folders.Select(name => new BackupFolder(storage, name)))
-            if (await found.IsWholeAsync(cancellationToken).ConfigureAwait(false)
-                || await found.FindFileAsync(ProgressName, cancellationToken).ConfigureAwait(false) is not null)
-                backups.Add(found);
-        return backups;
-    }
-
-    /// <summary>The backup that a user names: its own folder, or the newest whole one in the folder of all.</summary>
-    /// <exception cref="KvBackupException">There is none.</exception>
-    public static async Task<BackupFolder> FindAsync(IBackupStorage storage, CancellationToken cancellationToken)
-    {
-        var named = new BackupFolder(storage, "");
-        if (await named.IsWholeAsync(cancellationToken).ConfigureAwait(false)) return named;
-        foreach (var found in Enumerable.Reverse(await InAsync(storage, cancellationToken).ConfigureAwait(false)))
-            if (await found.IsWholeAsync(cancellationToken).ConfigureAwait(false)) return found;
-        throw new KvBackupException(KvBackupError.NotFound, $"there is no finished backup in {named.Path}");
-    }
-
-    public static string NameAt(DateTimeOffset now) =>
-        now.UtcDateTime.ToString(NameFormat, CultureInfo.InvariantCulture);
-
-    /// <summary>When a folder of that name was begun; null: kvctl gives no such name.</summary>
+    /// <summary>The time that a generated name encodes, or null if a user chose the name.</summary>
     public static DateTimeOffset? TimeOf(string name) =>
         DateTimeOffset.TryParseExact(name, NameFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal,
             out var time) ? time : null;
 
-    public async Task<bool> IsWholeAsync(CancellationToken cancellationToken) =>
-        await FindFileAsync(ManifestName, cancellationToken).ConfigureAwait(false) is not null;
+    public string PathOf(string file) => storage.PathOf(NameOf(file));
 
     /// <inheritdoc cref="IBackupStorage.ClaimAsync"/>
-    public Task<IAsyncDisposable> ClaimAsync(CancellationToken cancellationToken) =>
+    public Task<IAsyncDisposable> LockAsync(CancellationToken cancellationToken) =>
         storage.ClaimAsync(folder, cancellationToken);
 
-    /// <exception cref="KvBackupException">It is missing.</exception>
-    public async Task<byte[]> ReadFileAsync(string file, CancellationToken cancellationToken) =>
-        await storage.ReadAsync(NameOf(file), cancellationToken).ConfigureAwait(false)
-        ?? throw new KvBackupException(KvBackupError.Failed, $"{PathOf(file)} is missing");
+    public async Task<bool> HasAsync(string file, CancellationToken cancellationToken) =>
+        await storage.FindAsync(NameOf(file), cancellationToken).ConfigureAwait(false) is not null;
 
-    /// <summary>Writes a file that no manifest names yet; a backup that was stopped may have left one.</summary>
+    /// <summary>A listing may lag behind recent writes, so it does not prove that a file is missing.</summary>
+    public async Task<IReadOnlyList<StoredFile>> ListAsync(CancellationToken cancellationToken) =>
+        (await storage.ListAsync(folder, cancellationToken).ConfigureAwait(false))?.Files ?? [];
+
+    /// <summary>Reads a data file and verifies its length and checksum.</summary>
+    /// <exception cref="KvBackupException">The file is missing or corrupt.</exception>
+    public async Task<BackupFileContent> ReadFileAsync(BackupFile file, CancellationToken cancellationToken)
+    {
+        var path = PathOf(file.Name);
+        var content = await ReadAsync(file.Name, cancellationToken).ConfigureAwait(false);
+        if (content.Length != file.Bytes) throw Corruption.WrongLength(path, content.Length, file);
+        if (Convert.ToHexStringLower(SHA256.HashData(content)) != file.Sha256)
+            throw Corruption.Of(path, "its checksum does not match");
+        return new BackupFileContent(path, content);
+    }
+
+    /// <summary>Reads every file of a backup. Returns the first corruption, or null if the backup is intact.</summary>
+    public async Task<KvBackupException?> FindCorruptionAsync(BackupManifest manifest,
+        CancellationToken cancellationToken)
+    {
+        try
+        {
+            foreach (var file in manifest.Files) await ReadFileAsync(file, cancellationToken).ConfigureAwait(false);
+            return null;
+        }
+        catch (KvBackupException e) when (e.Error == KvBackupError.Corrupt)
+        {
+            return e;
+        }
+    }
+
+    /// <summary>Compares only names and lengths, which is cheaper than reading the files.</summary>
+    public async Task<KvBackupException?> FindMissingFileAsync(BackupManifest manifest,
+        CancellationToken cancellationToken)
+    {
+        var listed = (await ListAsync(cancellationToken).ConfigureAwait(false))
+            .Select(file => (file.Name, file.Bytes)).ToHashSet();
+        foreach (var file in manifest.Files.Where(file => !listed.Contains((file.Name, file.Bytes))))
+        {
+            var found = await storage.FindAsync(NameOf(file.Name), cancellationToken).ConfigureAwait(false);
+            if (found is null) return Corruption.Missing(PathOf(file.Name));
+            if (found.Bytes != file.Bytes) return Corruption.WrongLength(PathOf(file.Name), found.Bytes, file);
+        }
+        return null;
+    }
+
+    /// <summary>Writes a file that no manifest lists yet, replacing the leftover of an interrupted run.</summary>
     public async Task WriteFileAsync(string file, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
     {
         await DeleteFileAsync(file, cancellationToken).ConfigureAwait(false);
@@ -81,97 +96,57 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
     public Task DeleteFileAsync(string file, CancellationToken cancellationToken) =>
         storage.DeleteAsync(NameOf(file), cancellationToken);
 
-    /// <summary>Null: there is none, since the backup is whole.</summary>
-    /// <exception cref="KvBackupException">It is damaged.</exception>
-    public async Task<(BackupManifest Manifest, DateTimeOffset Written)?> ReadProgressAsync(
-        CancellationToken cancellationToken) =>
-        !await IsWholeAsync(cancellationToken).ConfigureAwait(false)
-        && await FindFileAsync(ProgressName, cancellationToken).ConfigureAwait(false) is { } file
-            ? (await ReadAsync(ProgressName, null, cancellationToken).ConfigureAwait(false), file.Written) : null;
+    /// <inheritdoc cref="ReadSealedAsync"/>
+    public Task<BackupManifest> ReadManifestAsync(byte[]? userKey, CancellationToken cancellationToken) =>
+        ReadSealedAsync(ManifestName, BackupJson.Default.BackupManifest, userKey, cancellationToken);
 
-    /// <param name="given">The user's key; null: only what an encrypted backup says openly is asked for.</param>
-    /// <param name="cancellationToken">Stops it.</param>
-    /// <exception cref="KvBackupException">It is damaged, of a newer format, or the key is another one.</exception>
-    public Task<BackupManifest> ReadManifestAsync(byte[]? given, CancellationToken cancellationToken) =>
-        ReadAsync(ManifestName, given, cancellationToken);
+    /// <inheritdoc cref="ReadSealedAsync"/>
+    public Task<BackupManifest> ReadProgressAsync(CancellationToken cancellationToken) =>
+        ReadSealedAsync(ProgressName, BackupJson.Default.BackupManifest, null, cancellationToken);
+
+    /// <summary>Reads a manifest. Its signature is verified only if the user's key is given.</summary>
+    /// <exception cref="KvBackupException">It is missing, corrupt or too new, or the key is wrong.</exception>
+    public async Task<T> ReadSealedAsync<T>(string name, JsonTypeInfo<T> type, byte[]? userKey,
+        CancellationToken cancellationToken) where T : IManifest =>
+        ManifestEnvelope.Open(PathOf(name), await ReadAsync(name, cancellationToken).ConfigureAwait(false), type,
+            manifest => userKey is null ? null : UnwrapKey(manifest, userKey));
 
     public Task WriteProgressAsync(BackupManifest manifest, BackupKey? key, CancellationToken cancellationToken) =>
         storage.ReplaceAsync(NameOf(ProgressName), Seal(manifest, key), cancellationToken);
 
-    /// <summary>From here on the backup is whole.</summary>
+    /// <summary>Writes the manifest, which marks the backup as finished.</summary>
     public async Task FinishAsync(BackupManifest manifest, BackupKey? key, CancellationToken cancellationToken)
     {
         await storage.CreateAsync(NameOf(ManifestName), Seal(manifest, key), cancellationToken).ConfigureAwait(false);
         await DeleteFileAsync(ProgressName, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>The key of the backup's files; null: they are not encrypted.</summary>
-    /// <exception cref="KvBackupException">No key is given, or another one.</exception>
-    public BackupKey? Open(IManifest manifest, byte[]? given)
+    /// <summary>Returns the data key, or null if the files are not encrypted.</summary>
+    /// <exception cref="KvBackupException">The user's key is missing or wrong.</exception>
+    public BackupKey? UnwrapKey(IManifest manifest, byte[]? userKey)
     {
         if (manifest.Key is null) return null;
-        if (given is null) throw new KvBackupException(KvBackupError.InvalidArgument, $"{Path} is encrypted: give --key-file");
-        return BackupKey.Open(manifest.Key, given)
+        if (userKey is null)
+            throw new KvBackupException(KvBackupError.InvalidArgument,
+                $"{Path} is encrypted: provide its encryption key (kvctl: --key-file)");
+        return BackupKey.Unwrap(manifest.Key, userKey)
             ?? throw new KvBackupException(KvBackupError.InvalidArgument, $"{Path} is encrypted with another key");
     }
 
-    /// <summary>Removes the backup; the manifest first, so that what is left of it passes for none.</summary>
+    /// <summary>Deletes the manifest first, so that a partly deleted backup never looks finished.</summary>
     public async Task DeleteAsync(CancellationToken cancellationToken)
     {
         await DeleteFileAsync(ManifestName, cancellationToken).ConfigureAwait(false);
-        foreach (var file in (await storage.ListAsync(folder, cancellationToken).ConfigureAwait(false))?.Files ?? [])
+        foreach (var file in await ListAsync(cancellationToken).ConfigureAwait(false))
             await DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);
     }
 
+    private static byte[] Seal(BackupManifest manifest, BackupKey? key) =>
+        ManifestEnvelope.Seal(manifest, BackupJson.Default.BackupManifest, key);
+
     private string NameOf(string file) => folder == "" ? file : $"{folder}/{file}";
 
-    public Task<StoredFile?> FindFileAsync(string file, CancellationToken cancellationToken) =>
-        storage.FindAsync(NameOf(file), cancellationToken);
-
-    private static byte[] Seal(BackupManifest manifest, BackupKey? key) =>
-        Seal(manifest, BackupJson.Default.BackupManifest, key);
-
-    public static byte[] Seal<T>(T manifest, JsonTypeInfo<T> type, BackupKey? key)
-    {
-        var text = JsonSerializer.SerializeToUtf8Bytes(manifest, type);
-        var seal = $",\"sha256\":\"{Convert.ToHexStringLower(SHA256.HashData(text))}\""
-            + (key is null ? "}" : $",\"hmac\":\"{key.Sign(text)}\"}}");
-        return [.. "{\"manifest\":"u8, .. text, .. Encoding.ASCII.GetBytes(seal)];
-    }
-
-    private Task<BackupManifest> ReadAsync(string name, byte[]? given, CancellationToken cancellationToken) =>
-        ReadSealedAsync(name, BackupJson.Default.BackupManifest, given, cancellationToken);
-
-    /// <exception cref="KvBackupException">It is damaged, of a newer format, or the key is another one.</exception>
-    public async Task<T> ReadSealedAsync<T>(string name, JsonTypeInfo<T> type, byte[]? given,
-        CancellationToken cancellationToken) where T : IManifest
-    {
-        var content = await ReadFileAsync(name, cancellationToken).ConfigureAwait(false);
-        try
-        {
-            using var json = JsonDocument.Parse(content);
-            var text = Encoding.UTF8.GetBytes(json.RootElement.GetProperty("manifest").GetRawText());
-            if (json.RootElement.GetProperty("sha256").GetString() != Convert.ToHexStringLower(SHA256.HashData(text)))
-                throw Damaged(name);
-            // First, since a newer format may have other fields.
-            var format = json.RootElement.GetProperty("manifest").GetProperty("format").GetInt32();
-            if (format > BackupManifest.CurrentFormat)
-                throw new KvBackupException(KvBackupError.Failed,
-                    $"{PathOf(name)} has format {format}; this kvctl knows {BackupManifest.CurrentFormat}: "
-                    + "take a newer one");
-            var manifest = JsonSerializer.Deserialize(text, type) ?? throw Damaged(name);
-            if (given is not null && Open(manifest, given) is { } key
-                && json.RootElement.GetProperty("hmac").GetString() != key.Sign(text))
-                throw Damaged(name);
-            return manifest;
-        }
-        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException
-            or FormatException)
-        {
-            throw Damaged(name);
-        }
-    }
-
-    private KvBackupException Damaged(string name) =>
-        new(KvBackupError.Failed, $"{PathOf(name)} is damaged: it is not what was written");
+    private async Task<byte[]> ReadAsync(string file, CancellationToken cancellationToken) =>
+        await storage.ReadAsync(NameOf(file), cancellationToken).ConfigureAwait(false)
+        ?? throw Corruption.Missing(PathOf(file));
 }

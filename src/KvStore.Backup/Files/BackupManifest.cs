@@ -1,23 +1,21 @@
 using System.Text.Json.Serialization;
-using KvStore.Backup.Continuous;
 
 namespace KvStore.Backup.Files;
 
-/// <summary>What a backup holds (docs/internals/formats/backup.md). Persisted: fields only grow.</summary>
-/// <param name="Format">Raised when an older kvctl could not restore it.</param>
-/// <param name="ClusterId">Of the cluster that it is of.</param>
-/// <param name="Started">When it was begun.</param>
-/// <param name="Finished">Null while it is not.</param>
-/// <param name="Key">The key of its files, wrapped by the one that was given; null: they are not encrypted.</param>
-/// <param name="LeaseNumber">The greatest that any group had given to a lease.</param>
-/// <param name="Ranges">In the order in which they are read.</param>
-/// <param name="Files">All but the manifest.</param>
+/// <summary>Describes a full backup (docs/internals/formats/backup.md). Persisted: fields are only added.</summary>
+/// <param name="Format">Raised when an earlier release could not restore the backup.</param>
+/// <param name="ClusterId">The id of the source cluster.</param>
+/// <param name="Started">When the backup started.</param>
+/// <param name="Finished">When the backup finished, or null while it is unfinished.</param>
+/// <param name="Key">The data key, wrapped with the user's key, or null if the files are not encrypted.</param>
+/// <param name="LeaseNumber">The highest lease counter of any group.</param>
+/// <param name="Ranges">The ranges of the selected keyspaces, in the order of the cluster map.</param>
+/// <param name="Files">All data files. The files of one range are in key order.</param>
 internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffset Started, DateTimeOffset? Finished,
     string? Key, ulong LeaseNumber, List<BackupRange> Ranges, List<BackupFile> Files) : IManifest
 {
-    public const int CurrentFormat = 1;
-    public const string LeasesName = "leases.jsonl.gz";
-    public const string UsersName = "users.gz";
+    /// <summary>When an unfinished backup last saved its progress. Format 1 does not have this field.</summary>
+    public DateTimeOffset? Updated { get; init; }
 
     [JsonIgnore]
     public long Keys => Files.Where(file => file.Range != 0).Sum(file => file.Keys);
@@ -27,41 +25,24 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
 
     [JsonIgnore]
     public IEnumerable<string> Keyspaces => Ranges.Select(range => range.Keyspace).Distinct();
+
+    [JsonIgnore]
+    public BackupFile? LeasesFile => Files.Find(file => file.Name is BackupFormat.LeasesFile or "leases.jsonl.gz");
+
+    [JsonIgnore]
+    public BackupFile? UsersFile => Files.Find(file => file.Name is BackupFormat.UsersFile or "users.gz");
+
+    public bool IsWellFormed() =>
+        LeaseNumber <= long.MaxValue && Ranges.Count > 0
+        && Ranges.TrueForAll(range => range is { Range: > 0, Revision: <= long.MaxValue })
+        && Ranges.DistinctBy(range => range.Range).Count() == Ranges.Count
+        && Files.TrueForAll(file => file is not null && file.IsWellFormed()
+            && (file.Range == 0 || Ranges.Exists(range => range.Range == file.Range)));
+
+    /// <summary>
+    /// Whether some range has a lower revision here than in another backup. Revisions of one cluster never decrease, so
+    /// a later backup that is behind comes from a rebuilt cluster with the same id, or from a host with a wrong clock.
+    /// </summary>
+    public bool IsBehind(BackupManifest other) => Ranges.Exists(range =>
+        other.Ranges.Exists(theirs => theirs.Range == range.Range && theirs.Revision > range.Revision));
 }
-
-/// <summary>A range at one moment.</summary>
-/// <param name="Range">Its id in that cluster.</param>
-/// <param name="Keyspace">The keyspace's name.</param>
-/// <param name="Revision">The moment as the range's revision; 0: it is not begun.</param>
-/// <param name="At">The moment by the clock of whoever took the backup.</param>
-/// <param name="Complete">Whether all its keys are in files.</param>
-internal sealed record BackupRange(ulong Range, string Keyspace, ulong Revision, DateTimeOffset At, bool Complete);
-
-/// <summary>A file of the backup.</summary>
-/// <param name="Name">Within the backup's folder.</param>
-/// <param name="Range">Whose keys it has; 0: it has leases, users, or writes of all ranges.</param>
-/// <param name="Keys">How many, or how many leases.</param>
-/// <param name="Bytes">Its length.</param>
-/// <param name="Sha256">Of its bytes, hexadecimal.</param>
-internal sealed record BackupFile(string Name, ulong Range, long Keys, long Bytes, string Sha256);
-
-/// <summary>A lease and what was left of it when it was asked for.</summary>
-internal sealed record BackupLease(string Lease, long TtlMs, long RemainingMs, DateTimeOffset At)
-{
-    /// <summary>So late a lease may end that nobody keeps alive: an election, and clocks that differ.</summary>
-    private const long LateMs = 2000;
-
-    /// <summary>What was left at a moment at which it lived. One that outlived its time was kept alive.</summary>
-    public TimeSpan LeftAt(DateTimeOffset moment)
-    {
-        var left = RemainingMs + (long)(At - moment).TotalMilliseconds;
-        return TimeSpan.FromMilliseconds(left < -LateMs ? TtlMs : Math.Clamp(left, 0, TtlMs));
-    }
-}
-
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
-    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
-[JsonSerializable(typeof(BackupManifest))]
-[JsonSerializable(typeof(BackupLease))]
-[JsonSerializable(typeof(LogSegment))]
-internal sealed partial class BackupJson : JsonSerializerContext;

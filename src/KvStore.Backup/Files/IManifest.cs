@@ -1,8 +1,11 @@
 namespace KvStore.Backup.Files;
 
-/// <summary>A sealed file that is written after the files that it names.</summary>
+/// <summary>A checksummed description of data files, which is written after those files.</summary>
 internal interface IManifest
 {
-    /// <summary>The key of those files, wrapped by the user's; null: they are not encrypted.</summary>
+    /// <summary>The data key, wrapped with the user's key, or null if the files are not encrypted.</summary>
     string? Key { get; }
+
+    /// <summary>Whether the fields are within their limits and consistent. Readers rely on this check.</summary>
+    bool IsWellFormed();
 }

@@ -1,145 +1,143 @@
-using System.Text.Json;
+using System.Collections.Concurrent;
+using KvStore.Backup.Catalog;
 using KvStore.Backup.Clusters;
-using KvStore.Backup.Encryption;
 using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
+using KvStore.Backup.Storage;
 using KvStore.Client;
-using KvStore.Client.Leases;
 
 namespace KvStore.Backup.Full;
 
-/// <summary>
-/// Fills a backup's folder, range by range and file by file. After each file it is noted how far it is, so that a
-/// backup that was stopped goes on there: at the same moment of the range if the cluster still has that, else with the
-/// range from its beginning.
-/// </summary>
-internal sealed class FullBackupWriter(IBackupCluster cluster, BackupFolder folder, BackupManifest begun,
-    BackupKey? key,
-    TimeProvider time)
+/// <summary>Takes a full backup: the ranges in parallel, then the leases, the users and the manifest.</summary>
+internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage storage, byte[]? userKey,
+    KvBackupOptions options, TimeProvider time, Notices notices)
 {
-    /// <summary>What is lost at most when a backup is stopped, and what a file takes of memory.</summary>
-    private const long TextBytesMax = 16 << 20;
+    private const int LeasesPerBatch = 64;
 
-    private readonly BackupFileReader _files = new(folder, key);
-    private BackupManifest _manifest = begun;
+    /// <summary>Takes a backup on a user's request, after checking that the location suits the cluster.</summary>
+    /// <exception cref="KvBackupException">The location belongs to another cluster, or an option is wrong.</exception>
+    public async Task<StoredBackup> CreateAsync(CancellationToken cancellationToken)
+    {
+        var root = new BackupFolder(storage, "");
+        if (await root.HasAsync(BackupFolder.ManifestName, cancellationToken).ConfigureAwait(false))
+            throw BackupLocation.IsSingleBackup(root);
+        var catalog = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
+        var logs = await LogCatalog.ReadAsync(storage, [], cancellationToken).ConfigureAwait(false);
+        // The survey follows the catalog, so that no backup in the catalog can be ahead of it.
+        var (map, survey) = await SurveyAsync(cancellationToken).ConfigureAwait(false);
+        catalog.WarnOfUnreadable(notices);
+        LocationOwner.CheckForFullBackup(catalog, logs, survey, notices);
+        return await WriteAsync(map, survey, catalog.Unfinished, cancellationToken).ConfigureAwait(false);
+    }
 
-    /// <param name="bytesPerSecondMax">0: no limit.</param>
-    /// <param name="tell">Takes lines about the progress.</param>
-    /// <param name="cancellationToken">Stops it; it can be gone on with.</param>
-    public async Task<BackupManifest> RunAsync(long bytesPerSecondMax, Action<string> tell,
-        CancellationToken cancellationToken)
+    /// <summary>Takes a backup for a log. A backup that started before the log cannot be its base.</summary>
+    public async Task<StoredBackup> CreateBaseAsync(DateTimeOffset logStarted, CancellationToken cancellationToken)
+    {
+        var catalog = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
+        var (map, survey) = await SurveyAsync(cancellationToken).ConfigureAwait(false);
+        var resumable = catalog.Unfinished.Where(backup => backup.Manifest.Started >= logStarted);
+        return await WriteAsync(map, survey, resumable, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<(KvClusterMap Map, ClusterSurvey Survey)> SurveyAsync(CancellationToken cancellationToken)
     {
         var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        var places = map.Ranges.ToDictionary(place => place.Id);
-        var total = 0L;
-        foreach (var range in _manifest.Ranges.Where(range => !range.Complete))
-            total += await MeasureAsync(places[range.Range], cancellationToken).ConfigureAwait(false);
-        var pace = new ProgressMeter(time, total, bytesPerSecondMax, tell);
-        for (var i = 0; i < _manifest.Ranges.Count; i++)
-            while (!_manifest.Ranges[i].Complete)
-                await ReadRangeAsync(i, places[_manifest.Ranges[i].Range], pace, cancellationToken)
-                    .ConfigureAwait(false);
-        await WriteLeasesAsync(cancellationToken).ConfigureAwait(false);
-        if (_manifest.Ranges.Count == map.Ranges.Count) await WriteUsersAsync(cancellationToken).ConfigureAwait(false);
-        var leaseNumber = await FindLeaseNumberAsync(map, cancellationToken).ConfigureAwait(false);
-        _manifest = _manifest with { Finished = time.GetUtcNow(), LeaseNumber = leaseNumber };
-        await folder.FinishAsync(_manifest, key, cancellationToken).ConfigureAwait(false);
-        return _manifest;
+        return (map,
+            await ClusterSurvey.TakeAsync(cluster, map.ClusterId, map.Ranges, cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>The bytes that a range holds.</summary>
-    private async Task<long> MeasureAsync(KvRangePlace place, CancellationToken cancellationToken)
+    private async Task<StoredBackup> WriteAsync(KvClusterMap map, ClusterSurvey survey,
+        IEnumerable<StoredBackup> unfinished, CancellationToken cancellationToken)
     {
-        await foreach (var part in cluster.ReadRangeAsync(place, 0, default, cancellationToken).ConfigureAwait(false))
-            return part.RangeBytes;
-        return 0;
-    }
-
-    /// <summary>Reads what is left of a range, or gives up the moment at which it was begun.</summary>
-    private async Task ReadRangeAsync(int index, KvRangePlace place, ProgressMeter pace,
-        CancellationToken cancellationToken)
-    {
-        var range = _manifest.Ranges[index];
+        var ranges = RangeSelection.Of(map, options.Keyspaces);
+        await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
+        // A backup that is ahead of the cluster was taken before the cluster was rebuilt with the same id.
+        var resumable = unfinished.Where(stopped => stopped.Manifest.Ranges.TrueForAll(range =>
+            range.Revision <= survey.Ranges.GetValueOrDefault(range.Range)?.Revision));
+        await using var backup =
+            await PendingBackup.OpenAsync(storage, resumable, map.ClusterId, ranges, userKey, time, cancellationToken)
+                .ConfigureAwait(false);
+        if (backup.Manifest.Files.Count > 0) notices.Inform($"resuming {backup.Folder.Path}");
         try
         {
-            await ReadRangeAsync(index, range, place, pace, cancellationToken).ConfigureAwait(false);
+            await WriteRangesAsync(backup, ranges, survey, cancellationToken).ConfigureAwait(false);
+            BackupFile?[] files =
+            [
+                await WriteLeasesAsync(backup, cancellationToken).ConfigureAwait(false),
+                ranges.Count < map.Ranges.Count ? null
+                    : await WriteUsersAsync(backup, cancellationToken).ConfigureAwait(false),
+            ];
+            var leaseNumber = await FindLeaseNumberAsync(map, cancellationToken).ConfigureAwait(false);
+            return await backup.FinishAsync(files.OfType<BackupFile>(), leaseNumber, cancellationToken)
+                .ConfigureAwait(false);
         }
-        catch (KvCompactedException)
+        catch (Exception e) when (e is not KvBackupException { Error: KvBackupError.Corrupt })
         {
-            var given = _manifest.Files.Where(file => file.Range == range.Range).ToList();
-            _manifest.Files.RemoveAll(given.Contains);
-            await NoteAsync(index, range with { Revision = 0 }, cancellationToken).ConfigureAwait(false);
-            foreach (var file in given)
-                await folder.DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);
+            notices.Inform($"{backup.Folder.Path} is unfinished. Run the same backup within an hour to resume it.");
+            throw;
         }
     }
 
-    private async Task ReadRangeAsync(int index, BackupRange range, KvRangePlace place, ProgressMeter pace,
+    private async Task WriteRangesAsync(PendingBackup backup, List<KvRangePlace> ranges, ClusterSurvey survey,
         CancellationToken cancellationToken)
     {
-        var start = await EndOfFilesAsync(range, cancellationToken).ConfigureAwait(false);
-        var parts =
-            cluster.ReadRangeAsync(place, range.Revision, start, cancellationToken).GetAsyncEnumerator(
-                cancellationToken);
-        await using var _ = parts.ConfigureAwait(false);
-        for (var more = true; more;)
+        var complete = backup.Manifest.Ranges.Where(range => range.Complete).Select(range => range.Range).ToHashSet();
+        var waiting = new ConcurrentQueue<KvRangePlace>(ranges.Where(range => !complete.Contains(range.Id)));
+        var meter = new ProgressMeter(time, waiting.Sum(range => survey.Ranges[range.Id].RangeBytes),
+            options.BytesPerSecondMax, options.Progress);
+        var writer = new RangeSnapshotWriter(cluster, backup, meter, time);
+        using var failure = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        await Task.WhenAll(Enumerable.Range(0, options.Parallelism).Select(_ => ReadAsync())).ConfigureAwait(false);
+
+        async Task ReadAsync()
         {
-            using var writer = new BackupFileWriter(folder, $"{_manifest.Files.Count + 1:000000}.jsonl.gz", key);
-            using var lines = new JsonLines(writer.Lines);
-            var (keys, bytes) = (0L, 0L);
-            while (bytes < TextBytesMax && (more = await parts.MoveNextAsync().ConfigureAwait(false)))
+            try
             {
-                if (range.Revision == 0)
-                    range = range with { Revision = parts.Current.Revision, At = time.GetUtcNow() };
-                var length = 0L;
-                foreach (var entry in parts.Current.Entries)
+                while (waiting.TryDequeue(out var range))
                 {
-                    BackupEntry.Write(lines.Begin(), entry);
-                    lines.End();
-                    length += entry.Key.Length + entry.Value.Length;
+                    failure.Token.ThrowIfCancellationRequested();
+                    await writer.WriteAsync(range, failure.Token).ConfigureAwait(false);
                 }
-                keys += parts.Current.Entries.Count;
-                bytes += length;
-                await pace.DoneAsync(length, cancellationToken).ConfigureAwait(false);
             }
-            await KeepAsync(writer, range.Range, keys, cancellationToken).ConfigureAwait(false);
-            await NoteAsync(index, range with { Complete = !more }, cancellationToken).ConfigureAwait(false);
+            catch
+            {
+                await failure.CancelAsync().ConfigureAwait(false);
+                throw;
+            }
         }
     }
 
-    /// <summary>Behind the last key of a range that stands in files already.</summary>
-    private async Task<KvBytes> EndOfFilesAsync(BackupRange range, CancellationToken cancellationToken)
+    /// <summary>Runs after the ranges, so that the lease of every key is stored unless it has expired.</summary>
+    private async Task<BackupFile?> WriteLeasesAsync(PendingBackup backup, CancellationToken cancellationToken)
     {
-        if (_manifest.Files.LastOrDefault(file => file.Range == range.Range) is not { } last) return default;
-        KvBytes end = default;
-        await using var text = await _files.OpenAsync(last, cancellationToken).ConfigureAwait(false);
-        foreach (var entry in BackupEntry.ReadAll(text, range.Keyspace)) end = KvRange.Single(entry.Key).End;
-        return end;
-    }
-
-    /// <summary>After the keys, so that every lease that one of them names is there, unless it has ended.</summary>
-    private async Task WriteLeasesAsync(CancellationToken cancellationToken)
-    {
-        const int AskedTogether = 64;
-        using var writer = new BackupFileWriter(folder, BackupManifest.LeasesName, key);
+        using var writer = new BackupFileWriter(backup.Folder, backup.Key);
         var count = 0L;
-        await foreach (var leases in cluster.ListLeasesAsync(cancellationToken).Chunk(AskedTogether)
+        await foreach (var ids in cluster.ListLeasesAsync(cancellationToken).Chunk(LeasesPerBatch)
             .WithCancellation(cancellationToken).ConfigureAwait(false))
         {
-            foreach (var lease in await Task.WhenAll(leases.Select(id => cluster.FindLeaseAsync(id, cancellationToken)))
-                .ConfigureAwait(false))
+            var leases =
+                await Task.WhenAll(ids.Select(id => cluster.FindLeaseAsync(id, cancellationToken)))
+                    .ConfigureAwait(false);
+            foreach (var lease in leases.OfType<BackupLease>())
             {
-                if (lease is null) continue;
-                await JsonSerializer.SerializeAsync(writer.Lines, lease, BackupJson.Default.BackupLease,
-                    cancellationToken).ConfigureAwait(false);
-                writer.Lines.WriteByte((byte)'\n');
+                writer.WriteLine(lease);
                 count++;
             }
         }
-        await KeepAsync(writer, 0, count, cancellationToken).ConfigureAwait(false);
+        return count == 0 ? null
+            : await writer.StoreAsync(BackupFormat.LeasesFile, 0, count, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Each group numbers its leases: a new one tells how far it is.</summary>
+    private async Task<BackupFile?> WriteUsersAsync(PendingBackup backup, CancellationToken cancellationToken)
+    {
+        var users = await cluster.ExportUsersAsync(cancellationToken).ConfigureAwait(false);
+        if (users.Length == 0) return null;
+        using var writer = new BackupFileWriter(backup.Folder, backup.Key);
+        writer.Write(users);
+        return await writer.StoreAsync(BackupFormat.UsersFile, 0, 1, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Each group numbers its leases, so a new lease reveals the group's counter.</summary>
     private async Task<ulong> FindLeaseNumberAsync(KvClusterMap map, CancellationToken cancellationToken)
     {
         var newest = 0UL;
@@ -147,30 +145,10 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, BackupFolder fold
         {
             var near = place.Keys.Start.Length > 0 ? place.Keys.Start : "\0";
             var lease =
-                await cluster.GrantAsync(KvLeases.TimeToLiveMin, place.Keyspace, near, cancellationToken)
+                await cluster.GrantAsync(Client.Leases.KvLeases.TimeToLiveMin, place.Keyspace, near, cancellationToken)
                     .ConfigureAwait(false);
             newest = Math.Max(newest, LeaseNumbers.Of(lease));
         }
         return newest;
-    }
-
-    private async Task WriteUsersAsync(CancellationToken cancellationToken)
-    {
-        var users = await cluster.ExportUsersAsync(cancellationToken).ConfigureAwait(false);
-        using var writer = new BackupFileWriter(folder, BackupManifest.UsersName, key);
-        writer.Lines.Write(users);
-        await KeepAsync(writer, 0, users.Length > 0 ? 1 : 0, cancellationToken).ConfigureAwait(false);
-    }
-
-    private async Task KeepAsync(BackupFileWriter writer, ulong range, long count, CancellationToken cancellationToken)
-    {
-        if (count > 0)
-            _manifest.Files.Add(await writer.CompleteAsync(range, count, cancellationToken).ConfigureAwait(false));
-    }
-
-    private Task NoteAsync(int index, BackupRange range, CancellationToken cancellationToken)
-    {
-        _manifest.Ranges[index] = range;
-        return folder.WriteProgressAsync(_manifest, key, cancellationToken);
     }
 }

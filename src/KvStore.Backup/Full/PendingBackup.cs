@@ -1,3 +1,5 @@
+using System.Globalization;
+using KvStore.Backup.Catalog;
 using KvStore.Backup.Encryption;
 using KvStore.Backup.Files;
 using KvStore.Backup.Storage;
@@ -5,56 +7,129 @@ using KvStore.Client;
 
 namespace KvStore.Backup.Full;
 
-/// <summary>A backup that is being taken: a new one, or one that was stopped. No other kvctl works on it.</summary>
-internal sealed record PendingBackup(BackupFolder Folder, BackupManifest Manifest, BackupKey? Key,
-    IAsyncDisposable Hold)
-    : IAsyncDisposable
+/// <summary>
+/// A full backup that is being written, either a new one or a resumed one. It holds the lock on its folder and owns
+/// the manifest, which the concurrent range readers update. Thread-safe.
+/// </summary>
+internal sealed class PendingBackup : IAsyncDisposable
 {
-    /// <summary>
-    /// So long after it was stopped a backup is gone on with. One that has waited for longer would be of very different
-    /// moments.
-    /// </summary>
-    public static readonly TimeSpan GoneOnWithin = TimeSpan.FromHours(1);
+    /// <summary>After a longer interruption, the snapshots of the ranges would be too far apart in time.</summary>
+    private static readonly TimeSpan ResumableFor = TimeSpan.FromHours(1);
 
-    /// <param name="storage">Where backups are kept.</param>
-    /// <param name="map">The cluster.</param>
-    /// <param name="keyspaces">Null: all.</param>
-    /// <param name="given">The user's key; null: the files are not encrypted.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="notBefore">One that was begun earlier is not gone on with.</param>
-    /// <param name="cancellationToken">Stops it.</param>
-    /// <exception cref="KvBackupException">There is no such keyspace, or another kvctl is at it.</exception>
-    public static async Task<PendingBackup> InAsync(IBackupStorage storage, KvClusterMap map, string[]? keyspaces,
-        byte[]? given, DateTimeOffset now, DateTimeOffset notBefore, CancellationToken cancellationToken)
+    private readonly IAsyncDisposable _lock;
+    private readonly TimeProvider _time;
+    private readonly SemaphoreSlim _updating = new(1);
+    private volatile BackupManifest _manifest;
+    private int _lastFileNumber;
+
+    private PendingBackup(StoredBackup backup, BackupKey? key, IAsyncDisposable folderLock, TimeProvider time)
     {
-        var ranges =
-            RangesOf(map, keyspaces).ConvertAll(place => new BackupRange(place.Id, place.Keyspace, 0, default, false));
-        var listing = await storage.ListAsync("", cancellationToken).ConfigureAwait(false);
-        foreach (var folder in (listing?.Folders ?? []).Select(name => new BackupFolder(storage, name)))
-        {
-            if (await folder.ReadProgressAsync(cancellationToken).ConfigureAwait(false) is not { } stopped
-                || now - stopped.Written > GoneOnWithin || stopped.Manifest.Started < notBefore
-                || stopped.Manifest.ClusterId != map.ClusterId
-                || !stopped.Manifest.Ranges.Select(range => range.Range).SequenceEqual(ranges.Select(r => r.Range))
-                || stopped.Manifest.Key is null != given is null)
-                continue;
-            return new PendingBackup(folder, stopped.Manifest, folder.Open(stopped.Manifest, given),
-                await folder.ClaimAsync(cancellationToken).ConfigureAwait(false));
-        }
-        var key = given is null ? null : BackupKey.New(given);
-        var begun =
-            new BackupManifest(BackupManifest.CurrentFormat, map.ClusterId, now, null, key?.Wrapped, 0, ranges, []);
-        var created = new BackupFolder(storage, BackupFolder.NameAt(now));
-        return new PendingBackup(created, begun, key,
-            await created.ClaimAsync(cancellationToken).ConfigureAwait(false));
+        (Folder, _manifest, Key, _lock, _time) = (backup.Folder, backup.Manifest, key, folderLock, time);
+        _lastFileNumber = _manifest.Files.Select(file => NumberOf(file.Name)).DefaultIfEmpty().Max();
     }
 
-    /// <summary>The ranges of some keyspaces; of all when none is named.</summary>
-    /// <exception cref="KvBackupException">There is no such keyspace.</exception>
-    public static List<KvRangePlace> RangesOf(KvClusterMap map, string[]? keyspaces) =>
-        keyspaces?.FirstOrDefault(name => map.Ranges.All(place => place.Keyspace != name)) is { } unknown
-            ? throw new KvBackupException(KvBackupError.NotFound, $"there is no keyspace '{unknown}'")
-            : [.. map.Ranges.Where(place => keyspaces is null || keyspaces.Contains(place.Keyspace))];
+    public BackupFolder Folder { get; }
 
-    public ValueTask DisposeAsync() => Hold.DisposeAsync();
+    public BackupKey? Key { get; }
+
+    /// <summary>The current state. An update replaces it, so its lists never change.</summary>
+    public BackupManifest Manifest => _manifest;
+
+    /// <summary>Whether an unfinished backup made progress recently enough to be running or resumable.</summary>
+    public static bool IsRecent(BackupManifest progress, DateTimeOffset now) =>
+        now - (progress.Updated ?? progress.Ranges.Max(range => range.At)) <= ResumableFor;
+
+    /// <summary>Resumes one of the candidates if it matches the request, and otherwise starts a new backup.</summary>
+    /// <exception cref="KvBackupException">The key is wrong, or another process is writing the backup.</exception>
+    public static async Task<PendingBackup> OpenAsync(IBackupStorage storage, IEnumerable<StoredBackup> candidates,
+        string clusterId, List<KvRangePlace> ranges, byte[]? userKey, TimeProvider time,
+        CancellationToken cancellationToken)
+    {
+        var now = time.GetUtcNow();
+        foreach (var stopped in candidates)
+        {
+            var (folder, progress) = stopped;
+            if (progress.Format != BackupFormat.Current || !IsRecent(progress, now) || progress.ClusterId != clusterId
+                || !progress.Ranges.Select(range => range.Range).SequenceEqual(ranges.Select(range => range.Id))
+                || progress.Key is null != userKey is null
+                || await folder.FindMissingFileAsync(progress, cancellationToken).ConfigureAwait(false) is not null)
+                continue;
+            return await LockAsync(stopped, folder.UnwrapKey(progress, userKey)).ConfigureAwait(false);
+        }
+        var key = userKey is null ? null : BackupKey.Generate(userKey);
+        var manifest = new BackupManifest(BackupFormat.Current, clusterId, now, null, key?.Wrapped, 0,
+            ranges.ConvertAll(range => new BackupRange(range.Id, range.Keyspace, 0, default, false)), []);
+        return await LockAsync(new StoredBackup(new BackupFolder(storage, BackupFolder.NameAt(now)), manifest), key)
+            .ConfigureAwait(false);
+
+        async Task<PendingBackup> LockAsync(StoredBackup backup, BackupKey? dataKey) =>
+            new(backup, dataKey, await backup.Folder.LockAsync(cancellationToken).ConfigureAwait(false), time);
+    }
+
+    public string NextFileName() => $"{Interlocked.Increment(ref _lastFileNumber):D6}{BackupFormat.LinesExtension}";
+
+    /// <summary>Records the state of a range, together with the file that was just stored for it, if any.</summary>
+    public Task RecordAsync(BackupRange range, BackupFile? file, CancellationToken cancellationToken) =>
+        UpdateAsync(range, files => file is null ? files : [.. files, file], cancellationToken);
+
+    /// <summary>Discards what was stored of a range, so that it is read again from a new snapshot.</summary>
+    public async Task RestartAsync(BackupRange range, CancellationToken cancellationToken)
+    {
+        var discarded = _manifest.Files.FindAll(file => file.Range == range.Range);
+        await UpdateAsync(range with { Revision = 0 }, files => [.. files.Except(discarded)], cancellationToken)
+            .ConfigureAwait(false);
+        foreach (var file in discarded)
+            await Folder.DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Writes the manifest, after all ranges are complete.</summary>
+    /// <exception cref="KvBackupException">A file that was stored earlier has disappeared.</exception>
+    public async Task<StoredBackup> FinishAsync(IEnumerable<BackupFile> otherFiles, ulong leaseNumber,
+        CancellationToken cancellationToken)
+    {
+        var rangeFiles = _manifest.Files.ToLookup(file => file.Range);
+        var manifest = _manifest with
+        {
+            Files = [.. _manifest.Ranges.SelectMany(range => rangeFiles[range.Range]), .. otherFiles],
+            Finished = _time.GetUtcNow(), Updated = null, LeaseNumber = leaseNumber,
+        };
+        if (await Folder.FindMissingFileAsync(manifest, cancellationToken).ConfigureAwait(false) is { } missing)
+            throw new KvBackupException(KvBackupError.Corrupt,
+                $"{missing.Message}. The backup was moved or deleted while it was being written.");
+        // An interrupted run may have stored files that its progress file did not list yet.
+        foreach (var file in await Folder.ListAsync(cancellationToken).ConfigureAwait(false))
+            if (NumberOf(file.Name) > 0 && !manifest.Files.Exists(listed => listed.Name == file.Name))
+                await Folder.DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);
+        await Folder.FinishAsync(manifest, Key, cancellationToken).ConfigureAwait(false);
+        return new StoredBackup(Folder, manifest);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _updating.Dispose();
+        return _lock.DisposeAsync();
+    }
+
+    /// <summary>Returns 0 for a file that does not hold the keys of a range.</summary>
+    private static int NumberOf(string file) =>
+        int.TryParse(file.Split('.')[0], NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    private async Task UpdateAsync(BackupRange range, Func<List<BackupFile>, List<BackupFile>> changeFiles,
+        CancellationToken cancellationToken)
+    {
+        await _updating.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            _manifest = _manifest with
+            {
+                Ranges = _manifest.Ranges.ConvertAll(other => other.Range == range.Range ? range : other),
+                Files = changeFiles(_manifest.Files), Updated = _time.GetUtcNow(),
+            };
+            await Folder.WriteProgressAsync(_manifest, Key, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            _updating.Release();
+        }
+    }
 }

@@ -1,5 +1,3 @@
-using System.Text.Json;
-using KvStore.Backup.Catalog;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
@@ -9,97 +7,103 @@ using KvStore.Client.Leases;
 namespace KvStore.Backup.Restores;
 
 /// <summary>
-/// Puts the keys of a backup into a cluster. It reads from the newest segment back to the full backup and takes the
-/// first word on each key: so each is written once, nobody sees an older value, and a second run does no harm.
+/// Writes the keys of a backup into a cluster. It reads from the newest segment back to the full backup and uses the
+/// first entry that it finds for each key. Each key is therefore written once, no client sees an older value, and
+/// repeating the restore is harmless.
 /// </summary>
 internal sealed class Restorer
 {
-    /// <summary>For a lease that lived at the moment, and had ended before the backup could ask for it.</summary>
-    private static readonly TimeSpan UnknownLeaseTime = TimeSpan.FromMinutes(1);
+    /// <summary>For a lease that existed at the recovery point but expired before the backup could query it.</summary>
+    private static readonly TimeSpan UnknownLeaseTtl = TimeSpan.FromMinutes(1);
 
     private readonly IBackupCluster _cluster;
     private readonly RestoreTarget _target;
     private readonly TimeProvider _time;
-    private readonly RestoreMarker _place;
-    private readonly EntryBatcher _writer;
-    /// <summary>Keys of the target that a segment has written or deleted.</summary>
-    private readonly HashSet<(string Keyspace, KvBytes Key)> _decided = [];
-    private readonly Dictionary<string, BackupLease> _leases = [];
-    private readonly Dictionary<string, KvLeaseId> _granted = [];
-    /// <summary>Null: that of a full backup alone, which is another one for each range.</summary>
-    private DateTimeOffset? _moment;
+    private readonly Notices _notices;
+    private readonly RestoreMarker _marker;
+    private readonly EntryBatcher _batcher;
 
-    public Restorer(IBackupCluster cluster, RestoreTarget target, TimeProvider time)
+    /// <summary>The selected keys that a segment has written or deleted.</summary>
+    private readonly HashSet<(string Keyspace, KvBytes Key)> _decided = [];
+
+    /// <summary>The newest record of each lease of the source cluster.</summary>
+    private readonly Dictionary<string, BackupLease> _leases = [];
+
+    /// <summary>The lease in the target cluster that replaces each lease of the source cluster.</summary>
+    private readonly Dictionary<string, KvLeaseId> _granted = [];
+
+    /// <summary>Null for a full backup alone, in which each range has its own snapshot time.</summary>
+    private DateTimeOffset? _recoveryPoint;
+
+    public Restorer(IBackupCluster cluster, RestoreTarget target, TimeProvider time, Notices notices)
     {
-        (_cluster, _target, _time) = (cluster, target, time);
-        _place = new RestoreMarker(cluster, target, time);
-        _writer = new EntryBatcher(PutAsync);
+        (_cluster, _target, _time, _notices) = (cluster, target, time, notices);
+        _marker = new RestoreMarker(cluster, target, time, notices);
+        _batcher = new EntryBatcher(PutAsync);
     }
 
-    /// <returns>How many keys were restored.</returns>
-    /// <exception cref="KvBackupException">There are keys where the backup's are to go: nothing was changed.</exception>
-    public async Task<long> RunAsync(RestoreSource source, Action<string> tell, CancellationToken cancellationToken)
+    /// <exception cref="KvBackupException">The target is not suitable, or a key could not be written.</exception>
+    public async Task<KvRestoreResult> RunAsync(RestoreSource source, IProgress<KvBackupProgress>? progress,
+        CancellationToken cancellationToken)
     {
-        source = await _place.BeginAsync(source, tell, cancellationToken).ConfigureAwait(false);
-        _moment = source.At is { } at
+        source = await _marker.BeginAsync(source, cancellationToken).ConfigureAwait(false);
+        _notices.Inform($"restoring {source.Describe()}");
+        _recoveryPoint = source.At is { } at
             ? DateTimeOffset.FromUnixTimeSeconds(at) : source.Segments.LastOrDefault()?.Written;
-        if (source is { At: null, Segments: [.., var last] })
-            tell($"restoring all that is saved: every write before {RecoveryPoints.Format(last.Until)}");
-        var isDone = false;
         try
         {
-            await RestoreAsync(source, tell, cancellationToken).ConfigureAwait(false);
-            await _place.EndAsync(cancellationToken).ConfigureAwait(false);
-            isDone = true;
-            return _writer.Written;
+            await RestoreAsync(source, progress, cancellationToken).ConfigureAwait(false);
+            await _marker.EndAsync(cancellationToken).ConfigureAwait(false);
         }
-        finally
+        catch
         {
-            if (!isDone) tell($"the restore is not finished after {_writer.Written} keys; the same command goes on");
+            _notices.Inform($"the restore stopped after {_batcher.Written} keys. Run it again to resume it.");
+            throw;
         }
+        if (_batcher.Written == 0)
+            _notices.Warn("no keys were restored: the backup has none" + (_target.IsWholeCluster ? ""
+                : $" that begin with '{_target.Prefix}' in keyspace '{_target.Keyspace}'"));
+        return source.ToResult(_batcher.Written);
     }
 
-    private async Task RestoreAsync(RestoreSource source, Action<string> tell, CancellationToken cancellationToken)
+    private async Task RestoreAsync(RestoreSource source, IProgress<KvBackupProgress>? progress,
+        CancellationToken cancellationToken)
     {
         var keyspaces = source.Full.Ranges.ToDictionary(range => range.Range, range => range.Keyspace);
-        var files = source.Full.Files.FindAll(file => file.Range != 0 && _target.Takes(keyspaces[file.Range]));
+        var files = source.Full.Files.FindAll(file => file.Range != 0 && _target.Includes(keyspaces[file.Range]));
         var bytes = files.Sum(file => file.Bytes) + source.Segments.Sum(segment => segment.File.Bytes);
-        var pace = new ProgressMeter(_time, bytes, bytesPerSecondMax: 0, tell);
-        var reader = new BackupFileReader(source.Folder, source.Key);
-        if (source.Full.Files.Find(file => file.Name == BackupManifest.LeasesName) is { } leases)
-            ReadLeases(await reader.OpenAsync(leases, cancellationToken).ConfigureAwait(false));
+        var meter = new ProgressMeter(_time, bytes, bytesPerSecondMax: 0, progress);
+        if (source.Full.LeasesFile is { } leases)
+        {
+            var content = await source.Folder.ReadFileAsync(leases, cancellationToken).ConfigureAwait(false);
+            foreach (var lease in content.ReadLines(source.Key, BackupLease.Read)) Remember(lease);
+        }
         foreach (var segment in Enumerable.Reverse(source.Segments))
         {
             var lines = await source.ReadAsync(segment, cancellationToken).ConfigureAwait(false);
-            lines.Leases.ForEach(Learn);
-            var writes =
-                lines.Writes.Where(write => _target.Takes(write.Key.Keyspace)
-                    && _target.NameOf(write.Key.Key) is not null && _decided.Add(write.Key) && write.Value.Version > 0);
-            await WriteAsync(writes.Select(write => write.Value),
-                source.Log!.Files.PathOf(segment.File.Name), cancellationToken).ConfigureAwait(false);
-            await pace.DoneAsync(segment.File.Bytes, cancellationToken).ConfigureAwait(false);
+            lines.Leases.ForEach(Remember);
+            var writes = lines.Writes.Values.Where(write => _target.Includes(write.Keyspace)
+                && _target.Map(write.Key) is not null && _decided.Add((write.Keyspace, write.Key))
+                && write.Version > 0);
+            await WriteAsync(writes, source.Log!.Files.PathOf(segment.File.Name), cancellationToken)
+                .ConfigureAwait(false);
+            await meter.AddAsync(segment.File.Bytes, cancellationToken).ConfigureAwait(false);
         }
         foreach (var file in files)
         {
             var keyspace = keyspaces[file.Range];
-            await using var text = await reader.OpenAsync(file, cancellationToken).ConfigureAwait(false);
-            var entries = BackupEntry.ReadAll(text, keyspace)
+            var content = await source.Folder.ReadFileAsync(file, cancellationToken).ConfigureAwait(false);
+            var entries = content.ReadLines(source.Key, json => BackupEntry.Read(json, keyspace))
                 .Where(entry => !_decided.Contains((keyspace, entry.Key)))
-                // Its lease ended while the backup was taken, and so did the key. A log says that itself.
-                .Where(entry => entry.Lease is null || _moment is not null || _leases.ContainsKey(entry.Lease));
+                // A lease that is not in the backup expired while the backup ran, and so did its keys. A log records
+                // such deletions itself.
+                .Where(entry => entry.Lease is null || _recoveryPoint is not null || _leases.ContainsKey(entry.Lease));
             await WriteAsync(entries, source.Folder.PathOf(file.Name), cancellationToken).ConfigureAwait(false);
-            await pace.DoneAsync(file.Bytes, cancellationToken).ConfigureAwait(false);
+            await meter.AddAsync(file.Bytes, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private void ReadLeases(Stream content)
-    {
-        using var text = new StreamReader(content);
-        while (text.ReadLine() is { } line)
-            Learn(JsonSerializer.Deserialize(line, BackupJson.Default.BackupLease)!);
-    }
-
-    private void Learn(BackupLease lease)
+    private void Remember(BackupLease lease)
     {
         if (!_leases.TryGetValue(lease.Lease, out var known) || known.At < lease.At) _leases[lease.Lease] = lease;
     }
@@ -111,14 +115,14 @@ internal sealed class Restorer
             foreach (var entry in entries)
             {
                 var keyspace = _target.Into ?? entry.Keyspace;
-                if (_target.NameOf(entry.Key) is not { } name || _place.IsMark(keyspace, name)) continue;
+                if (_target.Map(entry.Key) is not { } key || _marker.Is(keyspace, key)) continue;
                 if (entry.Lease is { } lease && !_granted.ContainsKey(lease))
-                    _granted[lease] = await _cluster.GrantAsync(TimeLeft(lease), keyspace, name, cancellationToken)
+                    _granted[lease] = await _cluster.GrantAsync(RemainingTtl(lease), keyspace, key, cancellationToken)
                         .ConfigureAwait(false);
-                await _writer.AddAsync(entry with { Keyspace = keyspace, Key = name }, cancellationToken)
+                await _batcher.AddAsync(entry with { Keyspace = keyspace, Key = key }, cancellationToken)
                     .ConfigureAwait(false);
             }
-            await _writer.FlushAsync(cancellationToken).ConfigureAwait(false);
+            await _batcher.FlushAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (KvException e)
         {
@@ -126,10 +130,11 @@ internal sealed class Restorer
         }
     }
 
-    private TimeSpan TimeLeft(string lease)
+    private TimeSpan RemainingTtl(string lease)
     {
-        var left = _leases.TryGetValue(lease, out var known) ? known.LeftAt(_moment ?? known.At) : UnknownLeaseTime;
-        return left > KvLeases.TimeToLiveMin ? left : KvLeases.TimeToLiveMin;
+        var remaining =
+            _leases.TryGetValue(lease, out var known) ? known.RemainingAt(_recoveryPoint ?? known.At) : UnknownLeaseTtl;
+        return remaining > KvLeases.TimeToLiveMin ? remaining : KvLeases.TimeToLiveMin;
     }
 
     private async Task PutAsync(BackupEntry entry, CancellationToken cancellationToken)
@@ -142,7 +147,7 @@ internal sealed class Restorer
         }
         catch (KvLeaseNotFoundException)
         {
-            // What was left of its lease has passed during the restore: the key has ended with it.
+            // The lease has expired during the restore, so the key would have been deleted by now.
         }
     }
 }

@@ -1,9 +1,9 @@
 namespace KvStore.Backup.Storage;
 
-/// <summary>Backups in a directory. A file gets its name when all its bytes are on the disk.</summary>
+/// <summary>Stores backups in a directory. A file is renamed to its final name once it is durable.</summary>
 internal sealed class DirectoryStorage(string directory) : IBackupStorage
 {
-    /// <summary>Ends the name of a file that is being written, or was when its writer died.</summary>
+    /// <summary>The suffix of a file that is being written, or whose writer crashed.</summary>
     private const string Unfinished = ".new";
 
     private readonly string _root = Path.TrimEndingDirectorySeparator(directory);
@@ -64,8 +64,7 @@ internal sealed class DirectoryStorage(string directory) : IBackupStorage
         try
         {
             return Task.FromResult<IAsyncDisposable>(
-                new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 1,
-                    FileOptions.DeleteOnClose));
+                DurableFiles.OpenPrivate(path, FileMode.OpenOrCreate, FileOptions.DeleteOnClose));
         }
         catch (IOException) when (File.Exists(path))
         {
@@ -86,19 +85,18 @@ internal sealed class DirectoryStorage(string directory) : IBackupStorage
     {
         var folder = Path.GetDirectoryName(path)!;
         DurableFiles.CreateFolder(folder);
-        using var file =
-            new FileStream(path + Unfinished, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0);
+        using var file = DurableFiles.OpenPrivate(path + Unfinished, FileMode.Create);
         try
         {
             file.Write(content);
             DurableFiles.Sync(file);
-            // Its lock would keep readers out.
+            // The exclusive lock would keep readers out.
             file.Close();
             File.Move(file.Name, path, overwrite);
         }
         catch (IOException)
         {
-            // A full disk gets its room back.
+            // Deleting the partial file frees the space on a full disk.
             File.Delete(file.Name);
             throw;
         }

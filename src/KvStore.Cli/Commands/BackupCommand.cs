@@ -1,247 +1,195 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text;
-using KvStore.Backup.Catalog;
-using KvStore.Backup.Clusters;
-using KvStore.Backup.Files;
-using KvStore.Backup.Full;
+using KvStore.Backup;
 using KvStore.Backup.Storage;
 using KvStore.Cli.Output;
 
 namespace KvStore.Cli.Commands;
 
+/// <summary><c>kvctl backup</c>, with the subcommands that create and inspect full backups.</summary>
 internal static class BackupCommand
 {
-    internal sealed record CreateOptions(string Directory, string[]? Keyspaces, long BytesPerSecondMax, byte[]? Key);
+    internal const string LocationHelp = "The backup location: a directory or s3://BUCKET/FOLDER";
+    internal const string BackupHelp = "The folder of one backup, or a backup location to use its newest backup";
 
     public static Command Build(CommandBuilder builder)
     {
-        var command = CommandBuilder.New("backup", "Takes and looks at backups.", "kvctl backup list .");
+        var command = CommandBuilder.New("backup", "Creates, inspects and prunes backups.", "kvctl backup list .");
         command.Add(Create(builder));
         command.Add(BackupRunCommand.Run(builder));
         command.Add(BackupRunCommand.Stop(builder));
         command.Add(List(builder));
         command.Add(
-            OnOne(builder, "show",
-                "Shows the moments that `backup run` has covered; of one backup, each range and the moment it is of.",
+            Inspect(builder, "show",
+                "Shows the recovery windows of a continuous backup, or the ranges of a full backup and their times.",
                 ShowAsync));
         command.Add(
-            OnOne(builder, "verify",
-                "Reads all files of a backup, and all that `backup run` has saved, and tells the first that is not "
-                + "what was written.", VerifyAsync));
+            Inspect(builder, "verify",
+                "Reads all files of a full backup and of the continuous backup, and reports the first corrupt one.",
+                async (store, token) => Describe(await store.VerifyAsync(token).ConfigureAwait(false))));
         command.Add(Prune(builder));
         return command;
     }
 
-    private static Argument<string> Directory(string description) =>
-        new("DIR") { Description = description };
-
     internal static Option<string?> KeyFile() => new("--key-file")
     {
-        Description = "The file with the key of encrypted backups: 32 random bytes in base64", HelpName = "FILE",
+        Description = "The file with the encryption key: 32 random bytes in base64", HelpName = "FILE",
     };
 
-    internal static byte[]? ReadKey(ParseResult parsed, Option<string?> keyFile) =>
-        parsed.GetValue(keyFile) is { } path ? BackupKeyFile.Read(path) : null;
-
-    internal static Option<string?> Keyspaces() => new("--keyspaces")
+    internal static KvBackupStore Open(string location, string? keyFile, CommandContext context,
+        BackupReporter reporter) => new(location, new KvBackupStoreOptions
     {
-        Description = "Only these, separated by commas; default: all", HelpName = "NAMES",
-    };
-
-    internal static string[]? ReadKeyspaces(ParseResult parsed, Option<string?> keyspaces) =>
-        parsed.GetValue(keyspaces)?.Split(',', StringSplitOptions.TrimEntries);
-
-    internal static Option<int> Rate() => new("--rate")
-    {
-        Description = "Read a full backup with at most N MiB a second; 0: as fast as it goes", HelpName = "N",
-    };
-
-    internal static long ReadRate(ParseResult parsed, Option<int> rate) => parsed.GetValue(rate) is >= 0 and var most
-        ? (long)most << 20 : throw new CommandException(ExitCode.Usage, "--rate must not be negative");
+        EncryptionKey = keyFile is null ? null : BackupKeyFile.Read(keyFile), Logger = reporter,
+        S3Settings = context.Console.Environment,
+    });
 
     internal static TimeSpan? ReadAge(ParseResult parsed, Option<string?> option) =>
-        parsed.GetValue(option) is { } text ? Durations.Parse(text, option.Name, TimeSpan.FromDays(36_500)) : null;
+        parsed.GetValue(option) is { } text ? Durations.Parse(text, option.Name, KvPruneOptions.KeepForMax) : null;
 
-    /// <summary>Takes lines for the user, from any thread.</summary>
-    internal static Action<string> Teller(CommandContext context)
-    {
-        var error = TextWriter.Synchronized(context.Console.Error);
-        return line => error.WriteLine($"kvctl: {line}");
-    }
+    /// <summary>Formats a time as <c>--at</c> accepts it.</summary>
+    internal static string Format(DateTimeOffset? time) =>
+        time?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) ?? "-";
 
     private static Command Create(CommandBuilder builder)
     {
-        var directory = Directory("Where backups are kept: it gets a folder of its own there");
-        var (keyspaces, rate) = (Keyspaces(), Rate());
-        var keyFile = KeyFile();
+        var location = new Argument<string>("DIR") { Description = LocationHelp };
+        var (full, keyFile) = (new BackupOptions(), KeyFile());
         var command =
             CommandBuilder.New("create",
-                "Saves all keys, leases with their remaining time, and users while the cluster works, and prints the "
-                + "backup's name. Each range is as it was at one moment. A backup that was stopped less than an hour "
-                + "ago is gone on with.", "kvctl backup create backups");
-        command.Add(directory);
-        foreach (var option in (Option[])[keyspaces, rate, keyFile]) command.Add(option);
-        return builder.Runs(command, (parsed, context, token) => CreateAsync(
-            new CreateOptions(parsed.GetValue(directory)!, ReadKeyspaces(parsed, keyspaces), ReadRate(parsed, rate),
-                ReadKey(parsed, keyFile)), context, token));
+                "Takes a full backup of keys, leases and users while the cluster serves requests, and prints its "
+                + "folder. Each range is a consistent snapshot. A backup that was interrupted less than an hour ago is "
+                + "resumed.", "kvctl backup create backups");
+        command.Add(location);
+        full.AddTo(command);
+        command.Add(keyFile);
+        return builder.Runs(command, async (parsed, context, token) =>
+        {
+            Waiting.Silenced = true;
+            using var reporter = new BackupReporter(context.Console);
+            var options = full.Read(parsed, reporter);
+            using var store = Open(parsed.GetValue(location)!, parsed.GetValue(keyFile), context, reporter);
+            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            var backup = await store.CreateBackupAsync(client, options, token).ConfigureAwait(false);
+            reporter.ClearBar();
+            context.Print(Describe(backup));
+            return ExitCode.Ok;
+        });
     }
 
     private static Command List(CommandBuilder builder)
     {
-        var directory = Directory("Where backups are kept");
+        var location = new Argument<string>("DIR") { Description = LocationHelp };
         var command =
-            CommandBuilder.New("list", "Lists the backups in a folder, oldest first.",
+            CommandBuilder.New("list", "Lists the full backups of a location, oldest first.",
                 "kvctl backup create backups && kvctl backup list backups");
-        command.Add(directory);
-        return builder.Runs(command,
-            (parsed, context, token) => ListAsync(parsed.GetValue(directory)!, context, token));
+        command.Add(location);
+        return builder.Runs(command, async (parsed, context, token) =>
+        {
+            using var reporter = new BackupReporter(context.Console);
+            using var store = Open(parsed.GetValue(location)!, null, context, reporter);
+            context.Print(
+                CommandResult.List(["backup", "state", "started", "finished", "keys", "bytes", "keyspaces", "cluster"],
+                    (await store.ListBackupsAsync(token).ConfigureAwait(false)).Select(Row)));
+            return ExitCode.Ok;
+        });
     }
 
     private static Command Prune(CommandBuilder builder)
     {
-        var directory = Directory("Where backups are kept");
+        var location = new Argument<string>("DIR") { Description = LocationHelp };
         var keep = new Option<int?>("--keep")
         {
-            Description = "How many whole backups stay at least: the newest", HelpName = "N",
+            Description = "Delete a backup only if N newer, intact backups of its cluster cover its keyspaces",
+            HelpName = "N",
         };
         var keepFor = new Option<string?>("--keep-for")
         {
-            Description = "What is needed to go back so far stays, like 7d", HelpName = "TIME",
+            Description = "Keep everything that is needed to go back this far, such as 7d", HelpName = "TIME",
         };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Print what would be deleted, and delete nothing" };
         var command =
             CommandBuilder.New("prune",
-                "Removes the oldest backups, and the log that only they needed, but no moment that `backup run` has "
-                + "promised. Prints their names.", "kvctl backup create backups && kvctl backup prune backups --keep 7");
-        command.Add(directory);
-        command.Add(keep);
-        command.Add(keepFor);
-        return builder.Runs(command, (parsed, context, token) =>
-            PruneAsync(parsed.GetValue(directory)!, parsed.GetValue(keep), ReadAge(parsed, keepFor), context, token));
-    }
-
-    private static Command OnOne(CommandBuilder builder, string name, string does,
-        Func<IBackupStorage, byte[]?, CommandContext, CancellationToken, Task<ExitCode>> run)
-    {
-        var directory = Directory("A backup's own folder, or where backups are kept: then the newest one");
-        var keyFile = KeyFile();
-        var command = CommandBuilder.New(name, does, $"kvctl backup create backups && kvctl backup {name} backups");
-        command.Add(directory);
-        command.Add(keyFile);
+                "Deletes old full backups and the log segments that only they needed, and prints their names. The "
+                + "retention period of a continuous backup is always honored.",
+                "kvctl backup create backups && kvctl backup prune backups --keep 7");
+        command.Add(location);
+        foreach (var option in (Option[])[keep, keepFor, dryRun]) command.Add(option);
         return builder.Runs(command, async (parsed, context, token) =>
         {
-            using var storage = BackupStorage.At(parsed.GetValue(directory)!, context.Console.Environment);
-            return await run(storage, ReadKey(parsed, keyFile), context, token).ConfigureAwait(false);
-        });
-    }
-
-    internal static async Task<ExitCode> CreateAsync(CreateOptions options, CommandContext context,
-        CancellationToken cancellationToken)
-    {
-        Waiting.Silenced = true;
-        using var storage = BackupStorage.At(options.Directory, context.Console.Environment);
-        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        await using var start =
-            await PendingBackup.InAsync(storage, map, options.Keyspaces, options.Key, DateTimeOffset.UtcNow,
-                notBefore: default, cancellationToken).ConfigureAwait(false);
-        var folder = start.Folder;
-        if (start.Manifest.Files.Count > 0) context.Console.Error.WriteLine($"kvctl: going on with {folder.Path}");
-        BackupManifest? done = null;
-        try
-        {
-            done =
-                await new FullBackupWriter(new ConnectedCluster(client), folder, start.Manifest, start.Key,
-                    TimeProvider.System).RunAsync(options.BytesPerSecondMax, Teller(context), cancellationToken)
-                    .ConfigureAwait(false);
-            context.Print(Describe(folder, done));
-            return ExitCode.Ok;
-        }
-        finally
-        {
-            if (done is null)
-                context.Console.Error.WriteLine(
-                    $"kvctl: {folder.Path} is not finished; the same command goes on with it within an hour");
-        }
-    }
-
-    internal static async Task<ExitCode> ListAsync(string place, CommandContext context,
-        CancellationToken cancellationToken)
-    {
-        using var storage = BackupStorage.At(place, context.Console.Environment);
-        var rows = new List<object?[]>();
-        foreach (var folder in await BackupFolder.InAsync(storage, cancellationToken).ConfigureAwait(false))
-            rows.Add(Row(folder, (await folder.ReadProgressAsync(cancellationToken).ConfigureAwait(false))?.Manifest
-                ?? await folder.ReadManifestAsync(null, cancellationToken).ConfigureAwait(false)));
-        context.Print(
-            CommandResult.List(["backup", "state", "started", "finished", "keys", "bytes", "keyspaces"], rows));
-        return ExitCode.Ok;
-    }
-
-    private static async Task<ExitCode> PruneAsync(string place, int? keep, TimeSpan? keepFor, CommandContext context,
-        CancellationToken cancellationToken)
-    {
-        if (keep < 1) throw new CommandException(ExitCode.Usage, "--keep must be at least 1");
-        if (keep is null && keepFor is null)
-            throw new CommandException(ExitCode.Usage, "say what stays: --keep, --keep-for, or both");
-        using var storage = BackupStorage.At(place, context.Console.Environment);
-        var removed =
-            await new Pruner(storage, DateTimeOffset.UtcNow, Teller(context))
-                .RunAsync(keep ?? 1, keepFor ?? TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
-        context.Print(
-            new CommandResult
+            var (count, age) = (parsed.GetValue(keep), ReadAge(parsed, keepFor));
+            if (count < 1) throw new CommandException(ExitCode.Usage, "--keep must be at least 1");
+            if (count is null && age is null)
+                throw new CommandException(ExitCode.Usage, "specify what to keep with --keep, --keep-for or both");
+            var options = new KvPruneOptions
+            {
+                KeepCount = count ?? 1, KeepFor = age ?? TimeSpan.Zero, DryRun = parsed.GetValue(dryRun),
+            };
+            using var reporter = new BackupReporter(context.Console);
+            using var store = Open(parsed.GetValue(location)!, null, context, reporter);
+            var removed = await store.PruneAsync(options, token).ConfigureAwait(false);
+            if (options.DryRun) context.Console.Error.WriteLine("kvctl: this is a dry run; nothing was deleted");
+            context.Print(new CommandResult
             {
                 Columns = ["removed"], Rows = [.. removed.Select(name => new object?[] { name })], IsList = true,
                 Text = Encoding.UTF8.GetBytes(string.Concat(removed.Select(name => name + "\n"))),
             });
-        return ExitCode.Ok;
-    }
-
-    private static async Task<ExitCode> ShowAsync(IBackupStorage storage, byte[]? key, CommandContext context,
-        CancellationToken cancellationToken)
-    {
-        var folder = await BackupFolder.FindAsync(storage, cancellationToken).ConfigureAwait(false);
-        var manifest = await folder.ReadManifestAsync(key, cancellationToken).ConfigureAwait(false);
-        if (await RecoveryWindow.InAsync(storage, cancellationToken).ConfigureAwait(false) is { Count: > 0 } spans)
-        {
-            context.Print(CommandResult.List(["from", "until", "keyspaces", "name"],
-                RecoveryWindow.Longest(spans).Select(span => new object?[]
-            {
-                RecoveryPoints.Format(span.From), RecoveryPoints.Format(span.Until), string.Join(',',
-                    span.Full.Keyspaces),
-                span.Last.Name,
-            })));
             return ExitCode.Ok;
-        }
-        context.Print(CommandResult.List(["keyspace", "range", "at", "revision", "keys", "bytes"],
-            manifest.Ranges.Select(range => new object?[]
+        });
+    }
+
+    private static Command Inspect(CommandBuilder builder, string name, string description,
+        Func<KvBackupStore, CancellationToken, Task<CommandResult>> inspect)
+    {
+        var location = new Argument<string>("DIR") { Description = BackupHelp };
+        var keyFile = KeyFile();
+        var command =
+            CommandBuilder.New(name, description, $"kvctl backup create backups && kvctl backup {name} backups");
+        command.Add(location);
+        command.Add(keyFile);
+        return builder.Runs(command, async (parsed, context, token) =>
         {
-            range.Keyspace, range.Range, RecoveryPoints.Format(range.At), range.Revision, Sum(range, file => file.Keys),
-            Sum(range, file => file.Bytes),
-        })));
-        return ExitCode.Ok;
-
-        long Sum(BackupRange range, Func<BackupFile, long> count) =>
-            manifest.Files.Where(file => file.Range == range.Range).Sum(count);
+            using var reporter = new BackupReporter(context.Console);
+            using var store = Open(parsed.GetValue(location)!, parsed.GetValue(keyFile), context, reporter);
+            context.Print(await inspect(store, token).ConfigureAwait(false));
+            return ExitCode.Ok;
+        });
     }
 
-    private static async Task<ExitCode> VerifyAsync(IBackupStorage storage, byte[]? key, CommandContext context,
-        CancellationToken cancellationToken)
+    private static async Task<CommandResult> ShowAsync(KvBackupStore store, CancellationToken cancellationToken)
     {
-        var (folder, manifest) = await BackupVerifier.RunAsync(storage, key, cancellationToken).ConfigureAwait(false);
-        context.Print(Describe(folder, manifest));
-        return ExitCode.Ok;
+        var newest = await store.GetNewestBackupAsync(cancellationToken).ConfigureAwait(false);
+        var windows = await store.ListRecoveryWindowsAsync(cancellationToken).ConfigureAwait(false);
+        if (windows.Count > 0)
+            return CommandResult.List(["from", "until", "keyspaces", "name"], windows.Select(window => new object?[]
+            {
+                Format(window.From), Format(window.Until), string.Join(',', window.Keyspaces), window.Name,
+            }));
+        return CommandResult.List(["keyspace", "range", "at", "revision", "keys", "bytes"],
+            newest.Ranges.Select(range => new object?[]
+        {
+            range.Keyspace, range.Id, Format(range.Time), range.Revision, range.Keys, range.Bytes,
+        }));
     }
 
-    private static CommandResult Describe(BackupFolder folder, BackupManifest manifest) => new()
+    private static CommandResult Describe(KvBackupInfo backup) => new()
     {
-        Columns = ["backup", "keys", "bytes"], Rows = [[folder.Path, manifest.Keys, manifest.Bytes]], IsList = false,
-        Text = Encoding.UTF8.GetBytes(folder.Path + "\n"),
+        Columns = ["backup", "keys", "bytes"], Rows = [[backup.Path, backup.Keys, backup.Bytes]], IsList = false,
+        Text = Encoding.UTF8.GetBytes(backup.Path + "\n"),
     };
 
-    private static object?[] Row(BackupFolder folder, BackupManifest manifest) =>
+    private static object?[] Row(KvBackupInfo backup) =>
     [
-        folder.Name, manifest.Finished is null ? "unfinished" : manifest.Key is null ? "whole" : "whole, encrypted",
-        RecoveryPoints.Format(manifest.Started), manifest.Finished is { } at ? RecoveryPoints.Format(at) : "-", manifest.Keys,
-        manifest.Bytes, string.Join(',', manifest.Keyspaces),
+        backup.Name, StateOf(backup), Format(backup.Started), Format(backup.Finished), backup.Keys, backup.Bytes,
+        backup.Keyspaces.Count == 0 ? "-" : string.Join(',', backup.Keyspaces), backup.ClusterId ?? "-",
     ];
+
+    /// <summary>Scripts depend on these words.</summary>
+    private static string StateOf(KvBackupInfo backup) => backup.State switch
+    {
+        KvBackupState.Finished => backup.IsEncrypted ? "whole, encrypted" : "whole",
+        KvBackupState.Unfinished => "unfinished",
+        KvBackupState.Corrupt => "corrupt",
+        _ => "unsupported",
+    };
 }

@@ -1,115 +1,90 @@
 using System.CommandLine;
 using System.Text;
-using KvStore.Backup.Clusters;
-using KvStore.Backup.Restores;
-using KvStore.Backup.Storage;
+using KvStore.Backup;
 using KvStore.Cli.Output;
 using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
+/// <summary><c>kvctl restore</c>.</summary>
 internal static class RestoreCommand
 {
-    private enum Users { With, Without, Only }
-
     public static Command Build(CommandBuilder builder)
     {
-        var directory = new Argument<string>("DIR")
-        {
-            Description = "A backup's own folder, or where backups are kept: then the newest one",
-        };
+        var location = new Argument<string>("DIR") { Description = BackupCommand.BackupHelp };
         var prefix = new BytesOption<string?>("--prefix")
         {
-            Description = "Only keys of --keyspace that begin with it; \"\": all of them", HelpName = "P",
+            Description = "Restore only the keys of --keyspace with this prefix; \"\" selects all of them",
+            HelpName = "P",
         };
-        var instead = new BytesOption<string?>("--as")
+        var targetPrefix = new BytesOption<string?>("--as")
         {
-            Description = "With --prefix: what the restored keys begin with instead", HelpName = "P",
+            Description = "With --prefix: the prefix that replaces it in the restored keys", HelpName = "P",
         };
         var into = new Option<string?>("--into")
         {
-            Description = "With --prefix: the keyspace that gets them", HelpName = "NAME",
+            Description = "With --prefix: the keyspace that receives the keys", HelpName = "NAME",
         };
         var at = new Option<string?>("--at")
         {
-            Description = "As it was when this second began, like 2026-12-20T14:05:00Z; default: all that is saved",
+            Description = "The recovery point, such as 2026-12-20T14:05:00Z; default: the newest data",
             HelpName = "TIME",
         };
         var users = new Option<string?>("--users")
         {
-            Description = "Of a whole cluster: restore with its users and roles (default), without, or only them",
+            Description = "Restore a whole cluster with its users and roles (default), without them, or only them",
             HelpName = "with|without|only",
         };
         users.AcceptOnlyFromAmong("with", "without", "only");
         var keyFile = BackupCommand.KeyFile();
         var command =
             CommandBuilder.New("restore",
-                "Puts a backup's keys into a new, empty cluster, or with --prefix a part of them beside what is there. "
-                + "Prints how many. The same restore again goes on after a failure.",
+                "Restores a backup into a new, empty cluster, or with --prefix some of its keys next to existing data. "
+                + "Prints the number of keys. Repeating a failed restore resumes it.",
                 "kvctl put job/1 x && kvctl backup create backups && kvctl restore backups --prefix job/ --as old/job/");
-        command.Add(directory);
-        foreach (var option in (Option[])[at, prefix, instead, into, users, keyFile]) command.Add(option);
+        command.Add(location);
+        foreach (var option in (Option[])[at, prefix, targetPrefix, into, users, keyFile]) command.Add(option);
         command.Validators.Add(result =>
         {
             if (result.GetValue(prefix) is null
-                && (result.GetValue(instead) is not null || result.GetValue(into) is not null))
-                result.AddError("--as and --into say where keys of --prefix go: give it, too");
+                && (result.GetValue(targetPrefix) is not null || result.GetValue(into) is not null))
+                result.AddError("--as and --into require --prefix");
             if (result.GetValue(prefix) is not null && result.GetResult(users) is not null)
-                result.AddError("--prefix restores no users: leave --users out");
+                result.AddError("--prefix restores no users, so it cannot be combined with --users");
         });
-        return builder.Runs(command, async (parsed, context, token) =>
+        return builder.Runs(command, (parsed, context, token) =>
         {
-            var target = RestoreTarget.WholeCluster;
-            if (parsed.GetValue(prefix) is { } beginning)
-                target =
-                    new RestoreTarget(context.Keyspace, context.Keys.Read(beginning),
-                        parsed.GetValue(into) ?? context.Keyspace,
-                        context.Keys.Read(parsed.GetValue(instead) ?? beginning));
-            long? moment = parsed.GetValue(at) is { } text ? RecoveryPointArgument.Parse(text, at.Name) : null;
-            using var storage = BackupStorage.At(parsed.GetValue(directory)!, context.Console.Environment);
-            Waiting.Silenced = true;
-            var source = await RestoreSource.FindAsync(storage, moment, BackupCommand.ReadKey(parsed, keyFile), token)
-                .ConfigureAwait(false);
-            var wanted = Enum.Parse<Users>(parsed.GetValue(users) ?? "with", ignoreCase: true);
-            return await RunAsync(source, target, target.IsWhole ? wanted : Users.Without, context, token)
-                .ConfigureAwait(false);
+            var options = new KvRestoreOptions
+            {
+                Prefix = parsed.GetValue(prefix) is not { } selected ? null : new(context.Keys.Read(selected))
+                {
+                    Keyspace = context.Keyspace, TargetKeyspace = parsed.GetValue(into),
+                    TargetPrefix = context.Keys.Read(parsed.GetValue(targetPrefix) ?? selected),
+                },
+                RecoveryPoint = parsed.GetValue(at) is { } text
+                    ? DateTimeOffset.FromUnixTimeSeconds(RecoveryPointArgument.Parse(text, at.Name)) : null,
+                Users = Enum.Parse<KvRestoreUsers>(parsed.GetValue(users) ?? "with", ignoreCase: true),
+            };
+            return RunAsync(parsed.GetValue(location)!, parsed.GetValue(keyFile), options, context, token);
         });
     }
 
-    /// <summary>Last, since the first users close the cluster to whoever restores.</summary>
-    private static async Task RestoreUsersAsync(RestoreSource source, KvClient client, Users users,
-        CancellationToken cancellationToken)
-    {
-        var saved = await source.ReadUsersAsync(cancellationToken).ConfigureAwait(false);
-        if (saved.Length == 0 && users == Users.Only)
-            throw new CommandException(ExitCode.NotFound, $"{source.Folder.Path} has no users");
-        try
-        {
-            if (saved.Length > 0) await client.Users.ImportAsync(saved, cancellationToken).ConfigureAwait(false);
-        }
-        catch (KvException e) when (users == Users.With)
-        {
-            throw new CommandException(ExitCodes.Of(e),
-                $"all keys are restored, but not the users (the same command with --users only does that): {e.Message}");
-        }
-    }
-
-    private static async Task<ExitCode> RunAsync(RestoreSource source, RestoreTarget target, Users users,
+    private static async Task<ExitCode> RunAsync(string location, string? keyFile, KvRestoreOptions options,
         CommandContext context, CancellationToken cancellationToken)
     {
+        Waiting.Silenced = true;
+        using var reporter = new BackupReporter(context.Console);
+        using var store = BackupCommand.Open(location, keyFile, context, reporter);
         await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Session)
             .ConfigureAwait(false);
-        var restored = users == Users.Only ? 0
-            : await new Restorer(new ConnectedCluster(client), target, TimeProvider.System)
-                .RunAsync(source, BackupCommand.Teller(context), cancellationToken).ConfigureAwait(false);
-        if (users != Users.Without)
-            await RestoreUsersAsync(source, client, users, cancellationToken).ConfigureAwait(false);
-        context.Print(
-            new CommandResult
-            {
-                Columns = ["restored"], Rows = [[restored]], IsList = false,
-                Text = Encoding.UTF8.GetBytes($"{restored}\n"),
-            });
+        var result = await store.RestoreAsync(client, options with { Progress = reporter }, cancellationToken)
+            .ConfigureAwait(false);
+        reporter.ClearBar();
+        context.Print(new CommandResult
+        {
+            Columns = ["restored"], Rows = [[result.Keys]], IsList = false,
+            Text = Encoding.UTF8.GetBytes($"{result.Keys}\n"),
+        });
         return ExitCode.Ok;
     }
 }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using KvStore.Backup.Catalog;
-using KvStore.Backup.Progress;
 using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
@@ -48,20 +47,11 @@ public sealed class BackupFaultTests
         }
     }
 
-    [Fact]
-    public void No_end_is_foretold_while_nothing_is_done()
-    {
-        using var scene = new BackupScene(1);
-        var pace = new ProgressMeter(scene, bytesTotal: 100, bytesPerSecondMax: 0, Assert.Fail);
-        scene.Pass(6);
-        Done(pace.DoneAsync(0, default));
-    }
-
     [Theory]
     [InlineData(BackupBug.ManifestBeforeFiles, "is missing")]
     [InlineData(BackupBug.HoldAheadOfFiles, "after a gap")]
     [InlineData(BackupBug.RevisionsGoBack, "revisions went back")]
-    [InlineData(BackupBug.GapAfterLeaderChange, "no gap is saved")]
+    [InlineData(BackupBug.GapAfterLeaderChange, "with missing revisions")]
     public void A_planted_bug_is_found(BackupBug bug, string finding)
     {
         Action run =
@@ -72,7 +62,7 @@ public sealed class BackupFaultTests
     private static void Disturbed(ulong seed, BackupBug bug)
     {
         using var scene = new BackupScene(seed, nodes: 4, bug);
-        scene.Options = scene.Options with { FullEvery = TimeSpan.FromSeconds(12) };
+        scene.Options = scene.Options with { FullBackupInterval = TimeSpan.FromSeconds(12) };
         scene.Save(3);
         var (start, end) = (scene.Second, scene.Second + 40);
         scene.Disturb(end);
@@ -97,7 +87,7 @@ public sealed class BackupFaultTests
     {
         using var scene = new BackupScene(1, bug: bug);
         scene.Options =
-            scene.Options with { FullEvery = TimeSpan.FromSeconds(3), KeepFor = TimeSpan.FromSeconds(0.1) };
+            scene.Options with { FullBackupInterval = TimeSpan.FromSeconds(3), Retention = TimeSpan.FromSeconds(0.1) };
         for (var step = 1; ; step++)
         {
             scene.EndKvctl();

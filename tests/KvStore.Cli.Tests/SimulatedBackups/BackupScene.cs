@@ -1,5 +1,8 @@
+using KvStore.Backup;
 using KvStore.Backup.Catalog;
 using KvStore.Backup.Continuous;
+using KvStore.Backup.Full;
+using KvStore.Backup.Progress;
 using KvStore.Backup.Restores;
 using KvStore.Client;
 using KvStore.Node.Calls;
@@ -35,13 +38,18 @@ internal sealed class BackupScene : TimeProvider, IDisposable
     public MemoryStorage Storage { get; }
     public AcknowledgedWrites Writes { get; }
     public List<string> Told { get; } = [];
-    public ContinuousBackupSettings Options { get; set; } = new(null, null, TimeSpan.FromSeconds(1),
-        TimeSpan.FromDays(1), null, 0);
+    public KvContinuousBackupOptions Options { get; set; } = new() { Interval = TimeSpan.FromSeconds(1) };
+    public byte[]? UserKey { get; set; }
+
+    /// <summary>Collects warnings in <see cref="Told"/>.</summary>
+    public Notices Notices => new(static _ => { }, Told.Add);
+
     public int Moves { get; private set; }
     public long Second => World.WallClock.ToUnixTimeSeconds();
 
     /// <summary>As `backup show` tells it.</summary>
-    public List<RecoveryWindow> Covered => RecoveryWindow.Longest(Done(RecoveryWindow.InAsync(Storage, default)));
+    public List<RecoveryWindow> Covered => RecoveryWindow.Merge(
+        Done(LogCatalog.ReadAsync(Storage, Done(BackupCatalog.ReadAsync(Storage, default)).Finished, default)).Windows);
 
     public override DateTimeOffset GetUtcNow() => World.WallClock;
 
@@ -66,10 +74,10 @@ internal sealed class BackupScene : TimeProvider, IDisposable
     /// <summary>Lets `backup run` take steps, a second apart, unless it fails as <see cref="Life"/> says.</summary>
     public void Save(int steps)
     {
-        _run ??= new ContinuousBackup(Cluster, Storage, Options, this, Told.Add);
+        _run ??= new ContinuousBackup(Cluster, Storage, UserKey, Options, this, Notices);
         for (var i = 0; i < steps && !Life.HasFailed; i++)
         {
-            World.RunFor(Options.Every);
+            World.RunFor(Options.Interval);
             var step = _run.StepAsync(default);
             if (!Life.HasFailed && step.Exception?.InnerException is not KvUnavailableException) Done(step);
         }
@@ -110,10 +118,18 @@ internal sealed class BackupScene : TimeProvider, IDisposable
     public VirtualCluster NewCluster() =>
         VirtualCluster.Started(Random.Next(), 1, options => options with { Token = "new" });
 
-    public RestoreSource Source(long? at) => Done(RestoreSource.FindAsync(Storage, at, null, default));
+    public RestoreSource Source(long? at) =>
+        Done(RestoreSourceSelector.SelectAsync(Storage, RestoreTarget.WholeCluster, at, UserKey, GetUtcNow(), Notices,
+            default));
 
-    public Task<long> RestoreAsync(SimulatedCluster target, long? at) =>
-        new Restorer(target, RestoreTarget.WholeCluster, this).RunAsync(Source(at), static _ => { }, default);
+    public Task<StoredBackup> CreateAsync(SimulatedCluster cluster) =>
+        new FullBackupWriter(cluster, Storage, UserKey, Options.FullBackup, this, Notices).CreateAsync(default);
+
+    public List<string> Prune(KvPruneOptions options, DateTimeOffset now) =>
+        Done(new Pruner(Storage, options, now, Notices).RunAsync(default));
+
+    public Task<KvRestoreResult> RestoreAsync(SimulatedCluster target, long? at) =>
+        new Restorer(target, RestoreTarget.WholeCluster, this, Notices).RunAsync(Source(at), null, default);
 
     /// <summary>Restores a moment into a new cluster, and compares.</summary>
     public List<KvEntry> Check(long at)

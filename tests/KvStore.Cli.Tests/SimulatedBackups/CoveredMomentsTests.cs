@@ -43,7 +43,7 @@ public sealed class CoveredMomentsTests
 
     [Theory]
     [InlineData("0000000005.json")]
-    [InlineData("0000000005.jsonl.gz")]
+    [InlineData("0000000005.jsonl.zst")]
     public void A_missing_file_ends_what_is_covered_until_the_next_full_backup(string lost)
     {
         using var scene = new BackupScene(1);
@@ -134,7 +134,8 @@ public sealed class CoveredMomentsTests
     {
         using var scene = new BackupScene(1);
         scene.Save(3);
-        Assert.True(Done(scene.Cluster.ReleaseAsync(Done(OpenedLog.NameAsync(scene.Storage, default)), default)));
+        var name = Done(RetentionHoldName.FindAsync(scene.Storage, default));
+        Assert.True(Done(scene.Cluster.ReleaseAsync(name, default)));
         Assert.Throws<KvNotFoundException>(() => scene.Save(1));
         Assert.Empty(Holds(scene));
     }
@@ -143,12 +144,13 @@ public sealed class CoveredMomentsTests
     public void No_promised_moment_is_pruned()
     {
         using var scene = new BackupScene(1);
-        scene.Options = scene.Options with { FullEvery = TimeSpan.FromSeconds(4), KeepFor = TimeSpan.FromSeconds(10) };
+        scene.Options =
+            scene.Options with { FullBackupInterval = TimeSpan.FromSeconds(4), Retention = TimeSpan.FromSeconds(10) };
         scene.Save(14);
         for (var i = 0; i < 10; i++)
         {
             scene.Save(1);
-            Done(new Pruner(scene.Storage, scene.GetUtcNow(), scene.Told.Add).RunAsync(1, TimeSpan.Zero, default));
+            scene.Prune(new KvPruneOptions(), scene.GetUtcNow());
             Assert.InRange(scene.Covered.Single().From, scene.Second - 16, scene.Second - 10);
             scene.Check(scene.Covered.Single().From);
         }
@@ -163,9 +165,9 @@ public sealed class CoveredMomentsTests
         var old = scene.Covered.Single();
         Done(scene.Cluster.ReleaseAsync(old.Last.Name, default));
         scene.Save(4);
-        var pruning = new Pruner(scene.Storage, scene.GetUtcNow().AddDays(2), scene.Told.Add);
-        Assert.Empty(Done(pruning.RunAsync(1, TimeSpan.FromDays(3), default)));
-        Assert.Equal([old.Folder.Name, old.Log.Name], Done(pruning.RunAsync(1, TimeSpan.Zero, default)));
+        var later = scene.GetUtcNow().AddDays(2);
+        Assert.Empty(scene.Prune(new KvPruneOptions { KeepFor = TimeSpan.FromDays(3) }, later));
+        Assert.Equal([old.Base.Folder.Name, old.Log.Name], scene.Prune(new KvPruneOptions(), later));
         scene.Check(scene.Covered.Single().From);
     }
 
@@ -215,8 +217,8 @@ public sealed class CoveredMomentsTests
         scene.Save(1);
         using var world = scene.NewCluster();
         var target = new SimulatedCluster(world, scene.Life);
-        Done(new RestoreMarker(target, RestoreTarget.WholeCluster, scene).BeginAsync(before, scene.Told.Add, default));
-        Assert.NotEqual(0, Done(scene.RestoreAsync(target, null)));
+        Done(new RestoreMarker(target, RestoreTarget.WholeCluster, scene, scene.Notices).BeginAsync(before, default));
+        Assert.NotEqual(0, Done(scene.RestoreAsync(target, null)).Keys);
         Assert.Null(Done(target.GetAsync("default", "later", default)));
     }
 

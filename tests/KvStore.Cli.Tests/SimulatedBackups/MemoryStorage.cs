@@ -21,7 +21,7 @@ internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackup
     public Task ReplaceAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
     {
         _written[name] = time.GetUtcNow();
-        if (life.Bug == BackupBug.ManifestBeforeFiles && name.EndsWith(".gz", StringComparison.Ordinal))
+        if (life.Bug == BackupBug.ManifestBeforeFiles && name.EndsWith(".zst", StringComparison.Ordinal))
             return Task.FromResult(_late[name] = content.ToArray());
         var late = _late.ToList();
         _late.Clear();

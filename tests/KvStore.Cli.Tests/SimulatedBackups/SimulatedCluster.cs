@@ -154,7 +154,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     {
         using var held = await node.HoldAsync(RouteOf(range), revision == 0 ? null : new Revision(revision), default);
         var (values, _) = await held.ReadAsync(start.Memory, default, 10_000, long.MaxValue);
-        return new KvRangePart(held.Revision.Value, values.ConvertAll(EntryOf));
+        return new KvRangePart(held.Revision.Value, values.ConvertAll(EntryOf), held.Keys, held.Bytes);
     });
 
     private async Task WriteAsync(KvRangePlace place, Command command)

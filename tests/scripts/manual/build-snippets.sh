@@ -14,6 +14,7 @@ cat >snippets.csproj <<END
     <Nullable>enable</Nullable>
   </PropertyGroup>
   <ItemGroup>
+    <ProjectReference Include="$root/src/KvStore.Backup/KvStore.Backup.csproj" />
     <ProjectReference Include="$root/src/KvStore.Client/KvStore.Client.csproj" />
     <ProjectReference Include="$root/src/KvStore.Server/KvStore.Server.csproj" />
     <PackageReference Include="OpenTelemetry.Extensions.Hosting" Version="1.21.0" />
@@ -24,6 +25,7 @@ END
 
 # What the pages take for given.
 cat >Context.cs <<'END'
+global using KvStore.Backup;
 global using KvStore.Client;
 global using KvStore.Client.Transactions;
 global using KvStore.Server;

@@ -1,0 +1,74 @@
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Progress;
+
+namespace KvStore.Backup.Catalog;
+
+/// <summary>
+/// The cluster that wrote a backup or a log segment, and the revisions that it had reached. Guards a location against
+/// a cluster whose backups would hide the existing ones from a restore.
+/// </summary>
+/// <param name="Path">The backup or log, for messages.</param>
+/// <param name="ClusterId">The id of the cluster.</param>
+/// <param name="Time">When the backup started or the segment was written.</param>
+/// <param name="Revisions">The revision of each range.</param>
+internal sealed record LocationOwner(string Path, string ClusterId, DateTimeOffset Time,
+    List<(ulong Range, ulong Revision)> Revisions)
+{
+    private const string Remedy = "Use a new location, or restore the backup into a cluster with a new Token first.";
+
+    /// <summary>
+    /// A continuous backup writes only to a location of its own cluster. The newest log decides if there is one, so
+    /// that a full backup of another cluster does not lock out the continuous backup that already runs there.
+    /// </summary>
+    /// <exception cref="KvBackupException">The location belongs to another cluster.</exception>
+    public static void CheckForContinuousBackup(BackupCatalog backups, LogCatalog logs, ClusterSurvey cluster)
+    {
+        if (Of(backups, logs).LastOrDefault() is not { } owner) return;
+        if (owner.ClusterId != cluster.ClusterId)
+            throw new KvBackupException(KvBackupError.Failed, $"{owner.DescribeMismatch(cluster)}. Use a new location.");
+        owner.RequireNotBehind(cluster);
+    }
+
+    /// <summary>
+    /// Full backups of several clusters may share a location, because pruning tells them apart. An empty cluster is
+    /// refused, because it is most likely a replacement that has not been restored yet.
+    /// </summary>
+    /// <exception cref="KvBackupException">The new backup would hide the data of another cluster.</exception>
+    public static void CheckForFullBackup(BackupCatalog backups, LogCatalog logs, ClusterSurvey cluster,
+        Notices notices)
+    {
+        var owners = Of(backups, logs).OrderBy(owner => owner.Time).ToList();
+        owners.FindLast(owner => owner.ClusterId == cluster.ClusterId)?.RequireNotBehind(cluster);
+        if (owners is not [.., var newest] || newest.ClusterId == cluster.ClusterId) return;
+        if (cluster.IsEmpty)
+            throw new KvBackupException(KvBackupError.Failed,
+                $"{newest.DescribeMismatch(cluster)} and has no keys. Use a new location.");
+        notices.Warn($"{newest.DescribeMismatch(cluster)}. A restore from this location will choose the new backup.");
+    }
+
+    /// <summary>The full backups, oldest first, followed by the newest log.</summary>
+    private static IEnumerable<LocationOwner> Of(BackupCatalog backups, LogCatalog logs)
+    {
+        foreach (var (folder, manifest) in backups.Finished)
+            yield return new LocationOwner(folder.Path, manifest.ClusterId, manifest.Started,
+                manifest.Ranges.ConvertAll(range => (range.Range, range.Revision)));
+        if (logs.Newest is var (log, last))
+            yield return new LocationOwner(log.Files.Path, last.ClusterId, last.Written,
+                last.Ranges.ConvertAll(range => (range.Range, range.Through)));
+    }
+
+    private string DescribeMismatch(ClusterSurvey cluster) =>
+        $"{Path} belongs to another cluster ({ClusterId}); this cluster is {cluster.ClusterId}";
+
+    /// <summary>
+    /// A cluster that is bootstrapped again with the same settings has the same id, but its revisions start over.
+    /// </summary>
+    private void RequireNotBehind(ClusterSurvey cluster)
+    {
+        foreach (var (range, revision) in Revisions)
+            if (cluster.Ranges.TryGetValue(range, out var current) && current.Revision < revision)
+                throw new KvBackupException(KvBackupError.Failed,
+                    $"{Path} belongs to another cluster with the same id: it has revision {revision} of range {range}, "
+                    + $"but this cluster is at revision {current.Revision}, so it was rebuilt or rolled back. {Remedy}");
+    }
+}

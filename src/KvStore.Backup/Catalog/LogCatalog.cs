@@ -1,0 +1,87 @@
+using KvStore.Backup.Continuous;
+using KvStore.Backup.Progress;
+using KvStore.Backup.Storage;
+
+namespace KvStore.Backup.Catalog;
+
+/// <summary>
+/// The logs of a location and their recovery windows. Reading it needs no key. A corrupt segment manifest that the
+/// search encounters counts as a gap in its log.
+/// </summary>
+internal sealed class LogCatalog
+{
+    private LogCatalog()
+    {
+    }
+
+    /// <summary>Every log, oldest first, with its last readable segment or null.</summary>
+    public List<(LogFolder Log, LogSegment? Last)> Logs { get; } = [];
+
+    /// <summary>The recovery windows, ordered by the start of their full backups.</summary>
+    public List<RecoveryWindow> Windows { get; private set; } = [];
+
+    /// <summary>The log that a continuous backup would resume, or null if no log has a readable segment.</summary>
+    public (LogFolder Log, LogSegment Last)? Newest =>
+        Logs.FindLast(log => log.Last is not null) is (var folder, { } last) ? (folder, last) : null;
+
+    /// <param name="storage">The backup location.</param>
+    /// <param name="backups">The full backups whose windows are wanted.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <exception cref="KvBackupException">A log has a newer format.</exception>
+    public static async Task<LogCatalog> ReadAsync(IBackupStorage storage, IReadOnlyList<StoredBackup> backups,
+        CancellationToken cancellationToken)
+    {
+        var catalog = new LogCatalog();
+        foreach (var log in await LogFolder.ListAllAsync(storage, cancellationToken).ConfigureAwait(false))
+        {
+            var segments = await log.ListSegmentsAsync(cancellationToken).ConfigureAwait(false);
+            while (!await catalog.TryAddAsync(log, segments, backups, cancellationToken).ConfigureAwait(false))
+                segments.RemoveAll(segment => log.CorruptSegments.ContainsKey(segment.Number));
+        }
+        catalog.Windows = [.. catalog.Windows.OrderBy(window => window.Base.Manifest.Started)];
+        return catalog;
+    }
+
+    public void WarnOfCorruption(Notices notices)
+    {
+        foreach (var error in Logs.SelectMany(log => log.Log.CorruptSegments.Values))
+            notices.Warn($"a log has a gap: {error.Message}");
+    }
+
+    /// <summary>Returns false, and adds nothing, if it finds another corrupt segment.</summary>
+    private async Task<bool> TryAddAsync(LogFolder log, List<(long Number, bool HasFile)> segments,
+        IReadOnlyList<StoredBackup> backups, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var windows = new List<RecoveryWindow?>();
+            foreach (var (first, last) in backups.Count == 0 ? [] : ConsecutiveRuns(segments))
+            {
+                var end = await log.ReadAsync(last, cancellationToken).ConfigureAwait(false);
+                foreach (var backup in backups)
+                    windows.Add(
+                        await RecoveryWindow.FindAsync(backup, log, first, end, cancellationToken)
+                            .ConfigureAwait(false));
+            }
+            Logs.Add((log, segments is [.., var newest]
+                ? await log.ReadAsync(newest.Number, cancellationToken).ConfigureAwait(false) : null));
+            Windows.AddRange(windows.OfType<RecoveryWindow>());
+            return true;
+        }
+        catch (KvBackupException e) when (e.Error == KvBackupError.Corrupt)
+        {
+            return false;
+        }
+    }
+
+    private static List<(long First, long Last)> ConsecutiveRuns(List<(long Number, bool HasFile)> segments)
+    {
+        var runs = new List<(long First, long Last)>();
+        foreach (var (number, _) in segments.Where(segment => segment.HasFile))
+        {
+            if (runs is [.., var open] && open.Last == number - 1) runs[^1] = (open.First, number);
+            else runs.Add((number, number));
+        }
+        return runs;
+    }
+}

@@ -1,0 +1,119 @@
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Encryption;
+using KvStore.Backup.Files;
+using KvStore.Backup.Progress;
+using KvStore.Backup.Storage;
+using KvStore.Client;
+using KvStore.Client.History;
+
+namespace KvStore.Backup.Continuous;
+
+/// <summary>Resumes the newest log of a location if that leaves no gap, and otherwise starts a new log.</summary>
+internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, byte[]? userKey,
+    IReadOnlyList<string>? keyspaces, TimeProvider time, Notices notices)
+{
+    /// <param name="abandoned">
+    /// The last segment of a log that can no longer be restored, or null. Its retention hold is released and placed
+    /// again, which makes the nodes' metrics report that nothing is restorable.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <exception cref="KvBackupException">
+    /// The key or a keyspace is wrong, the cluster version is too low, or the location belongs to another cluster.
+    /// </exception>
+    public async Task<OpenedLog> OpenAsync(LogSegment? abandoned, CancellationToken cancellationToken)
+    {
+        var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        RequiredClusterVersion.Require(map, "continuous backup");
+        var ranges = RangeSelection.Of(map, keyspaces);
+        var logs = await CheckLocationAsync(map, ranges, cancellationToken).ConfigureAwait(false);
+        var run = (ulong)(time.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMicroseconds;
+        if (abandoned is not null)
+            await cluster.History.ReleaseAsync(abandoned.Name, cancellationToken).ConfigureAwait(false);
+        else if (logs.Newest is var (found, last))
+        {
+            var folder = found.WithKey(userKey);
+            var stopped = new OpenedLog(folder, await folder.ReadAsync(last.Number, cancellationToken)
+                .ConfigureAwait(false), folder.Files.UnwrapKey(last, userKey), new(last.Name, last.Log, run), map);
+            RequireSameOptions(stopped, ranges);
+            await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
+            var obstacle = found.CorruptSegments.Values.FirstOrDefault()?.Message
+                ?? await TakeOverHoldAsync(stopped, ranges, cancellationToken).ConfigureAwait(false);
+            if (obstacle is null) return stopped;
+            notices.Warn($"{folder.Files.Path} ends at {RecoveryPoints.Format(last.Written)}, and a new log begins "
+                + $"after a gap: {obstacle}");
+        }
+        return await BeginAsync(map, ranges, abandoned ?? logs.Newest?.Last, run, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    private async Task<LogCatalog> CheckLocationAsync(KvClusterMap map, List<KvRangePlace> ranges,
+        CancellationToken cancellationToken)
+    {
+        var root = new BackupFolder(storage, "");
+        if (await root.HasAsync(BackupFolder.ManifestName, cancellationToken).ConfigureAwait(false))
+            throw BackupLocation.IsSingleBackup(root);
+        var backups = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
+        backups.RequireKnownFormats();
+        backups.WarnOfUnreadable(notices);
+        var logs = await LogCatalog.ReadAsync(storage, [], cancellationToken).ConfigureAwait(false);
+        if (backups.Finished.Count > 0 || logs.Newest is not null)
+            LocationOwner.CheckForContinuousBackup(backups, logs,
+                await ClusterSurvey.TakeAsync(cluster, map.ClusterId, ranges, cancellationToken).ConfigureAwait(false));
+        return logs;
+    }
+
+    /// <summary>Starts a log, which inherits the hold's name and the retention period from the previous log.</summary>
+    private async Task<OpenedLog> BeginAsync(KvClusterMap map, List<KvRangePlace> ranges, LogSegment? previous,
+        ulong run, CancellationToken cancellationToken)
+    {
+        await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
+        var hold = new KvHistoryHold(previous?.Name ?? RetentionHoldName.Derive(storage), run, run);
+        var starts = new List<LogRange>();
+        foreach (var range in ranges)
+        {
+            var mark = await cluster.History.BeginAsync(range, hold, cancellationToken).ConfigureAwait(false);
+            starts.Add(new LogRange(range.Id, range.Keyspace, mark.Revision, mark.Revision, mark.Second));
+        }
+        var (now, key) = (time.GetUtcNow(), userKey is null ? null : BackupKey.Generate(userKey));
+        var origin = new LogSegment(BackupFormat.Current, map.ClusterId, hold.Name, hold.Log, now, key?.Wrapped,
+            previous?.PromisedSeconds ?? 0, Number: 0, now, starts, new BackupFile("", 0, 0, 0, ""));
+        return new OpenedLog(new LogFolder(storage, BackupFolder.NameAt(now), userKey), origin, key, hold, map);
+    }
+
+    private void RequireSameOptions(OpenedLog log, List<KvRangePlace> ranges)
+    {
+        var stored = log.Last.Ranges.Select(range => range.Keyspace).Distinct().ToList();
+        var difference = log.Key is null && userKey is not null ? "is not encrypted"
+            : stored.SequenceEqual(ranges.Select(range => range.Keyspace).Distinct()) ? null
+            : $"covers the keyspaces {string.Join(',', stored)}";
+        if (difference is not null)
+            throw new KvBackupException(KvBackupError.InvalidArgument,
+                $"{log.Folder.Files.Path} {difference}. Resume it with the same options, or use a new location.");
+    }
+
+    /// <returns>The reason why the log cannot be resumed, or null if the cluster has every missing write.</returns>
+    private async Task<string?> TakeOverHoldAsync(OpenedLog log, List<KvRangePlace> ranges,
+        CancellationToken cancellationToken)
+    {
+        if (!ranges.Select(range => range.Id).SequenceEqual(log.Last.Ranges.Select(range => range.Range)))
+            return "the ranges of the cluster have changed";
+        try
+        {
+            foreach (var (range, saved) in ranges.Zip(log.Last.Ranges))
+            {
+                var mark =
+                    await cluster.History.AdvanceAsync(range, log.Hold, new(saved.Through, 0), cancellationToken)
+                        .ConfigureAwait(false);
+                // This read fails if the log has lost its last files, because the hold is then ahead of it.
+                await cluster.History.ReadAsync(range, saved.Through, mark.Revision, cancellationToken)
+                    .AnyAsync(cancellationToken).ConfigureAwait(false);
+            }
+            return null;
+        }
+        catch (KvException e) when (e is KvNotFoundException or KvCompactedException or KvFutureRevisionException)
+        {
+            return e.Message;
+        }
+    }
+}

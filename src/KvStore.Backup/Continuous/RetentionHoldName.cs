@@ -1,0 +1,25 @@
+using System.Security.Cryptography;
+using System.Text;
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Storage;
+
+namespace KvStore.Backup.Continuous;
+
+/// <summary>The name under which a cluster retains history for the continuous backup of a location.</summary>
+internal static class RetentionHoldName
+{
+    /// <summary>Prefers the name in the newest log, so that the name survives a move of the files.</summary>
+    public static async Task<string> FindAsync(IBackupStorage storage, CancellationToken cancellationToken) =>
+        (await LogCatalog.ReadAsync(storage, [], cancellationToken).ConfigureAwait(false)).Newest?.Last.Name
+        ?? Derive(storage);
+
+    /// <summary>Stable across restarts, so a run that crashed before its first write leaks no retention hold.</summary>
+    public static string Derive(IBackupStorage storage)
+    {
+        var location = storage.PathOf("");
+        if (storage is DirectoryStorage) location = $"{Environment.MachineName}:{Path.GetFullPath(location)}";
+        var word = string.Concat(Path.GetFileName(location.TrimEnd('/')).Where(char.IsAsciiLetterOrDigit).Take(32));
+        var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(location)), 0, 4);
+        return word == "" ? hash : $"{word}-{hash}";
+    }
+}

@@ -1,0 +1,63 @@
+using System.IO.Compression;
+using System.Text.Json;
+using KvStore.Backup.Encryption;
+using ZstdSharp;
+
+namespace KvStore.Backup.Files;
+
+/// <summary>
+/// Decrypts, decompresses and parses the stored bytes of a data file. Each method throws
+/// <see cref="KvBackupException"/> with the file's path if the content is invalid.
+/// </summary>
+internal sealed class BackupFileContent(string path, byte[] stored)
+{
+    /// <summary>Bounds the memory for one line, or for the users. A fully escaped 1 MiB value takes 6 MiB.</summary>
+    private const int ItemBytesMax = 64 << 20;
+
+    /// <summary>Parses one JSON object per line, lazily. The element is valid only during the callback.</summary>
+    public IEnumerable<T> ReadLines<T>(BackupKey? key, Func<JsonElement, T> parse)
+    {
+        using var text = Decode(() => Open(key));
+        var lines = new LineReader(text, ItemBytesMax);
+        Func<(bool Found, T? Item)> next = () =>
+        {
+            if (lines.Next() is not { } line) return default;
+            using var json = JsonDocument.Parse(line);
+            return (true, parse(json.RootElement));
+        };
+        while (Decode(next) is (true, var item)) yield return item!;
+    }
+
+    public byte[] ReadBytes(BackupKey? key) => Decode(() =>
+    {
+        using var text = Open(key);
+        using var bytes = new MemoryStream();
+        var buffer = new byte[1 << 16];
+        for (int read; (read = text.Read(buffer)) > 0;)
+        {
+            if (bytes.Length + read > ItemBytesMax)
+                throw new InvalidDataException($"The content is longer than {ItemBytesMax >> 20} MiB.");
+            bytes.Write(buffer, 0, read);
+        }
+        return bytes.ToArray();
+    });
+
+    private Stream Open(BackupKey? key)
+    {
+        var compressed = new MemoryStream(key is null ? stored : FileCipher.Decrypt(stored, key));
+        return BackupFormat.IsGzip(path)
+            ? new GZipStream(compressed, CompressionMode.Decompress) : new DecompressionStream(compressed);
+    }
+
+    private T Decode<T>(Func<T> decode)
+    {
+        try
+        {
+            return decode();
+        }
+        catch (Exception e) when (Corruption.IsDecodingFailure(e))
+        {
+            throw Corruption.Of(path, $"its content cannot be decoded ({e.Message.ReplaceLineEndings(" ")})", e);
+        }
+    }
+}

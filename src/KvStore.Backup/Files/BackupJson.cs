@@ -1,0 +1,12 @@
+using System.Text.Json.Serialization;
+using KvStore.Backup.Continuous;
+
+namespace KvStore.Backup.Files;
+
+/// <summary>The generated JSON serializers of the backup format.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(BackupManifest))]
+[JsonSerializable(typeof(BackupLease))]
+[JsonSerializable(typeof(LogSegment))]
+internal sealed partial class BackupJson : JsonSerializerContext;

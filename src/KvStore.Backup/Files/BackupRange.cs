@@ -1,0 +1,9 @@
+namespace KvStore.Backup.Files;
+
+/// <summary>The snapshot of one range in a full backup.</summary>
+/// <param name="Range">The id of the range in the source cluster.</param>
+/// <param name="Keyspace">The name of the range's keyspace.</param>
+/// <param name="Revision">The revision of the snapshot, or 0 if the range has not been read yet.</param>
+/// <param name="At">The time of the snapshot, by the clock of the process that took the backup.</param>
+/// <param name="Complete">Whether all keys of the range are stored.</param>
+internal sealed record BackupRange(ulong Range, string Keyspace, ulong Revision, DateTimeOffset At, bool Complete);

@@ -1,0 +1,57 @@
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using KvStore.Backup.Encryption;
+
+namespace KvStore.Backup.Files;
+
+/// <summary>Wraps a manifest with its SHA-256 and, in an encrypted backup, its HMAC.</summary>
+internal static class ManifestEnvelope
+{
+    public static byte[] Seal<T>(T manifest, JsonTypeInfo<T> type, BackupKey? key) =>
+        Seal(JsonSerializer.SerializeToUtf8Bytes(manifest, type), key);
+
+    public static byte[] Seal(ReadOnlySpan<byte> text, BackupKey? key)
+    {
+        var checksums = $",\"sha256\":\"{Convert.ToHexStringLower(SHA256.HashData(text))}\""
+            + (key is null ? "}" : $",\"hmac\":\"{key.Sign(text)}\"}}");
+        return [.. "{\"manifest\":"u8, .. text, .. Encoding.ASCII.GetBytes(checksums)];
+    }
+
+    /// <param name="path">The file's path, for messages.</param>
+    /// <param name="content">The stored bytes.</param>
+    /// <param name="type">The serializer of the manifest.</param>
+    /// <param name="keyOf">Returns the manifest's data key, or null to skip the check of the HMAC.</param>
+    /// <exception cref="KvBackupException">The file is corrupt or has a newer format.</exception>
+    public static T Open<T>(string path, byte[] content, JsonTypeInfo<T> type, Func<T, BackupKey?> keyOf)
+        where T : IManifest
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(content);
+            var inner = json.RootElement.GetProperty("manifest");
+            var text = JsonMarshal.GetRawUtf8Value(inner);
+            if (json.RootElement.GetProperty("sha256").GetString() != Convert.ToHexStringLower(SHA256.HashData(text)))
+                throw Corruption.Of(path, "its checksum does not match");
+            // The format is checked first, because a newer format may have different fields.
+            var format = inner.GetProperty("format").GetInt32();
+            if (format > BackupFormat.Current)
+                throw new KvBackupException(KvBackupError.UnsupportedFormat,
+                    $"{path} has backup format {format}, but this release reads formats up to {BackupFormat.Current}. "
+                    + "Use a newer release.");
+            var manifest = JsonSerializer.Deserialize(text, type);
+            if (format < 1 || manifest is null || !manifest.IsWellFormed()
+                || (manifest.Key is { } wrapped && !BackupKey.IsWellFormed(wrapped)))
+                throw Corruption.Of(path, "it has invalid fields");
+            if (keyOf(manifest) is { } key && json.RootElement.GetProperty("hmac").GetString() != key.Sign(text))
+                throw Corruption.Of(path, "its signature does not match");
+            return manifest;
+        }
+        catch (Exception e) when (Corruption.IsDecodingFailure(e))
+        {
+            throw Corruption.Of(path, content.Length == 0 ? "it is empty" : "it is not a valid manifest", e);
+        }
+    }
+}

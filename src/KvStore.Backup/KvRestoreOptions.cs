@@ -1,0 +1,23 @@
+namespace KvStore.Backup;
+
+/// <summary>Options for a restore. The default restores the newest data and users into an empty cluster.</summary>
+public sealed record KvRestoreOptions
+{
+    /// <summary>
+    /// The recovery point, which is rounded down to a whole second. All writes that were acknowledged before that
+    /// second are restored. It requires a continuous backup. The default, null, restores the newest data.
+    /// </summary>
+    public DateTimeOffset? RecoveryPoint { get; init; }
+
+    /// <summary>
+    /// Restores only the keys under a prefix, next to the existing data of a cluster. Users are not restored. The
+    /// default, null, restores the whole cluster.
+    /// </summary>
+    public KvRestorePrefix? Prefix { get; init; }
+
+    /// <summary>Selects whether the restore of a whole cluster includes users and roles.</summary>
+    public KvRestoreUsers Users { get; init; }
+
+    /// <summary>Receives a progress report after each file, in stored bytes.</summary>
+    public IProgress<KvBackupProgress>? Progress { get; init; }
+}

@@ -1,0 +1,14 @@
+namespace KvStore.Backup;
+
+/// <summary>Selects whether a restore includes users and roles. They require a cluster with mandatory TLS.</summary>
+public enum KvRestoreUsers
+{
+    /// <summary>Restores the keys, and then the users if the backup has any.</summary>
+    With,
+
+    /// <summary>Restores only the keys.</summary>
+    Without,
+
+    /// <summary>Restores only the users, for example after a restore that failed at that step.</summary>
+    Only,
+}

@@ -1,0 +1,158 @@
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Files;
+using KvStore.Backup.Progress;
+using KvStore.Backup.Storage;
+
+namespace KvStore.Backup.Restores;
+
+/// <summary>
+/// Chooses the full backup and the log segments for a restore from the manifests, verifies their checksums, and warns
+/// if the choice may not be what the user expects.
+/// </summary>
+internal sealed class RestoreSourceSelector
+{
+    private static readonly TimeSpan ClockSkewMax = TimeSpan.FromMinutes(5);
+
+    private readonly BackupCatalog _backups;
+    private readonly LogCatalog _logs;
+    private readonly byte[]? _userKey;
+    private readonly Notices _notices;
+
+    private RestoreSourceSelector(BackupCatalog backups, LogCatalog logs, byte[]? userKey, Notices notices) =>
+        (_backups, _logs, _userKey, _notices) = (backups, logs, userKey, notices);
+
+    /// <param name="storage">A backup location, or the folder of one backup.</param>
+    /// <param name="target">The keys to restore. Backups without their keyspace are not considered.</param>
+    /// <param name="at">The recovery point in Unix seconds, or null for the newest data.</param>
+    /// <param name="userKey">The user's encryption key.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="notices">Receives the warnings.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <exception cref="KvBackupException">Nothing matches, the key is wrong, or a needed file is corrupt.</exception>
+    public static async Task<RestoreSource> SelectAsync(IBackupStorage storage, RestoreTarget target, long? at,
+        byte[]? userKey, DateTimeOffset now, Notices notices, CancellationToken cancellationToken)
+    {
+        var backups = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
+        var newest = backups.RequireNewest();
+        backups.WarnOfUnreadable(notices);
+        var eligible = backups.Finished.FindAll(backup => backup.Manifest.Keyspaces.Any(target.Includes));
+        if (eligible.Count == 0)
+            throw new KvBackupException(KvBackupError.NotFound,
+                $"{newest.Folder.Path} has no keyspace '{target.Keyspace}'");
+        var logs = await LogCatalog.ReadAsync(storage, eligible, cancellationToken).ConfigureAwait(false);
+        logs.WarnOfCorruption(notices);
+        var candidates = at is { } point ? Covering(logs, point, storage) : NewestFirst(eligible, logs);
+        var selector = new RestoreSourceSelector(backups, logs, userKey, notices);
+        var source = await selector.OpenFirstIntactAsync(candidates, at, cancellationToken).ConfigureAwait(false);
+        if (at is null) selector.CheckForLaterWrites(source);
+        selector.WarnOfDoubts(source, now);
+        return source;
+    }
+
+    /// <summary>A full backup with its log precedes the same backup alone.</summary>
+    private static List<Candidate> NewestFirst(List<StoredBackup> backups, LogCatalog logs) =>
+    [
+        .. logs.Windows.Select(window => new Candidate(window.Base, window))
+            .Concat(Enumerable.Reverse(backups).Select(backup => new Candidate(backup, null)))
+            .OrderByDescending(candidate =>
+                Math.Max(candidate.Window?.Until ?? 0, candidate.Backup.Manifest.Started.ToUnixTimeSeconds()))
+            .ThenByDescending(candidate => candidate.Backup.Manifest.Started)
+            .DistinctBy(candidate => candidate.Backup.Folder),
+    ];
+
+    private static List<Candidate> Covering(LogCatalog logs, long point, IBackupStorage storage)
+    {
+        var covering = logs.Windows.FindAll(window => window.From <= point && point <= window.Until);
+        if (covering.Count > 0)
+            return [.. Enumerable.Reverse(covering).Select(found => new Candidate(found.Base, found))];
+        var windows = RecoveryWindow.Merge(logs.Windows)
+            .ConvertAll(window => $"{RecoveryPoints.Format(window.From)} to {RecoveryPoints.Format(window.Until)}");
+        throw new KvBackupException(KvBackupError.NotFound,
+            $"{storage.PathOf("")} does not cover {RecoveryPoints.Format(point)}: " + (windows.Count > 0
+                ? $"it covers {string.Join(", ", windows)}"
+                : "it has no continuous backup. Omit the recovery point (kvctl: --at) to restore the newest backup."));
+    }
+
+    private async Task<RestoreSource> OpenFirstIntactAsync(List<Candidate> candidates, long? at,
+        CancellationToken cancellationToken)
+    {
+        for (var i = 0; ; i++)
+        {
+            var ((folder, _), window) = candidates[i];
+            RestoreSource source;
+            try
+            {
+                source = await OpenFullBackupAsync(folder, cancellationToken).ConfigureAwait(false);
+            }
+            catch (KvBackupException e) when (e.Error == KvBackupError.Corrupt && i + 1 < candidates.Count)
+            {
+                BackupCatalog.WarnOfSkipping(folder, e, _notices);
+                continue;
+            }
+            return window is null ? source
+                : await AddLogAsync(source, window, at, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<RestoreSource> OpenFullBackupAsync(BackupFolder folder, CancellationToken cancellationToken)
+    {
+        var full = await folder.ReadManifestAsync(_userKey, cancellationToken).ConfigureAwait(false);
+        var key = folder.UnwrapKey(full, _userKey);
+        if (await folder.FindCorruptionAsync(full, cancellationToken).ConfigureAwait(false) is { } error) throw error;
+        var manifests = _backups.Finished.Select(backup => backup.Manifest)
+            .Where(other => other.ClusterId == full.ClusterId).Append(full).ToList();
+        var logged = _logs.Logs.Where(log => log.Last?.ClusterId == full.ClusterId).SelectMany(log => log.Last!.Ranges);
+        return new RestoreSource(folder, full, key)
+        {
+            Revision = manifests.SelectMany(other => other.Ranges).Select(range => range.Revision)
+                .Concat(logged.Select(range => range.Through)).Max(),
+            LeaseNumber = manifests.Max(other => other.LeaseNumber),
+        };
+    }
+
+    private async Task<RestoreSource> AddLogAsync(RestoreSource source, RecoveryWindow window, long? at,
+        CancellationToken cancellationToken)
+    {
+        var log = window.Log.WithKey(_userKey);
+        var key = log.Files.UnwrapKey(window.Last, _userKey);
+        // Without a recovery point the whole log is needed, so that a gap is not mistaken for its end.
+        var last = at is null
+            ? (await log.ListSegmentsAsync(cancellationToken).ConfigureAwait(false)).Select(found => found.Number)
+                .Append(window.Last.Number).Max()
+            : (await log.SearchAsync(window.First, window.Last, segment => segment.Until >= at, cancellationToken)
+                .ConfigureAwait(false)).Number;
+        var segments = await log.CheckAsync(window.First, last, cancellationToken).ConfigureAwait(false);
+        return source with { Log = log, LogKey = key, At = at, Segments = segments };
+    }
+
+    /// <summary>Looks for logs whose writes are newer than the source but cannot be applied to it.</summary>
+    private void CheckForLaterWrites(RestoreSource source)
+    {
+        var newest = source.Segments.LastOrDefault()?.Written ?? source.Full.Finished;
+        foreach (var (log, last) in _logs.Logs)
+        {
+            if (log.Name == source.Log?.Name || last?.Written <= newest) continue;
+            if (source.Log is null && log.CorruptSegments.Values.FirstOrDefault() is { } corruption) throw corruption;
+            if (last is not null)
+                _notices.Warn($"{log.Files.Path} continues until {RecoveryPoints.Format(last.Written)}, but its writes "
+                    + "are not restored, because no intact full backup belongs to them");
+        }
+    }
+
+    private void WarnOfDoubts(RestoreSource source, DateTimeOffset now)
+    {
+        var full = source.Full;
+        var otherClusters = _backups.Finished.Select(backup => backup.Manifest.ClusterId).Except([full.ClusterId]);
+        if (string.Join(", ", otherClusters) is { Length: > 0 } others)
+            _notices.Warn($"the location also holds backups of other clusters ({others}). To choose one of them, "
+                + "restore from its folder.");
+        if (_backups.Finished.FindLast(other => other.Manifest.ClusterId == full.ClusterId
+            && other.Manifest.Finished < full.Started && full.IsBehind(other.Manifest)) is { } ahead)
+            _notices.Warn($"the earlier backup {ahead.Folder.Path} has higher revisions than the chosen one. The "
+                + "cluster was rebuilt in between, or a clock was wrong.");
+        if (full.Started > now + ClockSkewMax)
+            _notices.Warn($"{source.Folder.Path} is dated in the future, so it may not be the newest backup");
+    }
+
+    private sealed record Candidate(StoredBackup Backup, RecoveryWindow? Window);
+}

@@ -1,0 +1,84 @@
+using System.Security.Cryptography;
+using System.Threading.Channels;
+using KvStore.Backup;
+using KvStore.Server.Tests.EndToEnd;
+
+namespace KvStore.Cli.Tests;
+
+/// <summary>The public API of KvStore.Backup, as an application with an embedded node uses it.</summary>
+public sealed class BackupLibraryTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
+{
+    private readonly string _home = Directory.CreateTempSubdirectory("kvstore-library-").FullName;
+
+    private string Backups => Path.Combine(_home, "backups");
+
+    public void Dispose() => Directory.Delete(_home, recursive: true);
+
+    [Fact]
+    public async Task A_range_of_several_files_is_backed_up_listed_verified_pruned_and_restored()
+    {
+        await using var client = await node.ConnectAsync();
+        using var store = new KvBackupStore(Backups, new() { EncryptionKey = RandomNumberGenerator.GetBytes(32) });
+        var first = await store.CreateBackupAsync(client);
+        var values = Enumerable.Range(0, 20).Select(_ => RandomNumberGenerator.GetBytes(1_000_000)).ToList();
+        for (var i = 0; i < values.Count; i++) await client.PutAsync($"blob/{i:00}", values[i]);
+        await client.PutAsync("text", "\"é\u2028😀\0\n");
+        var second = await store.CreateBackupAsync(client, new() { Parallelism = 4 });
+
+        Assert.Equal([first.Name, second.Name], (await store.ListBackupsAsync()).Select(backup => backup.Name));
+        Assert.Equal(second.Path, (await store.VerifyAsync()).Path);
+        Assert.Equal([first.Name], await store.PruneAsync(new() { KeepCount = 1 }));
+        var result = await store.RestoreAsync(client, new() { Prefix = new("") { TargetKeyspace = "etcd" } });
+        Assert.Equal(second.Name, result.Backup.Name);
+        var restored = client.Keyspace("etcd");
+        for (var i = 0; i < values.Count; i++)
+            Assert.True((await restored.GetAsync($"blob/{i:00}"))!.Value.Value.Span.SequenceEqual(values[i]));
+        Assert.Equal("\"é\u2028😀\0\n", (await restored.GetAsync("text"))!.Value.ValueText);
+    }
+
+    [Fact]
+    public async Task A_continuous_backup_recovers_when_its_directory_is_moved()
+    {
+        await using var client = await node.ConnectAsync();
+        await client.Keyspace("system").PutAsync("moved/1", "1");
+        using var store = new KvBackupStore(Backups);
+        using var stop = new CancellationTokenSource(Patiently.Limit);
+        var restorable = Channel.CreateUnbounded<DateTimeOffset>();
+        var run = store.RunContinuousBackupAsync(client, new()
+        {
+            Interval = TimeSpan.FromSeconds(0.1), FullBackup = new() { Keyspaces = ["system"] },
+            OnRestorable = from => restorable.Writer.TryWrite(from),
+        }, stop.Token);
+        await restorable.Reader.ReadAsync(stop.Token);
+        Directory.Move(Backups, Path.Combine(_home, "gone"));
+        var from = await restorable.Reader.ReadAsync(stop.Token);
+
+        var locked = await Assert.ThrowsAsync<KvBackupException>(() => store.RunContinuousBackupAsync(client));
+        Assert.Contains(Path.Combine(Backups, "log"), locked.Message, StringComparison.Ordinal);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => run);
+        Assert.Equal(from, Assert.Single(await store.ListRecoveryWindowsAsync()).From);
+        var result = await store.RestoreAsync(client,
+            new() { RecoveryPoint = from, Prefix = new("moved/") { Keyspace = "system", TargetPrefix = "back/" } });
+        Assert.Equal((1, from), (result.Keys, result.RecoveryPoint));
+        await store.StopContinuousBackupAsync(client);
+    }
+
+    [Fact]
+    public async Task A_full_backup_fails_if_its_files_disappear_while_it_runs()
+    {
+        await using var client = await node.ConnectAsync();
+        await client.PutAsync("a", "1");
+        using var store = new KvBackupStore(Backups);
+        var options = new KvBackupOptions { Parallelism = 1, Progress = new FileDeleter(Backups) };
+        var error = await Assert.ThrowsAsync<KvBackupException>(() => store.CreateBackupAsync(client, options));
+        Assert.Contains("was moved or deleted", error.Message, StringComparison.Ordinal);
+        Assert.Equal((await store.CreateBackupAsync(client)).Path, (await store.VerifyAsync()).Path);
+    }
+
+    private sealed class FileDeleter(string location) : IProgress<KvBackupProgress>
+    {
+        public void Report(KvBackupProgress value) =>
+            Array.ForEach(Directory.GetFiles(location, "*.zst", SearchOption.AllDirectories), File.Delete);
+    }
+}

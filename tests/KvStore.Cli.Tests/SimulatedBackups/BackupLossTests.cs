@@ -1,0 +1,128 @@
+using KvStore.Backup;
+using KvStore.Backup.Continuous;
+using KvStore.Node.Backups;
+using KvStore.Simulation.World;
+using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
+
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+/// <summary>Backups whose files disappear or are corrupt, and locations that several clusters write to.</summary>
+public sealed class BackupLossTests
+{
+    [Theory]
+    [InlineData("", 1)]
+    [InlineData("manifest.json", 1)]
+    [InlineData("/000001.jsonl.zst", 62)]
+    [InlineData("0000000003.jsonl.zst", 62)]
+    public void A_continuous_backup_notices_lost_files_and_starts_over(string lost, int noticedWithinSeconds)
+    {
+        using var scene = new BackupScene(1);
+        Done(scene.Cluster.PutAsync("default", "a", "1", null, default));
+        scene.Save(5);
+        var names = scene.Storage.Files.Keys.Where(name => name.EndsWith(lost, StringComparison.Ordinal)).ToList();
+        foreach (var name in names) scene.Storage.Files.Remove(name);
+        scene.Pass(noticedWithinSeconds - 1);
+        scene.Save(1);
+        Assert.Contains("the newest writes cannot be restored", Assert.Single(scene.Told), StringComparison.Ordinal);
+        Assert.All(Holds(scene), hold => Assert.Equal(0UL, hold.SavedSecond));
+
+        scene.Save(4);
+        Assert.All(Holds(scene), hold => Assert.InRange((long)hold.SavedSecond, scene.Second - 3, scene.Second));
+        scene.Check(scene.Covered[^1].Until);
+    }
+
+    [Fact]
+    public void Renaming_the_full_backup_of_a_running_log_loses_nothing()
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(4);
+        var folder = scene.Covered.Single().Base.Folder.Name;
+        foreach (var (name, content) in scene.Storage.Files.Where(file => file.Key.StartsWith(folder + "/",
+            StringComparison.Ordinal)).ToList())
+        {
+            scene.Storage.Files.Remove(name);
+            Done(scene.Storage.CreateAsync("pinned" + name[folder.Length..], content, default));
+        }
+        scene.Save(2);
+        Assert.Empty(scene.Told);
+        Assert.Equal("pinned", scene.Covered.Single().Base.Folder.Name);
+    }
+
+    [Theory]
+    [InlineData("manifest.json", "skipping backup")]
+    [InlineData("0000000004.json", "a new log begins after a gap")]
+    public void A_continuous_backup_starts_despite_a_corrupt_manifest(string file, string warning)
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(4);
+        scene.EndKvctl();
+        scene.Storage.Files[scene.Storage.Files.Keys.Single(name => Path.GetFileName(name) == file)] = [];
+        scene.Save(4);
+        Assert.Contains(warning, Assert.Single(scene.Told), StringComparison.Ordinal);
+        scene.Check(scene.Covered[^1].Until);
+    }
+
+    [Fact]
+    public void A_recovery_point_survives_pruning_and_the_corruption_of_the_newest_full_backup()
+    {
+        using var scene = new BackupScene(1);
+        scene.Options = scene.Options with { FullBackupInterval = TimeSpan.FromSeconds(4) };
+        scene.Save(8);
+        var newest = scene.Storage.Files.Keys.Last(name => Path.GetFileName(name) == "000001.jsonl.zst");
+        scene.Storage.Files[newest][^1] ^= 1;
+        Assert.Empty(scene.Prune(new KvPruneOptions(), scene.GetUtcNow()));
+        scene.Check(scene.Covered.Single().Until);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_rebuilt_empty_cluster_cannot_use_the_old_location(bool hasSameId)
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(4);
+        scene.EndKvctl();
+        var files = scene.Storage.Files.Keys.ToList();
+        using var world = hasSameId ? VirtualCluster.Started(1, 1, options => options) : scene.NewCluster();
+        var rebuilt = new SimulatedCluster(world, scene.Life);
+        var run = new ContinuousBackup(rebuilt, scene.Storage, null, scene.Options, scene, scene.Notices);
+        foreach (var attempt in (Task[])[run.StepAsync(default), scene.CreateAsync(rebuilt)])
+            Assert.Contains(hasSameId ? "another cluster with the same id" : "another cluster (",
+                Assert.Throws<KvBackupException>(() => Done(attempt)).Message, StringComparison.Ordinal);
+        Done(run.DisposeAsync().AsTask());
+        Assert.Equal(files, scene.Storage.Files.Keys);
+    }
+
+    [Fact]
+    public void Backups_of_another_cluster_replace_none_and_make_a_restore_warn()
+    {
+        using var scene = new BackupScene(1);
+        Done(scene.CreateAsync(scene.Cluster));
+        scene.Pass(1);
+        using var otherWorld = scene.NewCluster();
+        var other = new SimulatedCluster(otherWorld, scene.Life);
+        Done(other.PutAsync("default", "key", "1", null, default));
+        Done(scene.CreateAsync(other));
+        Assert.Contains("belongs to another cluster", Assert.Single(scene.Told), StringComparison.Ordinal);
+        Assert.Empty(scene.Prune(new KvPruneOptions(), scene.GetUtcNow()));
+        scene.Source(null);
+        Assert.Contains("backups of other clusters", scene.Told[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Restoring_a_partial_backup_into_a_cluster_warns()
+    {
+        using var scene = new BackupScene(1);
+        scene.Options = scene.Options with { FullBackup = new() { Keyspaces = ["default"] } };
+        scene.Save(3);
+        scene.Check(scene.Covered.Single().Until);
+        Assert.Contains("the backup is partial", Assert.Single(scene.Told), StringComparison.Ordinal);
+    }
+
+    private static List<HoldStatus> Holds(BackupScene scene)
+    {
+        var holds = scene.World.Nodes[0].Node.Status().Replicas.SelectMany(replica => replica.Holds).ToList();
+        Assert.Equal(scene.Cluster.Ranges.Count, holds.Count);
+        return holds;
+    }
+}
