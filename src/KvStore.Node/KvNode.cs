@@ -1,6 +1,8 @@
 using KvStore.Node.Calls;
+using KvStore.Node.Consensus;
 using KvStore.Node.Leases;
 using KvStore.Node.Locks;
+using KvStore.Node.Membership;
 using KvStore.Node.Peer;
 using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
@@ -30,27 +32,28 @@ public sealed class KvNode : IDisposable
     private readonly DataDirectory _directory;
     private readonly Wal _wal;
     private readonly NodeFailure _failure;
-    private readonly ReplicaSet _replicas;
+    private readonly NodeRuntime _runtime;
+    private readonly ReplicaRegistry _replicas;
     private readonly ReadPath _reads;
     private readonly LeaseReads _leases;
     private readonly WatchPath _watches;
     private readonly WritePath _writes;
-    private volatile string? _placeAnswer;
     private int _stopping;
     private int _closed;
 
     private KvNode(NodeOptions options, NodeServices services, DataDirectory directory, Wal wal, NodeFailure failure,
-        ReplicaSet replicas, PeerIdentities peers)
+        NodeRuntime runtime, PeerIdentities peers)
     {
-        (_options, _services, _directory, _wal, _failure, _replicas, Peers) = (options, services, directory, wal,
-            failure, replicas, peers);
-        _reads = new ReadPath(replicas, services.Time);
+        (_options, _services, _directory, _wal, _failure, Peers) = (options, services, directory, wal, failure, peers);
+        (_runtime, _replicas) = (runtime, runtime.Registry);
+        _reads = new ReadPath(_replicas, runtime.LeaseTrust, services.Time);
         _leases = new LeaseReads(_reads, services.Time);
-        _watches = new WatchPath(replicas, _reads);
-        _writes = new WritePath(options, replicas, failure, services.Time, () => Volatile.Read(ref _stopping) != 0);
-        Locks = new NodeLocks(replicas, _reads);
-        Users = new KnownUsers(replicas, _reads, services.Time);
-        failure.Reported += _ => replicas.WakeAll();
+        _watches = new WatchPath(_replicas, runtime.Watches, _reads);
+        _writes = new WritePath(options, _replicas, runtime.WalWriter, runtime.Calls, runtime.LeaseAdmissions, failure,
+            services.Time, () => Volatile.Read(ref _stopping) != 0);
+        Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, _reads);
+        Users = new KnownUsers(_replicas, _reads, services.Time);
+        failure.Reported += _ => runtime.WakeAll();
     }
 
     /// <summary>
@@ -105,11 +108,11 @@ public sealed class KvNode : IDisposable
             var recovered = Recovery.Recover(directory, wal, services, options, logger);
             options = FirstStart.Reconcile(options, directory.Identity, recovered, logger);
             var failure = new NodeFailure(logger);
-            var replicas = new ReplicaSet(options, services, directory, peers, wal, failure, random, logger);
-            foreach (var replica in recovered) replicas.AddRecovered(replica);
+            var runtime = new NodeRuntime(options, services, directory, peers, wal, failure, random, logger);
+            foreach (var replica in recovered) runtime.Factory.AddRecovered(replica);
             NodeLog.Opened(logger, options.Id, options.DataDirectory,
                 Convert.ToHexStringLower(directory.Identity.ClusterId.Span), recovered.Count);
-            return new KvNode(options, services, directory, wal, failure, replicas, peers);
+            return new KvNode(options, services, directory, wal, failure, runtime, peers);
         }
         catch (IOException damage)
         {
@@ -123,11 +126,7 @@ public sealed class KvNode : IDisposable
         }
     }
 
-    public void Start()
-    {
-        _services.Transport.Receive(new Receiver(_replicas));
-        _replicas.Start();
-    }
+    public void Start() => _runtime.Start();
 
     public NodeId Id => _options.Id;
     public ReadOnlyMemory<byte> ClusterId => Identity.ClusterId;
@@ -161,30 +160,13 @@ public sealed class KvNode : IDisposable
     /// </summary>
     public string? NotReadyReason => Failure is { } failure ? $"the node has stopped: {failure.Message}"
         : Volatile.Read(ref _stopping) != 0 ? "the node is stopping"
-        : HasLeft ? "this node was removed from the cluster"
-        : _replicas.AwaitedPlace is { } awaited ? _placeAnswer ?? awaited
+        : Membership.NotReadyReason is { } notAMember ? notAMember
         : Readiness.Reason(_options.Id, _replicas.View) is not { } reason ? null
-        : _replicas.WalWriter.HasRoomForOthers ? reason
+        : _runtime.WalWriter.HasRoomForOthers ? reason
         : $"{reason}; this node's disk is nearly full, and what it has missed needs room";
 
-    /// <summary>
-    /// The node was removed from its cluster: the replica of the meta group, which goes last, has gone. What it knows
-    /// of the others is old.
-    /// </summary>
-    public bool HasLeft => _replicas.HasLeft;
-
-    /// <summary>
-    /// The node votes for nothing and holds nothing: it is a founder that not all others know yet, or one that has lost
-    /// its disk, or comes in the place of one that has. Whoever runs it asks the cluster for a place.
-    /// </summary>
-    public bool AwaitsPlace => _replicas.AwaitedPlace is not null;
-
-    /// <summary>The cluster has given this node the place of a lost one.</summary>
-    /// <param name="joinedAfter">Replicas up to this one were lost.</param>
-    public void TakePlace(ReplicaId joinedAfter) => _replicas.TakePlace(joinedAfter);
-
-    /// <summary>What the cluster says to a node that awaits its place: why there is none yet.</summary>
-    public void TellOfPlace(string answer) => _placeAnswer = answer;
+    /// <summary>Whether the node is joining, a member, or removed.</summary>
+    public NodeMembership Membership => _runtime.Membership;
 
     /// <summary>Locks and elections.</summary>
     public NodeLocks Locks { get; }
@@ -293,7 +275,7 @@ public sealed class KvNode : IDisposable
             completed(LogIndex.None, default, _failure.AsError() with { OutcomeUnknown = false });
         else if (Volatile.Read(ref _stopping) != 0)
             completed(LogIndex.None, default, new NodeError(NodeErrorCode.Unavailable, "the node is stopping"));
-        else _replicas.Calls.Call(group, command, deadline, retry, completed);
+        else _runtime.Calls.Call(group, command, deadline, retry, completed);
     }
 
     /// <summary>
@@ -391,12 +373,12 @@ public sealed class KvNode : IDisposable
     /// <summary>
     /// It has found that its clock or another node's runs outside the bound, and asks a quorum for every read.
     /// </summary>
-    internal bool HasSeenWrongClock => _options.LeaseReads && !_replicas.LeaseTrust.Holds;
+    internal bool HasSeenWrongClock => _options.LeaseReads && !_runtime.LeaseTrust.Holds;
 
     internal long BackupHistoryBytesMax => _options.BackupHistoryBytesMax;
 
     /// <summary>Watches that are open on this node.</summary>
-    public long Watches => _replicas.Watches.Count;
+    public long Watches => _runtime.Watches.Count;
 
     private void RefuseWatch()
     {
@@ -418,7 +400,8 @@ public sealed class KvNode : IDisposable
     public bool TransferLeadership(GroupId group, NodeId target)
     {
         if (_replicas.View.Find(group) is not { } replica || !replica.View.IsLeader || target == Id) return false;
-        if (!replica.View.Configuration.Voters.Any(voter => _replicas.NodeOf(group, voter) == target)) return false;
+        if (!replica.View.Configuration.Voters.Any(voter => _replicas.Addresses.NodeOf(group, voter) == target))
+            return false;
         replica.Loop.Post(LoopInput.Transfer(replica, target));
         return true;
     }
@@ -452,9 +435,9 @@ public sealed class KvNode : IDisposable
     {
         if (Interlocked.Exchange(ref _stopping, 1) == 0 && Failure is null)
         {
-            _replicas.Watches.EndAll(Stopping);
-            var drain = new Drain(_replicas.Loops.Count, _services.Time.Now + deadline);
-            foreach (var loop in _replicas.Loops) loop.Post(LoopInput.BeginDrain(drain));
+            _runtime.Watches.EndAll(Stopping);
+            var drain = new Drain(_runtime.Workers.Loops.Count, _services.Time.Now + deadline);
+            foreach (var loop in _runtime.Workers.Loops) loop.Post(LoopInput.BeginDrain(drain));
             await drain.Completion;
         }
         Close(Ending.Orderly);
@@ -479,15 +462,9 @@ public sealed class KvNode : IDisposable
         }
         finally
         {
-            _replicas.DisposeStores();
+            _runtime.DisposeStores();
             _wal.Dispose();
             _directory.Dispose();
         }
-    }
-
-    private sealed class Receiver(ReplicaSet replicas) : IFrameReceiver
-    {
-        public void Received(NodeId from, PeerFrame frame) => replicas.Received(from, frame);
-        public void Unreachable(NodeId node) => replicas.Unreachable(node);
     }
 }

@@ -1,5 +1,6 @@
 using KvStore.Node.Backups;
 using KvStore.Node.Measures;
+using KvStore.Node.Membership;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 

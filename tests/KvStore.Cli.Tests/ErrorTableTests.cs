@@ -3,7 +3,7 @@ using KvStore.Client;
 using KvStore.Client.Internal;
 using KvStore.Node;
 using KvStore.Protocol.V1;
-using KvStore.Server.Services;
+using KvStore.Server.Requests;
 using KvStore.Server.Tests;
 
 namespace KvStore.Cli.Tests;

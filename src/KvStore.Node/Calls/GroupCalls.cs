@@ -1,3 +1,4 @@
+using KvStore.Node.Consensus;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;

@@ -1,4 +1,5 @@
 using KvStore.Node.Calls;
+using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;

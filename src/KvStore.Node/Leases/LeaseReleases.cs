@@ -9,7 +9,7 @@ namespace KvStore.Node.Leases;
 
 /// <summary>Groups that hold keys of leases that have ended here delete them; then the leases are forgotten.</summary>
 internal sealed class LeaseReleases(GroupReplica replica, GroupCalls calls)
-    : Errands<LeaseRelease, GroupId>(replica, calls)
+    : CrossGroupTasks<LeaseRelease, GroupId>(replica, calls)
 {
     protected override GroupId KeyOf(LeaseRelease errand) => errand.User;
     protected override GroupId GroupOf(LeaseRelease errand) => errand.User;

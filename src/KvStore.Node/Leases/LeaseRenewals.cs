@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using KvStore.Node.Replicas;
+using KvStore.Node.Consensus;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;

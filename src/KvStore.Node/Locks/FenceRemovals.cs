@@ -12,7 +12,7 @@ namespace KvStore.Node.Locks;
 /// can be given out.
 /// </summary>
 internal sealed class FenceRemovals(GroupReplica replica, GroupCalls calls)
-    : Errands<PendingRemoval, PendingRemoval>(replica, calls)
+    : CrossGroupTasks<PendingRemoval, PendingRemoval>(replica, calls)
 {
     protected override PendingRemoval KeyOf(PendingRemoval errand) => errand;
     protected override GroupId GroupOf(PendingRemoval errand) => errand.Group;

@@ -17,10 +17,13 @@ namespace KvStore.Node.Locks;
 /// </summary>
 public sealed class NodeLocks
 {
-    private readonly ReplicaSet _replicas;
+    private readonly ReplicaRegistry _replicas;
+    private readonly GroupCalls _calls;
+    private readonly LockWaits _waits;
     private readonly ReadPath _reads;
 
-    internal NodeLocks(ReplicaSet replicas, ReadPath reads) => (_replicas, _reads) = (replicas, reads);
+    internal NodeLocks(ReplicaRegistry replicas, GroupCalls calls, LockWaits waits, ReadPath reads) =>
+        (_replicas, _calls, _waits, _reads) = (replicas, calls, waits, reads);
 
     /// <summary>The group that decides on the lock; null before there is a cluster map.</summary>
     public GroupId? HomeOf(string name) => _replicas.View.Map?.Resolve(KeyspaceId.System, LockKeys.KeyOf(name))?.Group;
@@ -44,8 +47,8 @@ public sealed class NodeLocks
             completed(default, error);
             return null;
         }
-        var wait = _replicas.LockWaits.Add(home, acquisition.Lock, acquisition.Lease.Value, completed);
-        _replicas.Calls.Call(home, CommandFor(acquisition), deadline, CallRetry.UntilAnswered,
+        var wait = _waits.Add(home, acquisition.Lock, acquisition.Lease.Value, completed);
+        _calls.Call(home, CommandFor(acquisition), deadline, CallRetry.UntilAnswered,
             (index, result, failure) =>
         {
             failure ??= LockErrors.Of(result, acquisition.Lock);
@@ -114,7 +117,7 @@ public sealed class NodeLocks
     {
         ArgumentNullException.ThrowIfNull(changed);
         return RefuseHere(name, out var home) is { } error
-            ? throw new NodeException(error) : _replicas.LockWaits.Watch(home, name, changed);
+            ? throw new NodeException(error) : _waits.Watch(home, name, changed);
     }
 
     /// <summary>Whether this node's replica of the lock's home knows a leader, so that it hears of changes.</summary>
@@ -129,7 +132,7 @@ public sealed class NodeLocks
     {
         if (Refuse(name, out var home) is { } error) completed(default, error);
         else
-            _replicas.Calls.Call(home, command, deadline, retry,
+            _calls.Call(home, command, deadline, retry,
                 (_, result, failure) => completed(result, failure ?? LockErrors.Of(result, name)));
     }
 

@@ -1,3 +1,5 @@
+using KvStore.Node.Consensus;
+using KvStore.Node.Membership;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 

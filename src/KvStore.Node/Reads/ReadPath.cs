@@ -1,3 +1,5 @@
+using KvStore.Node.Apply;
+using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
@@ -13,7 +15,7 @@ namespace KvStore.Node.Reads;
 /// that was committed when the read arrived is applied in the state that it sees. Everything else waits for a ReadIndex
 /// round of the replica's loop.
 /// </summary>
-internal sealed class ReadPath(ReplicaSet replicas, ITimeSource time)
+internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, ITimeSource time)
 {
     /// <summary>
     /// The one order in which applied state is read: wait until it may be served, read it, and ask whether the lease
@@ -57,7 +59,7 @@ internal sealed class ReadPath(ReplicaSet replicas, ITimeSource time)
         waitFor = LogIndex.None;
         if (consistency == ReadConsistency.Stale) return true;
         if (consistency is ReadConsistency.Quorum or ReadConsistency.Follower) return false;
-        var until = replicas.LeaseTrust.Holds ? replica.LeaseUntil : default;
+        var until = leaseTrust.Holds ? replica.LeaseUntil : default;
         // After the lease: whatever was committed while it held is at or below this.
         var commit = replica.Commit;
         var now = time.Now;

@@ -1,4 +1,7 @@
+using KvStore.Node.Apply;
+using KvStore.Node.Consensus;
 using KvStore.Node.Measures;
+using KvStore.Node.Membership;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.StateMachine;

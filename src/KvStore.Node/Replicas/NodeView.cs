@@ -1,3 +1,4 @@
+using KvStore.Node.Apply;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 

@@ -1,4 +1,7 @@
+using KvStore.Node.Apply;
 using KvStore.Node.Checkpoints;
+using KvStore.Node.Consensus;
+using KvStore.Node.Disk;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;

@@ -1,3 +1,5 @@
+using KvStore.Node.Apply;
+using KvStore.Node.Consensus;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;

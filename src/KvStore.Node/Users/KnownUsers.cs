@@ -1,3 +1,4 @@
+using KvStore.Node.Consensus;
 using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
@@ -10,7 +11,7 @@ namespace KvStore.Node.Users;
 /// The users as this node's replica of the meta group has them, and how old that knowledge is. A node that is never
 /// asked sends nothing for it. Thread-safe.
 /// </summary>
-internal sealed class KnownUsers(ReplicaSet replicas, ReadPath reads, ITimeSource time)
+internal sealed class KnownUsers(ReplicaRegistry replicas, ReadPath reads, ITimeSource time)
 {
     /// <summary>A second short of the 5 s in which withdrawn rights end: running calls are checked in turns.</summary>
     public static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(4);

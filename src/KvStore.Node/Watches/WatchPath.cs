@@ -10,7 +10,7 @@ namespace KvStore.Node.Watches;
 /// taken first, so that "from now" means after the call, and a revision that some node has answered is never said to be
 /// in the future.
 /// </summary>
-internal sealed class WatchPath(ReplicaSet replicas, ReadPath reads)
+internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath reads)
 {
     /// <exception cref="NodeException">Why the watch cannot begin here.</exception>
     public async ValueTask<Watch> OpenAsync(WatchQuery query, IWatchSink sink, CancellationToken cancellationToken)
@@ -36,7 +36,7 @@ internal sealed class WatchPath(ReplicaSet replicas, ReadPath reads)
                 + "itself");
         var replica = replicas.View.Find(known.Group) ?? throw new NodeException(
             new NodeError(NodeErrorCode.Unavailable, $"the replica of group {known.Group} has just left this node"));
-        return replicas.Watches.Open(query, sink, replica, owned);
+        return hub.Open(query, sink, replica, owned);
     }
 
     /// <summary>Asks for a bookmark that covers all that was acknowledged before the call.</summary>
@@ -44,7 +44,7 @@ internal sealed class WatchPath(ReplicaSet replicas, ReadPath reads)
     public async ValueTask RequestProgressAsync(Watch watch, CancellationToken cancellationToken)
     {
         var owned = await OwnedAsync(watch.Query.Route, cancellationToken);
-        replicas.Watches.WantProgress(watch, owned.Store.Revision);
+        hub.WantProgress(watch, owned.Store.Revision);
     }
 
     private ValueTask<OwnedRange> OwnedAsync(RangeRoute route, CancellationToken cancellationToken) =>

@@ -1,3 +1,8 @@
+using KvStore.Node.Apply;
+using KvStore.Node.Calls;
+using KvStore.Node.Consensus;
+using KvStore.Node.Disk;
+using KvStore.Node.Leases;
 using KvStore.Node.Locks;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
@@ -28,16 +33,16 @@ namespace KvStore.Node.Writes;
 /// <item><see cref="WriteBatch.Applied"/>: the caller has the results.</item>
 /// </list>
 /// </summary>
-internal sealed class WritePath(NodeOptions options, ReplicaSet replicas, NodeFailure failure, ITimeSource time,
-    Func<bool> isStopping)
+internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, WalWriter wal, GroupCalls calls,
+    LeaseAdmissions leaseAdmissions, NodeFailure failure, ITimeSource time, Func<bool> isStopping)
 {
-    private readonly FenceRegistrations _fences = new(() => replicas.View, replicas.Calls, time);
+    private readonly FenceRegistrations _fences = new(() => replicas.View, calls, time);
 
     public void Propose(WriteBatch batch)
     {
         Invariant.That(batch.Commands.Count > 0, "only validated commands are proposed");
         if (batch.Commands.Fences is { } fences) RegisterFences(batch, fences, registered: 0);
-        else TakePlace(batch);
+        else Enqueue(batch);
     }
 
     /// <summary>Sees to it, once for each fence, that the group will be able to decide on them.</summary>
@@ -48,7 +53,7 @@ internal sealed class WritePath(NodeOptions options, ReplicaSet replicas, NodeFa
         if (replica is null || !replica.View.IsLeader || registered == fences.Count
             || _fences.FindUnknown(replica, fences) is not { } fence)
         {
-            TakePlace(batch);
+            Enqueue(batch);
             return;
         }
         _fences.Register(replica, fence, error =>
@@ -58,7 +63,7 @@ internal sealed class WritePath(NodeOptions options, ReplicaSet replicas, NodeFa
         });
     }
 
-    private void TakePlace(WriteBatch batch)
+    private void Enqueue(WriteBatch batch)
     {
         if (Refuse(batch, out var replica) is { } error) batch.Failed(error);
         else if (batch.Commands.Leases is { } leases && Unknown(leases, replica!) is { Count: > 0 } unknown)
@@ -70,7 +75,7 @@ internal sealed class WritePath(NodeOptions options, ReplicaSet replicas, NodeFa
         [.. leases.Where(lease => replica.Machine is not { } machine || !machine.Leases.Knows(lease))];
 
     private void AdmitLeases(WriteBatch batch, GroupReplica replica, List<LeaseId> unknown) =>
-        replicas.LeaseAdmissions.Admit(replica.Group, unknown, batch.Deadline, error =>
+        leaseAdmissions.Admit(replica.Group, unknown, batch.Deadline, error =>
     {
         if (error is null)
         {
@@ -128,6 +133,6 @@ internal sealed class WritePath(NodeOptions options, ReplicaSet replicas, NodeFa
             };
         if (replica.StoppedReason is not null) return replica.StoppedError();
         if (!replica.View.IsLeader) return replica.NotLeaderError();
-        return replicas.WalWriter.HasRoom ? null : FullDisk.Error(options.Id);
+        return wal.HasRoom ? null : FullDisk.Error(options.Id);
     }
 }

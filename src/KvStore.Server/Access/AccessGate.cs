@@ -35,7 +35,8 @@ internal sealed class AccessGate(KnownUsers users, TlsMode tls, FairShares? shar
     private bool IsGuarding => tls == TlsMode.Required || !users.Last.IsEmpty;
 
     /// <summary>Null: go on. It refuses only by the newest users, so that a right counts as soon as given.</summary>
-    public async ValueTask<NodeError?> DecideAsync(Caller caller, Demand demand, CancellationToken cancellationToken)
+    public async ValueTask<NodeError?> DecideAsync(Caller caller, AccessRequest demand,
+        CancellationToken cancellationToken)
     {
         var refusal = Check(caller, demand);
         if (refusal is not null)
@@ -47,13 +48,13 @@ internal sealed class AccessGate(KnownUsers users, TlsMode tls, FairShares? shar
     }
 
     /// <summary>Why it would be refused by what this node knows, or null. Leaves no trace.</summary>
-    public NodeError? Check(Caller caller, Demand demand)
+    public NodeError? Check(Caller caller, AccessRequest demand)
     {
         if (!IsGuarding) return null;
         var known = users.Recent()
             ?? (caller.Kind == CallerKind.Node || demand.WhenCutOff == WhenCutOff.ByLastUsers ? users.Last : null);
         if (known is null) return demand.WhenCutOff == WhenCutOff.OwnersOnly ? OwnersOnly : CutOff;
-        if (!known.IsEmpty) return Verdicts.Refusal(known, caller, demand);
+        if (!known.IsEmpty) return Authorizer.Refusal(known, caller, demand);
         if (caller.Kind is CallerKind.Certificate or CallerKind.Node || demand.Scope == Scope.Anybody) return null;
         if (users.Recent() is null) return CutOff;
         // While a cluster changes over to TLS, other nodes still let in callers without it.
@@ -61,7 +62,7 @@ internal sealed class AccessGate(KnownUsers users, TlsMode tls, FairShares? shar
     }
 
     /// <summary>Every decision ends here, once. Returns what the caller is told; null: go on.</summary>
-    public NodeError? Conclude(Caller caller, Demand demand, NodeError? refusal)
+    public NodeError? Conclude(Caller caller, AccessRequest demand, NodeError? refusal)
     {
         refusal ??= shares?.Admit(caller, demand);
         audit?.Note(caller, demand, refusal);

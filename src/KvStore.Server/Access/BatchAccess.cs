@@ -3,7 +3,7 @@ using System.Text;
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Protocol.V1;
-using KvStore.Server.Services;
+using KvStore.Server.Routes;
 using KvStore.Server.Session;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Users;
@@ -20,7 +20,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
     private const int SiftedMax = 1 << 17;
 
     /// <summary>Of what was checked last.</summary>
-    private readonly Demand _demand = new(RawMessages.Session.FullName, Scope.Keys);
+    private readonly AccessRequest _demand = new(RawMessages.Session.FullName, Scope.Keys);
     /// <summary>The users were read anew after the request at hand had come.</summary>
     private bool _refreshed;
 

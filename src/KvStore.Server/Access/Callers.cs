@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography.X509Certificates;
 using KvStore.Protocol.Tls;
 using KvStore.Server.Accounts;
-using KvStore.Server.Services;
+using KvStore.Server.Routes;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Access;

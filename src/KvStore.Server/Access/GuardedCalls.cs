@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Server.Grpc;
-using KvStore.Server.Services;
+using KvStore.Server.Requests;
 
 namespace KvStore.Server.Access;
 
@@ -18,12 +18,13 @@ internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDema
 
     /// <param name="request">Null: they come as a stream.</param>
     /// <exception cref="RpcException">It is refused.</exception>
-    private async ValueTask<Demand> AdmitAsync(IMethod method, Rule rule, object? request, ServerCallContext context)
+    private async ValueTask<AccessRequest> AdmitAsync(IMethod method, Rule rule, object? request,
+        ServerCallContext context)
     {
         var http = context.GetHttpContext();
         var caller = await callers.IdentifyAsync(http).ConfigureAwait(false);
         http.Features.Set(caller);
-        var demand = new Demand(method.FullName, rule.Scope)
+        var demand = new AccessRequest(method.FullName, rule.Scope)
         {
             WhenCutOff = rule.WhenCutOff, Bytes = (request as IMessage)?.CalculateSize() ?? 0,
         };

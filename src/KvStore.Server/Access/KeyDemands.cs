@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using KvStore.Protocol.V1;
-using KvStore.Server.Services;
+using KvStore.Server.Keys;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Sessions;
 using KvStore.StateMachine.Users;
@@ -11,7 +11,7 @@ namespace KvStore.Server.Access;
 /// What operations in one keyspace read and write, whichever way they came. What an answer tells of stored values, or
 /// of how many there are, is read.
 /// </summary>
-internal readonly struct KeyDemands(Demand demand, string keyspace)
+internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
 {
     public const string LockOperation = "lock";
     private const string LockKeyspace = "system";
@@ -54,10 +54,10 @@ internal readonly struct KeyDemands(Demand demand, string keyspace)
     }
 
     /// <summary>A lock stands for its key. A fence writes it: the next grant waits for the fenced group.</summary>
-    public static void Lock(Demand demand, KeyRights rights, string name) =>
+    public static void Lock(AccessRequest demand, KeyRights rights, string name) =>
         demand.Keys.Add(new KeyDemand(LockOperation, rights, LockKeyspace, LockKeys.KeyOf(name)));
 
-    public static void Session(Demand demand, SessionId session) =>
+    public static void Session(AccessRequest demand, SessionId session) =>
         demand.SessionUser = session.IsNone ? null : session.User;
 
     private void Add(string operation, KeyRights rights, ByteString key, ByteString? end) =>

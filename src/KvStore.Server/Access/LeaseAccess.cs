@@ -2,7 +2,8 @@ using System.Collections.Concurrent;
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol.V1;
-using KvStore.Server.Services;
+using KvStore.Server.Leases;
+using KvStore.Server.Routes;
 using KvStore.StateMachine.Users;
 using LeaseId = KvStore.StateMachine.Leases.LeaseId;
 
@@ -32,7 +33,7 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
 
     public bool MaySee(ServerCallContext context, LeaseKey key) =>
         gate.LastUsers.IsEmpty || !Lacks(context,
-            new Demand(context.Method, Scope.Keys)
+            new AccessRequest(context.Method, Scope.Keys)
             {
                 Keys = { new KeyDemand("get", KeyRights.Read, key.Keyspace, key.Key.Memory) },
             });
@@ -54,7 +55,7 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
                 return LeaseService.NotFound(lease).Error;
             // Who held it before the cluster had users goes on.
             if (user == 0 && use == LeaseUse.Renew) return null;
-            var demand = new Demand(method, Scope.Keys) { LeaseUser = user, Operations = 0 };
+            var demand = new AccessRequest(method, Scope.Keys) { LeaseUser = user, Operations = 0 };
             return await gate.DecideAsync(caller, demand, cancellationToken).ConfigureAwait(false);
         }
         catch (RpcException e)
@@ -64,11 +65,11 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     }
 
     private bool Lacks(ServerCallContext context, Scope scope) =>
-        !gate.LastUsers.IsEmpty && Lacks(context, new Demand(context.Method, scope));
+        !gate.LastUsers.IsEmpty && Lacks(context, new AccessRequest(context.Method, scope));
 
     /// <summary>Of a call that the gate has let in.</summary>
-    private bool Lacks(ServerCallContext context, Demand demand) =>
-        Verdicts.Refusal(gate.LastUsers, Caller.Of(context), demand) is not null;
+    private bool Lacks(ServerCallContext context, AccessRequest demand) =>
+        Authorizer.Refusal(gate.LastUsers, Caller.Of(context), demand) is not null;
 
     /// <summary>Null: there is no such lease.</summary>
     private async Task<uint?> FindUserAsync(ServerCallContext context, LeaseId lease)

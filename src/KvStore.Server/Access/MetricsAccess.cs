@@ -41,7 +41,7 @@ internal sealed class MetricsAccess(AccessGate gate, Callers callers, SignIns si
         {
             return e.Error;
         }
-        var demand = new Demand("/metrics", Scope.Metrics) { WhenCutOff = WhenCutOff.ByLastUsers };
+        var demand = new AccessRequest("/metrics", Scope.Metrics) { WhenCutOff = WhenCutOff.ByLastUsers };
         return await gate.DecideAsync(caller, demand, http.RequestAborted).ConfigureAwait(false);
     }
 

@@ -4,7 +4,7 @@ using KvStore.Node.Time;
 using KvStore.Server.Accounts;
 using KvStore.Server.Audit;
 using KvStore.Server.Configuration;
-using KvStore.Server.Services;
+using KvStore.Server.Routes;
 using KvStore.Server.Shares;
 
 namespace KvStore.Server.Access;

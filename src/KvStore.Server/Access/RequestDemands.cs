@@ -2,7 +2,8 @@ using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.V1.Locking;
 using KvStore.Raft;
-using KvStore.Server.Services;
+using KvStore.Server.Keys;
+using KvStore.Server.Routes;
 using KvStore.StateMachine.Sessions;
 using KvStore.StateMachine.Users;
 
@@ -12,7 +13,7 @@ namespace KvStore.Server.Access;
 internal sealed class RequestDemands(RangeResolver ranges)
 {
     /// <exception cref="NodeException">It cannot be carried out, by anybody.</exception>
-    public void Fill(Demand demand, Caller caller, object request)
+    public void Fill(AccessRequest demand, Caller caller, object request)
     {
         if (demand.Scope == Scope.Keys) FillKeys(demand, request);
         else demand.Subject = Subjects.Of(request);
@@ -24,7 +25,7 @@ internal sealed class RequestDemands(RangeResolver ranges)
         request.HasPassword && caller.Kind == CallerKind.Token && request.Name == caller.Name
             ? Scope.User : Scope.Users;
 
-    private void FillKeys(Demand demand, object request)
+    private void FillKeys(AccessRequest demand, object request)
     {
         switch (request)
         {

@@ -1,6 +1,6 @@
 using KvStore.Node;
 using KvStore.Node.Watches;
-using KvStore.Server.Services;
+using KvStore.Server.Routes;
 
 namespace KvStore.Server.Access;
 
@@ -11,10 +11,10 @@ internal sealed class WatchAccess(AccessGate gate, RunningCalls running, RangeRe
 
     /// <param name="query">As the node will carry it out.</param>
     /// <exception cref="NodeException">It is refused.</exception>
-    public async ValueTask<Demand> AdmitAsync(WatchQuery query, CancellationToken cancellationToken)
+    public async ValueTask<AccessRequest> AdmitAsync(WatchQuery query, CancellationToken cancellationToken)
     {
         var range = ranges.Find(query.Route.Range.Value, query.Route.Epoch);
-        var demand = new Demand(Method, Scope.Keys);
+        var demand = new AccessRequest(Method, Scope.Keys);
         new KeyDemands(demand, ranges.KeyspaceOf(range)).Watch(query.Start, query.End.IsEmpty ? range.End : query.End);
         return await gate.DecideAsync(caller, demand, cancellationToken).ConfigureAwait(false) is { } refusal
             ? throw new NodeException(refusal) : demand;
@@ -24,6 +24,6 @@ internal sealed class WatchAccess(AccessGate gate, RunningCalls running, RangeRe
     public IDisposable Follow(Action check) => running.Follow(check);
 
     /// <summary>Why a watch that was let in has to end, or null.</summary>
-    public NodeError? Withdrawal(Demand demand) =>
+    public NodeError? Withdrawal(AccessRequest demand) =>
         gate.Check(caller, demand) is { } refusal ? gate.Conclude(caller, demand, refusal) : null;
 }

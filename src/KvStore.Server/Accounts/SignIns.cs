@@ -32,7 +32,7 @@ internal sealed class SignIns(AccessGate gate, KnownUsers users, Passwords passw
         if (matches)
             caller = new Caller(CallerKind.Token, name, caller.Address) { Stamp = Tokens.StampOf(user!.Password) };
         // What is no user's name may be a password in the wrong place.
-        var demand = new Demand(Method, Scope.User) { Subject = user?.Name ?? "", Operations = 0 };
+        var demand = new AccessRequest(Method, Scope.User) { Subject = user?.Name ?? "", Operations = 0 };
         var refusal = matches ? null : users.Recent() is null ? Unknown : Wrong;
         return gate.Conclude(caller, demand, refusal) is { } error ? throw new NodeException(error) : caller;
 

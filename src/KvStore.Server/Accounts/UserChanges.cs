@@ -9,7 +9,9 @@ using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
-using KvStore.Server.Services;
+using KvStore.Server.Keys;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -36,7 +38,8 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
             if (id != 0 && users.State.ChangeIds.Contains(id)) return;
             // Else an administrator who was deposed a moment ago could take the right back for good.
             if (!users.IsEmpty
-                && Verdicts.Refusal(users, Caller.Of(context), new Demand(context.Method, scope)) is { } refusal)
+                && Authorizer.Refusal(users, Caller.Of(context), new AccessRequest(context.Method, scope))
+                    is { } refusal)
                 throw new NodeException(refusal);
             var change = edit(new UserEdits(users));
             (change.Revision, change.ChangeId) = (users.State.Revision, id);

@@ -9,10 +9,11 @@ namespace KvStore.Server.Audit;
 
 /// <summary>A decision of the gate as a line of JSON. It never sees a request, so it holds no value.</summary>
 /// <param name="Caller">Who.</param>
-/// <param name="Demand">What.</param>
+/// <param name="Request">The access that the caller requested.</param>
 /// <param name="Keys">Those of the demand that are named.</param>
 /// <param name="Refusal">Null: it was allowed.</param>
-internal readonly record struct AuditLine(Caller Caller, Demand Demand, List<KeyDemand> Keys, NodeError? Refusal)
+internal readonly record struct AuditLine(Caller Caller, AccessRequest Request, List<KeyDemand> Keys,
+    NodeError? Refusal)
 {
     /// <summary>Of each field: no valid key is longer, and the gate sees requests before they are validated.</summary>
     private const int FieldBytesMax = 4096;
@@ -28,8 +29,8 @@ internal readonly record struct AuditLine(Caller Caller, Demand Demand, List<Key
             json.WriteString("user", Caller.Name);
             json.WriteString("by", Proof);
             json.WriteString("from", Caller.Address);
-            json.WriteString("call", Demand.Method);
-            if (Demand.Subject.Length > 0) Write(json, "subject", Encoding.UTF8.GetBytes(Demand.Subject));
+            json.WriteString("call", Request.Method);
+            if (Request.Subject.Length > 0) Write(json, "subject", Encoding.UTF8.GetBytes(Request.Subject));
             if (Keys.Count > 0) WriteKeys(json);
             json.WriteBoolean("allowed", Refusal is null);
             if (Refusal is not null) json.WriteString("reason", Refusal.Message);

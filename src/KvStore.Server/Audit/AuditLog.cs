@@ -67,7 +67,7 @@ internal sealed class AuditLog : IDisposable
     public void Change(KvStoreServerOptions options) => _audited = new AuditedKeys(options.AuditPrefixes);
 
     /// <summary>Being told to come again, later or elsewhere, is no decision and leaves no line.</summary>
-    public void Note(Caller caller, Demand demand, NodeError? refusal)
+    public void Note(Caller caller, AccessRequest demand, NodeError? refusal)
     {
         if (refusal?.Code is NodeErrorCode.PermissionDenied or NodeErrorCode.Unauthenticated
             or NodeErrorCode.TokenExpired)
@@ -81,7 +81,7 @@ internal sealed class AuditLog : IDisposable
         foreach (var file in _files) file.Dispose();
     }
 
-    private void NoteAllowed(Caller caller, Demand demand)
+    private void NoteAllowed(Caller caller, AccessRequest demand)
     {
         if (FileOf(demand) is { } file) Write(file, new AuditLine(caller, demand, demand.Keys, null));
         else if (_audited is { IsEmpty: false } audited && demand.Keys.FindAll(audited.Touches) is [_, ..] keys)
@@ -89,7 +89,7 @@ internal sealed class AuditLog : IDisposable
     }
 
     /// <summary>Of what is always written.</summary>
-    private AuditFile? FileOf(Demand demand) => demand switch
+    private AuditFile? FileOf(AccessRequest demand) => demand switch
     {
         { Scope: Scope.Cluster or Scope.Users } => _administration,
         { Scope: Scope.Backups } => _backups,

@@ -1,5 +1,5 @@
 using System.Net;
-using KvStore.Server.Joining;
+using KvStore.Server.Membership;
 using KvStore.Server.Shares;
 
 namespace KvStore.Server.Configuration;
@@ -30,7 +30,7 @@ public static class KvStoreServerOptionsReader
         if (options.Join.Length > 0)
         {
             options = options with { Founders = [] };
-            if (ClusterEntrance.AddressesOf(options.Join, options.Tls) is null)
+            if (ClusterJoiner.AddressesOf(options.Join, options.Tls) is null)
                 throw reader.Bad(nameof(options.Join), "expected http://host:port, such as http://10.0.0.1:7101");
         }
         if (!reader.Has(nameof(options.NodeId))) options = options with { NodeId = 0 };

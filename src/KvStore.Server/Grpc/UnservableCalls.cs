@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node;
-using KvStore.Server.Services;
+using KvStore.Server.Requests;
 
 namespace KvStore.Server.Grpc;
 

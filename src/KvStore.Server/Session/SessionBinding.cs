@@ -1,7 +1,7 @@
 using Grpc.Core;
 using KvStore.Protocol.V1;
 using KvStore.Server.Grpc;
-using KvStore.Server.Services;
+using KvStore.Server.Keys;
 
 namespace KvStore.Server.Session;
 

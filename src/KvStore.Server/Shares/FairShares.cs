@@ -29,7 +29,7 @@ internal sealed class FairShares(ITimeSource time)
     }
 
     /// <summary>Counts what the caller has the right to do. Null: go on.</summary>
-    public NodeError? Admit(Caller caller, Demand demand)
+    public NodeError? Admit(Caller caller, AccessRequest demand)
     {
         if (demand is not { Scope: Scope.Keys, Operations: > 0 } || AccountOf(caller) is not { } account) return null;
         var operations = Math.Max(demand.Operations, demand.Keys.Count);

@@ -4,7 +4,7 @@ using KvStore.Node.Measures;
 using KvStore.Protocol.V1;
 using KvStore.Server.Grpc;
 using KvStore.Server.Metrics;
-using KvStore.Server.Services;
+using KvStore.Server.Requests;
 
 namespace KvStore.Server.Telemetry;
 

@@ -24,7 +24,7 @@ internal sealed class PeerLink
     private readonly NodeId _node;
     private readonly TcpTransport _transport;
     private readonly ILogger _logger;
-    private readonly Gate _gate = new();
+    private readonly FutexEvent _gate = new();
     private readonly Thread _thread;
     private readonly object _lock = new();
     // Guarded by _lock. Frames that the socket has not taken yet; the first may be sent in part (_sentOfFirst).

@@ -7,7 +7,6 @@ using KvStore.Protocol;
 using KvStore.Raft;
 using KvStore.Server.Hosting;
 using KvStore.Server.Hosting.Turns;
-using KvStore.Server.Services;
 using KvStore.Server.Tls;
 using KvStore.StateMachine.Placement;
 using Microsoft.Extensions.Logging;

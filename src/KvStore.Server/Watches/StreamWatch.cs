@@ -16,7 +16,7 @@ internal sealed class StreamWatch(WatchStream stream, ulong id) : IWatchSink
     public RangeDescriptor? Range { get; set; }
 
     /// <summary>What the gate has let it read; null until then, and while the gate is off.</summary>
-    public Demand? Demand { get; set; }
+    public AccessRequest? AccessRequest { get; set; }
 
     /// <summary>It stands in the stream's queue of those that have something to tell.</summary>
     public bool IsReady { get; set; }

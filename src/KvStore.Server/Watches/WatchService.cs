@@ -2,7 +2,8 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
-using KvStore.Server.Services;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Watches;

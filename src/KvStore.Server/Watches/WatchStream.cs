@@ -4,7 +4,8 @@ using KvStore.Node;
 using KvStore.Node.Watches;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
-using KvStore.Server.Services;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
@@ -114,7 +115,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
             if (access is not null)
             {
                 var demand = await access.AdmitAsync(query, cancellationToken).ConfigureAwait(false);
-                lock (_lock) watch.Demand = demand;
+                lock (_lock) watch.AccessRequest = demand;
                 // The users may have changed since the decision, and this watch been passed over.
                 EndIfWithdrawn(watch);
             }
@@ -176,13 +177,13 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     private void EndWithdrawn()
     {
         StreamWatch[] admitted;
-        lock (_lock) admitted = [.. _watches.Values.Where(watch => watch.Demand is not null)];
+        lock (_lock) admitted = [.. _watches.Values.Where(watch => watch.AccessRequest is not null)];
         foreach (var watch in admitted) EndIfWithdrawn(watch);
     }
 
     private void EndIfWithdrawn(StreamWatch watch)
     {
-        if (access!.Withdrawal(watch.Demand!) is not { } refusal) return;
+        if (access!.Withdrawal(watch.AccessRequest!) is not { } refusal) return;
         Cancel(watch);
         if (Take(watch)) Answer(WatchUpdates.Ended(watch.Id, refusal));
     }

@@ -1,7 +1,8 @@
 using KvStore.Node;
 using KvStore.Node.Watches;
 using KvStore.Protocol.V1;
-using KvStore.Server.Services;
+using KvStore.Server.Keys;
+using KvStore.Server.Requests;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 using WatchEvent = KvStore.Node.Watches.WatchEvent;
 

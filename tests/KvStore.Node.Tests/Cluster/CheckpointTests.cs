@@ -1,3 +1,4 @@
+using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine.Protos.Commands;

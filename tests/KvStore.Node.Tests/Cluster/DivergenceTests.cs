@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using KvStore.Node.Replicas;
+using KvStore.Node.Apply;
 
 namespace KvStore.Node.Tests.Cluster;
 

@@ -87,7 +87,7 @@ public class JoinTests
         wiped.Disk.DeleteDirectory(Directory(wiped));
         wiped.Start();
         cluster.RunFor(TimeSpan.FromSeconds(2));
-        Assert.True(wiped.Node.AwaitsPlace);
+        Assert.True(wiped.Node.Membership.AwaitsAdmission);
         Assert.Empty(wiped.Node.Status().Replicas);
 
         var incarnation = ByteString.CopyFrom(wiped.Node.Identity.Incarnation.Span);

@@ -78,7 +78,7 @@ public class TakeOverTests
         foreach (var node in cluster.Nodes.Skip(1))
         {
             cluster.RunFor(TimeSpan.FromSeconds(5));
-            Assert.True(node.Node.AwaitsPlace);
+            Assert.True(node.Node.Membership.AwaitsAdmission);
             var incarnation = ByteString.CopyFrom(node.Node.Identity.Incarnation.Span);
             MemberTests.Change(cluster,
                 new ChangeClusterMap { ReplaceNode = new() { NodeId = node.Id.Value, Incarnation = incarnation } });

@@ -1,3 +1,4 @@
+using KvStore.Node.Membership;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -76,8 +77,9 @@ public class UnreadableStoreTests
         foreach (var group in cluster.Map.Groups)
             Node.Startup.DurableFile.Write(victim.Disk, $"/data/3/groups/{group.Id}", "CURRENT", "damage"u8.ToArray());
         victim.Start();
-        cluster.RunUntil(() => victim.Node.HasLeft || victim.Node.NotReadyReason is null, TimeSpan.FromSeconds(5));
-        Assert.False(victim.Node.HasLeft);
+        cluster.RunUntil(() => victim.Node.Membership.State == MembershipState.Removed
+            || victim.Node.NotReadyReason is null, TimeSpan.FromSeconds(5));
+        Assert.Equal(MembershipState.Member, victim.Node.Membership.State);
     }
 
     /// <summary>Damage that shows while the node runs, and damage that keeps a store from being opened.</summary>

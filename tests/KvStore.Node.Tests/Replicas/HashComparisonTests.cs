@@ -1,3 +1,4 @@
+using KvStore.Node.Apply;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,4 +1,4 @@
-using KvStore.Node.Replicas;
+using KvStore.Node.Consensus;
 using KvStore.Raft;
 
 namespace KvStore.Node.Tests.Replicas;

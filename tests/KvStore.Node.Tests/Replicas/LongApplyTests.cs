@@ -1,5 +1,5 @@
 using System.Text;
-using KvStore.Node.Replicas;
+using KvStore.Node.Apply;
 using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine.Protos.Commands;

@@ -1,4 +1,6 @@
 using Google.Protobuf;
+using KvStore.Node.Apply;
+using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Node.Tests.StateMachine;
 using KvStore.Node.Tests.StateMachine.Transactions;

@@ -1,4 +1,4 @@
-using KvStore.Node.Replicas;
+using KvStore.Node.Consensus;
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;

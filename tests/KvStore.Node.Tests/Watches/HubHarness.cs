@@ -1,4 +1,5 @@
 using System.Text;
+using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Node.Tests.StateMachine;
 using KvStore.Node.Time;

@@ -4,7 +4,7 @@ using KvStore.Client;
 using KvStore.Client.Users;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.V1.Locking;
-using KvStore.Server.Services;
+using KvStore.Server.Keys;
 using KvStore.Server.Tests.EndToEnd;
 using static KvStore.Server.Tests.Access.UserCluster;
 

@@ -39,7 +39,7 @@ public sealed class AuditLogTests : IDisposable
     {
         File.WriteAllText(PathOf("data"), "{\"time");
         using var audit = Open(_directory);
-        var demand = new Demand("get", Scope.Keys) { Keys = { Get([.. "\"\n"u8]), Get([255]), Get(new byte[9000]) } };
+        var demand = new AccessRequest("get", Scope.Keys) { Keys = { Get([.. "\"\n"u8]), Get([255]), Get(new byte[9000]) } };
         audit.Note(App, demand, null);
         audit.Note(App with { IsForwarded = true }, demand, null);
         audit.Note(App, demand, new NodeError(NodeErrorCode.Unavailable, "later"));
@@ -53,7 +53,7 @@ public sealed class AuditLogTests : IDisposable
     public void Refusals_take_limited_room_and_push_no_administration_out()
     {
         using var audit = Open(_directory);
-        audit.Note(App, new Demand("drain", Scope.Cluster), null);
+        audit.Note(App, new AccessRequest("drain", Scope.Cluster), null);
         Flood(audit);
         Assert.InRange(Directory.GetFiles(_directory).Sum(file => new FileInfo(file).Length), 1 << 20, 2 << 20);
         Assert.Single(File.ReadLines(PathOf("administration")));
@@ -93,7 +93,7 @@ public sealed class AuditLogTests : IDisposable
     /// <summary>More than three files full.</summary>
     private static void Flood(AuditLog audit)
     {
-        var demand = new Demand("drain", Scope.Cluster) { Subject = new string('x', 4000) };
+        var demand = new AccessRequest("drain", Scope.Cluster) { Subject = new string('x', 4000) };
         for (var i = 0; i < 900; i++) audit.Note(App, demand, Denied);
     }
 

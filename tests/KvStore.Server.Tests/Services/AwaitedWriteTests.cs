@@ -2,7 +2,7 @@ using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Hosting;
-using KvStore.Server.Services;
+using KvStore.Server.Keys;
 using KvStore.Server.Telemetry;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;

@@ -1,7 +1,7 @@
 using KvStore.Node;
 using KvStore.Raft;
 using KvStore.Server.Hosting;
-using KvStore.Server.Services;
+using KvStore.Server.Keys;
 using KvStore.Server.Telemetry;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -50,12 +50,12 @@ public sealed class ShareAccountTests
         var shares = new FairShares(_clock);
         shares.Change(new KvStoreServerOptions { ShareOperationsPerSecond = 1 });
         var app = new Caller(CallerKind.Certificate, "app", "");
-        var batch = new Demand("/kvstore.v1.Kv/Session", Scope.Keys) { Operations = 10 };
+        var batch = new AccessRequest("/kvstore.v1.Kv/Session", Scope.Keys) { Operations = 10 };
         Assert.Null(shares.Admit(app, batch));
         Assert.NotNull(shares.Admit(app with { Kind = CallerKind.Token }, batch));
         Assert.Null(shares.Admit(app with { Name = "web" }, batch));
         Assert.Null(shares.Admit(app with { IsForwarded = true }, batch));
-        Assert.Null(shares.Admit(app, new Demand("/kvstore.v1.Members/Drain", Scope.Cluster)));
+        Assert.Null(shares.Admit(app, new AccessRequest("/kvstore.v1.Members/Drain", Scope.Cluster)));
     }
 
     [Theory]

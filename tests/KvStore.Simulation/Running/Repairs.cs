@@ -47,10 +47,11 @@ internal sealed class Repairs(SimulationRun run)
 
         ChangeClusterMap? AskForPlace()
         {
-            if (!node.MayRun || !node.Node.AwaitsPlace) return null;
+            if (!node.MayRun || !node.Node.Membership.AwaitsAdmission) return null;
             var (incarnation, place) = (node.Node.Identity.Incarnation, Map.Find(node.Id)!);
             // The host passes the answer on, unless another founder was quicker to tell.
-            if (place.Incarnation.Span.SequenceEqual(incarnation.Span)) node.Node.TakePlace(place.LostReplica);
+            if (place.Incarnation.Span.SequenceEqual(incarnation.Span))
+                node.Node.Membership.ReplaceLostNode(place.LostReplica);
             return Replace(ByteString.CopyFrom(incarnation.Span));
         }
 

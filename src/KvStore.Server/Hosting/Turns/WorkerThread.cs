@@ -11,7 +11,7 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
 {
     private const int Idle = 0, Wanted = 1, Running = 2, RunningAndWanted = 3, Ended = 4;
 
-    private readonly Gate _gate = new();
+    private readonly FutexEvent _gate = new();
     private Thread? _thread;
 
     /// <summary>

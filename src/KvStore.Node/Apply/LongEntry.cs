@@ -1,0 +1,67 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Entries;
+
+namespace KvStore.Node.Apply;
+
+/// <summary>
+/// Entries that may take seconds to apply: those with a transaction over intervals, which may look at a million keys
+/// and delete them.
+/// </summary>
+internal static class LongEntry
+{
+    private const uint TransactionTag = (10 << 3) | WireReader.LengthDelimited;
+
+    /// <summary>
+    /// Compares, operations of both branches, and what these hold, each with its field in
+    /// <c>kvstore.statemachine.Transaction</c> or <c>TransactionOperation</c>.
+    /// </summary>
+    private const uint ComparesTag = (2 << 3) | WireReader.LengthDelimited,
+        SuccessTag = (3 << 3) | WireReader.LengthDelimited, FailureTag = (4 << 3) | WireReader.LengthDelimited;
+    private const uint GetTag = (1 << 3) | WireReader.LengthDelimited,
+        DeleteTag = (3 << 3) | WireReader.LengthDelimited, NestedTag = (4 << 3) | WireReader.LengthDelimited;
+
+    /// <summary>The end of an interval has this field in compares, gets and deletes alike.</summary>
+    private const uint EndTag = (2 << 3) | WireReader.LengthDelimited;
+
+    /// <summary>More than a transaction may nest: what lies deeper is refused before it looks at anything.</summary>
+    private const int DepthMax = 16;
+
+    public static bool Is(Entry entry)
+    {
+        if (entry.Kind != EntryKind.Normal) return false;
+        foreach (var batch in EntryPayloadView.Read(entry.Payload.Span).RangeCommands)
+        {
+            foreach (var command in RangeCommandsView.CommandBytesOf(batch))
+                if (Find(command, TransactionTag, out var transaction) && HasInterval(transaction, 0)) return true;
+        }
+        return false;
+    }
+
+    private static bool HasInterval(ReadOnlySpan<byte> transaction, int depth)
+    {
+        if (depth == DepthMax) return false;
+        var reader = new WireReader(transaction);
+        while (reader.TryReadTag(out var tag))
+        {
+            if (tag is not (ComparesTag or SuccessTag or FailureTag)) reader.Skip(tag);
+            else if (tag == ComparesTag
+                ? Find(reader.ReadBytes(), EndTag, out _) : LooksAtInterval(reader.ReadBytes(), depth))
+                return true;
+        }
+        return false;
+    }
+
+    private static bool LooksAtInterval(ReadOnlySpan<byte> operation, int depth) =>
+        (Find(operation, GetTag, out var get) && Find(get, EndTag, out _))
+        || (Find(operation, DeleteTag, out var delete) && Find(delete, EndTag, out _))
+        || (Find(operation, NestedTag, out var nested) && HasInterval(nested, depth + 1));
+
+    /// <summary>The first value of a field.</summary>
+    private static bool Find(ReadOnlySpan<byte> message, uint field, out ReadOnlySpan<byte> value)
+    {
+        var parts = new PartEnumerator(message, field);
+        var found = parts.MoveNext();
+        value = parts.Current;
+        return found;
+    }
+}

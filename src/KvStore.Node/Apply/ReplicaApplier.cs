@@ -1,0 +1,375 @@
+using System.Runtime.InteropServices;
+using Google.Protobuf;
+using KvStore.Node.Consensus;
+using KvStore.Node.Peer;
+using KvStore.Node.Reads;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Locks;
+using KvStore.StateMachine.Protos.State;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Apply;
+
+/// <summary>
+/// The applied state of one replica, on its apply worker: state machine and store, who waits for what to be applied,
+/// and when the next checkpoint is due.
+/// </summary>
+internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, GroupStateMachine machine,
+    ApplierServices services)
+{
+    private readonly List<CommandResult> _results = [];
+    private readonly PriorityQueue<ReadWaiter, LogIndex> _readers = new();
+    private readonly HashComparison _hashes = new(replica, services.Logger);
+    private readonly Queue<ApplyJob> _held = new();
+    /// <summary>
+    /// Reports of its hash, which leave with the end of a turn: the frames belong to the apply worker.
+    /// </summary>
+    private readonly List<(NodeId To, HashReport Report)> _reports = [];
+    private GroupStore _store = store;
+    private GroupStateMachine _machine = machine;
+    private StateMachine.Placement.ClusterMap? _map;
+    private ulong _usersRevision;
+    private IReadOnlyList<PendingRemoval> _removals = [];
+    private long _bytesSinceCheckpoint;
+    private bool _checkpointWanted;
+    private bool _detached;
+    /// <summary>
+    /// Another worker applies here. While it does, state and store are its own, and the apply worker only keeps what
+    /// comes.
+    /// </summary>
+    private bool _isAway;
+    private LongApplyWorker? _longApplyWorker;
+    private string? _stopsWith;
+    private bool _configurationApplied;
+    /// <summary>Of the last snapshot. Until more is applied, the WAL may still hold the log that it replaces.</summary>
+    private LogIndex? _installedAt;
+
+    public GroupReplica Replica { get; } = replica;
+
+    /// <summary>The worker's mark for replicas that its turn has to end.</summary>
+    public bool Touched { get; set; }
+
+    public GroupStore Store => _store;
+    public GroupStateMachine Machine => _machine;
+    public string? Alarm => _hashes.Alarm;
+
+    public void Do(ApplyJob job)
+    {
+        if (Replica.StoppedReason is not null && job.Kind != ApplyJobKind.Inspect)
+        {
+            Refuse(job, Replica.StoppedError() with { OutcomeUnknown = true });
+            return;
+        }
+        if ((_detached && job.Kind != ApplyJobKind.Attach) || (_isAway && job.Kind != ApplyJobKind.Return))
+        {
+            _held.Enqueue(job);
+            return;
+        }
+        if (job.IsLong)
+        {
+            _isAway = true;
+            _longApplyWorker ??= services.StartLongApplyWorker(Replica.Group);
+            _longApplyWorker.Post(this, job.Entries);
+            return;
+        }
+        try
+        {
+            Run(job);
+        }
+        catch (RecordDamagedException damage)
+        {
+            Stop(damage.Message);
+        }
+    }
+
+    private void Run(ApplyJob job)
+    {
+        switch (job.Kind)
+        {
+            case ApplyJobKind.Apply: Apply(job.Entries); break;
+            case ApplyJobKind.Read: Add(job.Reader); break;
+            case ApplyJobKind.ReadTogether:
+                foreach (var reader in job.Readers) Add(reader);
+                break;
+            case ApplyJobKind.Cut: Cut(); break;
+            case ApplyJobKind.Inspect or ApplyJobKind.Attach: job.Action(this); break;
+            case ApplyJobKind.Return: Return(); break;
+            case ApplyJobKind.Hash: Compare(job.Report); break;
+            case ApplyJobKind.Stop: Stop(job.Reason); break;
+        }
+    }
+
+    /// <summary>On the <see cref="LongApplyWorker"/>.</summary>
+    public void ApplyAway(ApplyJob.Committed entries)
+    {
+        try
+        {
+            Apply(entries);
+        }
+        catch (RecordDamagedException damage)
+        {
+            Stop(damage.Message);
+        }
+    }
+
+    private void Return()
+    {
+        _isAway = false;
+        if (_stopsWith is { } reason) Stop(reason);
+        DoHeld();
+    }
+
+    private void DoHeld()
+    {
+        var held = _held.ToArray();
+        _held.Clear();
+        foreach (var job in held) Do(job);
+    }
+
+    /// <summary>Answers the callers of a job that is not done.</summary>
+    public void Refuse(ApplyJob job, NodeError error)
+    {
+        switch (job.Kind)
+        {
+            case ApplyJobKind.Apply:
+                foreach (var waiting in job.Entries.Waiting) waiting.Fail(error);
+                break;
+            case ApplyJobKind.Read:
+                job.Reader.Fail(error);
+                break;
+            case ApplyJobKind.ReadTogether:
+                foreach (var reader in job.Readers) reader.Fail(error);
+                break;
+            case ApplyJobKind.Cut:
+                services.Maintenance.Finished(null);
+                break;
+        }
+    }
+
+    public void Abandon(NodeError error)
+    {
+        while (_held.TryDequeue(out var job)) Refuse(job, error);
+        while (_readers.TryDequeue(out var reader, out _)) reader.Fail(error);
+        services.LockWaits.Fail(Replica.Group, error);
+    }
+
+    /// <summary>Publishes what the turn has changed.</summary>
+    public void EndTurn()
+    {
+        if (_detached || _isAway || Replica.StoppedReason is not null) return;
+        WakeReaders();
+        Replica.Statistics = new ReplicaStatistics(_machine.Applied, _machine.Hash, _machine.Sessions, _hashes.Alarm);
+        var applied = LoopInput.Applied(Replica, _machine.Applied);
+        var removals = _machine.Locks.Removals;
+        if (_configurationApplied || removals != _removals) Replica.Loop.Post(applied);
+        else Replica.Loop.PostWithoutWaking(applied);
+        _configurationApplied = false;
+        _removals = removals;
+        if (_machine.Map is { } map && map != _map)
+        {
+            _map = map;
+            services.MapApplied(map);
+            if (services.Options.CheckpointsEachMap) WantCheckpoint();
+        }
+        if (_machine.Users.State.Revision > _usersRevision)
+        {
+            // A node that starts without a quorum shows its status by the users of its checkpoint.
+            _usersRevision = _machine.Users.State.Revision;
+            WantCheckpoint();
+        }
+        foreach (var (node, report) in _reports) services.Frames.To(node).Hashes.Add(report);
+        _reports.Clear();
+        services.Frames.Send();
+        // Behind the publishing of revisions: a watch that was not seen here sees them.
+        Interlocked.MemoryBarrier();
+        Replica.Watching?.Wake();
+    }
+
+    private void Apply(ApplyJob.Committed job)
+    {
+        var next = 0;
+        // By a snapshot that was installed meanwhile, whose members may be newer than those of these entries.
+        var isCovered = job.Entries[^1].Index <= _machine.Applied;
+        try
+        {
+            foreach (var entry in job.Entries)
+            {
+                var waiting = next < job.Waiting.Count && job.Waiting[next].Index == entry.Index
+                    ? job.Waiting[next] : null;
+                // A snapshot that was installed meanwhile may have covered it.
+                if (entry.Index <= _machine.Applied)
+                    waiting?.Fail(Replica.NotLeaderError() with { OutcomeUnknown = true });
+                else Apply(entry, waiting);
+                if (waiting is not null) next++;
+            }
+        }
+        catch (RecordDamagedException damage)
+        {
+            for (; next < job.Waiting.Count;
+                 next++)
+                job.Waiting[next].Fail(
+                    new NodeError(NodeErrorCode.Unavailable, damage.Message) { OutcomeUnknown = true });
+            throw;
+        }
+        if (!isCovered && job.ConfigurationAtEnd is { } configuration)
+        {
+            _machine.Configuration = configuration;
+            _configurationApplied = true;
+        }
+        if (_bytesSinceCheckpoint >= services.Options.CheckpointBytes) WantCheckpoint();
+    }
+
+    private void Apply(Entry entry, AppendedProposals? waiting)
+    {
+        Invariant.That(entry.Index == _machine.Applied.Next, "entries are applied in order");
+        _results.Clear();
+        _machine.Apply(entry, waiting is null ? null : _results);
+        Replica.Applied = entry.Index;
+        services.Observer?.Applied(Replica, entry, _machine.Hash);
+        _bytesSinceCheckpoint += entry.Size;
+        if (waiting is not null) Answer(waiting);
+        if (_machine.Locks.Events is { Count: > 0 } events)
+            services.LockWaits.Happened(Replica.Group, entry.Index, events);
+        if (HashComparison.IsAgreed(entry.Index) || _machine.Compared?.Index == entry.Index) PublishHash(entry.Index);
+    }
+
+    private void Answer(AppendedProposals waiting)
+    {
+        if (services.Measures is { } measures)
+        {
+            waiting.Applied(services.Time.Now);
+            measures.Applies.Add(waiting.Times.Applied - waiting.Times.Committed);
+        }
+        var results = CollectionsMarshal.AsSpan(_results);
+        var next = 0;
+        foreach (var batch in waiting.Batches)
+        {
+            batch.Times = waiting.Times;
+            batch.Applied(results.Slice(next, batch.Commands.Count));
+            next += batch.Commands.Count;
+        }
+        foreach (var command in waiting.GroupCommands) command.Completed(waiting.Index, results[next++], null);
+        Invariant.That(next == results.Length, "every command has a result");
+    }
+
+    private void Add(ReadWaiter reader) => _readers.Enqueue(reader, reader.Index);
+
+    private void WakeReaders()
+    {
+        while (_readers.TryPeek(out var reader, out var index) && index <= _machine.Applied)
+        {
+            _readers.Dequeue();
+            if (reader.RoundBegan is { } began) Replica.RaiseFreshSince(began);
+            reader.Complete();
+        }
+    }
+
+    public void WantCheckpoint()
+    {
+        if (_checkpointWanted) return;
+        _checkpointWanted = true;
+        services.Maintenance.WantCheckpoint(this);
+    }
+
+    private void Cut()
+    {
+        _checkpointWanted = false;
+        // A checkpoint never covers what is not in the local WAL. Only the reset of the log after an installed snapshot
+        // can still be under way.
+        if (_machine.Applied > Replica.Durable)
+        {
+            services.Maintenance.Finished(null);
+            return;
+        }
+        var (store, index) = (_store, _machine.Applied);
+        _bytesSinceCheckpoint = 0;
+        var begun =
+            store.BeginCheckpoint(CaptureState().ToByteArray(),
+                failure => services.Checkpointed(this, store, index, failure));
+        Invariant.That(begun, "one checkpoint of a store runs at a time");
+    }
+
+    /// <summary>Everything but the records, as of the applied index.</summary>
+    public GroupState CaptureState()
+    {
+        var state = _machine.CaptureState();
+        state.ReplicaId = Replica.Id.Value;
+        state.Installed = _machine.Applied == _installedAt;
+        return state;
+    }
+
+    /// <summary>
+    /// The state is about to be replaced: jobs are kept until <see cref="Attach"/>, readers see none.
+    /// </summary>
+    public void Detach()
+    {
+        _detached = true;
+        Replica.Machine = null;
+    }
+
+    /// <summary>Goes on with another state: everything up to its applied index has been installed.</summary>
+    public void Attach(GroupStore store, GroupStateMachine machine)
+    {
+        Invariant.That(_detached);
+        Invariant.That(machine.Applied >= _machine.Applied, "an installed snapshot never takes back what was applied");
+        (_store, _machine, _detached) = (store, machine, false);
+        _bytesSinceCheckpoint = 0;
+        _installedAt = machine.Applied;
+        Replica.Machine = machine;
+        Replica.Applied = machine.Applied;
+        services.Observer?.Switched(Replica, machine.Applied, machine.Hash);
+        services.LockWaits.Replaced(Replica.Group, machine.Applied, machine.Locks);
+        DoHeld();
+    }
+
+    private void PublishHash(LogIndex index)
+    {
+        var configuration = _machine.Configuration;
+        foreach (var other in configuration.Members())
+            if (other != Replica.Id && services.Addresses.NodeOf(Replica.Group, other) is { } node
+                && node != NodeId.None)
+                _reports.Add((node, HashComparison.Report(Replica, other, index, _machine.Hash)));
+        if (_hashes.Add(Replica.Id, index, _machine.Hash, configuration) is { } reason) Stop(reason);
+    }
+
+    private void Compare(HashReport report)
+    {
+        if (report.Hash.Length != sizeof(ulong)) return;
+        var hash = BitConverter.ToUInt64(report.Hash.Span);
+        if (_hashes.Add(new ReplicaId(report.From), new LogIndex(report.Index), hash,
+            _machine.Configuration) is { } reason)
+            Stop(reason);
+    }
+
+    /// <summary>The replica was removed from its group: it stops, and readers find no state any more.</summary>
+    public void Retire()
+    {
+        TryEnd("it was removed from the group");
+        Replica.Machine = null;
+    }
+
+    private void Stop(string reason)
+    {
+        if (TryEnd(reason)) NodeLog.ReplicaStopped(services.Logger, Replica.Group, Replica.Id, reason);
+    }
+
+    /// <summary>False when it has ended before, or ends as soon as it is back.</summary>
+    private bool TryEnd(string reason)
+    {
+        if (Replica.StoppedReason is not null) return false;
+        if (_isAway)
+        {
+            _stopsWith ??= reason;
+            return false;
+        }
+        Replica.StoppedReason = reason;
+        Replica.Loop.Post(LoopInput.StopReplica(Replica));
+        // Inspections run in a stopped replica too: a removal or a snapshot waits for them.
+        DoHeld();
+        Abandon(Replica.StoppedError());
+        return true;
+    }
+}

@@ -1,0 +1,56 @@
+using KvStore.Node.Apply;
+using KvStore.Node.Consensus;
+using KvStore.Node.Replicas;
+using KvStore.Node.Startup;
+using KvStore.Node.Workers;
+using KvStore.Raft;
+using KvStore.Storage.Engine;
+using KvStore.Storage.FileSystem;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Node.Checkpoints;
+
+/// <summary>Requests checkpoints for the WAL writer and handles the outcome of every checkpoint.</summary>
+internal sealed class ReplicaCheckpoints(
+    ReplicaRegistry registry, MaintenanceQueue maintenance, BackgroundWorker background, DataDirectory directory,
+    ILogger logger)
+{
+    /// <summary>
+    /// Requests a checkpoint of the group that pins the oldest WAL segment. Returns false if its replica has stopped.
+    /// </summary>
+    public bool TryRequest(GroupId group)
+    {
+        if (registry.View.Find(group) is { StoppedReason: not null } stopped)
+        {
+            NodeLog.LogOfStopped(logger, group, stopped.Id);
+            return false;
+        }
+        if (registry.View.FindApplier(group) is { } applier) maintenance.WantCheckpoint(applier);
+        return true;
+    }
+
+    public void Completed(ReplicaApplier applier, GroupStore store, LogIndex index, Exception? failure) =>
+        background.Post(() => Handle(applier.Replica, store, index, failure));
+
+    private void Handle(GroupReplica replica, GroupStore store, LogIndex index, Exception? failure)
+    {
+        switch (failure)
+        {
+            case null:
+                replica.Loop.Post(LoopInput.Checkpointed(replica, index));
+                maintenance.Finished(store);
+                break;
+            case DiskFullException:
+                // Nothing was written. The log is kept, and the next checkpoint may find enough space.
+                NodeLog.CheckpointRefused(logger, replica.Group, failure.Message);
+                maintenance.Refused(store);
+                break;
+            case RecordDamagedException:
+                replica.ReportDamage(failure.Message);
+                maintenance.Finished(null);
+                break;
+            default:
+                throw new IOException($"{directory.Group(replica.Group)}: a checkpoint failed", failure);
+        }
+    }
+}

@@ -1,0 +1,62 @@
+using KvStore.Node.Backups;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Consensus;
+
+/// <summary>
+/// Decides, on a leader, up to which revision a range's history may go: older than
+/// <see cref="NodeOptions.HistoryKept"/>, or more than <see cref="NodeOptions.HistoryRevisionsKept"/> back. The age is
+/// that of samples taken by this leader, so a new leader keeps history longer, never shorter. What a backup has not
+/// saved stays, up to <see cref="NodeOptions.BackupHistoryBytesMax"/>.
+/// </summary>
+internal sealed class HistoryCompaction(NodeOptions options)
+{
+    private const int SamplesMax = 60;
+
+    private readonly SortedDictionary<RangeId, Samples> _ranges = [];
+
+    private sealed class Samples
+    {
+        public Queue<(MonotonicTime Time, Revision Revision)> Taken { get; } = new();
+        public MonotonicTime Next { get; set; }
+    }
+
+    private TimeSpan SampleInterval => options.HistoryKept / SamplesMax;
+
+    /// <summary>Null when there is nothing worth an entry.</summary>
+    public CompactRange? Next(OwnedRange owned, MonotonicTime now)
+    {
+        if (OldEnough(owned, now) is not { } revision) return null;
+        var command =
+            new CompactRange
+            {
+                RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch, Revision = revision.Value,
+            };
+        if (owned.Held.Floor is not { } floor || revision <= floor) return command;
+        // Just so far that the backup which is furthest behind loses its hold: others may be within the limit.
+        command.BeyondHolds = HoldStatus.BytesAfter(owned.Store, floor) > options.BackupHistoryBytesMax;
+        command.Revision = command.BeyondHolds ? floor.Next.Value : floor.Value;
+        return command.Revision > owned.Store.CompactRevision.Value ? command : null;
+    }
+
+    private Revision? OldEnough(OwnedRange owned, MonotonicTime now)
+    {
+        if (!_ranges.TryGetValue(owned.Descriptor.Id, out var samples))
+            _ranges.Add(owned.Descriptor.Id, samples = new Samples());
+        var newest = owned.Store.Revision;
+        var compacted = owned.Store.CompactRevision;
+        if (newest.Value > compacted.Value + options.HistoryRevisionsKept + options.HistoryRevisionsKept / 8)
+            return new Revision(newest.Value - options.HistoryRevisionsKept);
+        if (now < samples.Next) return null;
+        samples.Next = now + SampleInterval;
+        samples.Taken.Enqueue((now, newest));
+        Revision? old = null;
+        while (samples.Taken.TryPeek(out var sample) && now - sample.Time >= options.HistoryKept)
+            old = samples.Taken.Dequeue().Revision;
+        return old is { } revision && revision > compacted ? revision : null;
+    }
+}

@@ -1,0 +1,71 @@
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Node.Consensus;
+
+/// <summary>
+/// What a node's log says of who leads its groups: a line for each new leader and for each group that has had none for
+/// longer than elections take, and then one line a minute for all of these together. Campaigns are no lines of their
+/// own: without a quorum there are some a second. Thread-safe.
+/// </summary>
+internal sealed class LeaderLog(NodeOptions options, ILogger logger)
+{
+    private static readonly TimeSpan Pace = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _lock = new();
+    private readonly SortedDictionary<GroupId, Leadership> _groups = [];
+    private MonotonicTime _remindAt;
+    private int _campaigns;
+
+    private sealed class Leadership
+    {
+        public NodeId Leader { get; set; }
+        public MonotonicTime? NoneSince { get; set; }
+        public bool IsToldOfNone { get; set; }
+    }
+
+    /// <summary>A replica of this node has another role, or another leader.</summary>
+    public void Changed(GroupReplica replica, MonotonicTime now)
+    {
+        var view = replica.View;
+        lock (_lock)
+        {
+            if (view.Role == RaftRole.PreCandidate) _campaigns++;
+            if (!_groups.TryGetValue(replica.Group, out var group))
+                _groups.Add(replica.Group, group = new Leadership());
+            if (view.Leader == NodeId.None)
+            {
+                group.NoneSince ??= now;
+                return;
+            }
+            var isNews = group.IsToldOfNone || group.Leader != view.Leader;
+            (group.Leader, group.NoneSince, group.IsToldOfNone) = (view.Leader, null, false);
+            if (isNews) NodeLog.RoleChanged(logger, replica.Group, replica.Id, view.Role, view.Term, view.Leader);
+        }
+    }
+
+    /// <summary>With each tick of a replica without a leader.</summary>
+    public void Leaderless(GroupReplica replica, MonotonicTime now)
+    {
+        lock (_lock)
+        {
+            if (!_groups.TryGetValue(replica.Group, out var group) || group.NoneSince is not { } since
+                || now - since < options.LeaderPatience)
+                return;
+            if (!group.IsToldOfNone)
+            {
+                if (_groups.Values.All(each => !each.IsToldOfNone)) (_remindAt, _campaigns) = (now + Pace, 0);
+                group.IsToldOfNone = true;
+                NodeLog.Leaderless(logger, replica.Group, (now - since).TotalSeconds);
+            }
+            else if (now >= _remindAt)
+            {
+                var all = _groups.Where(each => each.Value.IsToldOfNone).ToList();
+                NodeLog.StillLeaderless(logger, string.Join(", ", all.Select(each => each.Key)),
+                    (now - all.Min(each => each.Value.NoneSince!.Value)).TotalMinutes, _campaigns);
+                (_remindAt, _campaigns) = (now + Pace, 0);
+            }
+        }
+    }
+}

@@ -1,0 +1,64 @@
+using KvStore.Node.Leases;
+using KvStore.Node.Locks;
+using KvStore.Node.Membership;
+using KvStore.Node.Replicas;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Consensus;
+
+/// <summary>
+/// The periodic work of a group's leader: history compaction, membership changes, placement, lease expiry and fence
+/// removal. It runs on the group's loop, and each task checks the replica's role itself.
+/// </summary>
+internal sealed class LeaderTasks
+{
+    private readonly GroupReplica _replica;
+    private readonly RaftNode _raft;
+    private readonly GroupClock _clock;
+    private readonly ProposalQueue _proposals;
+    private readonly DriverServices _services;
+    private readonly KnownVersions _versions;
+    private readonly LeaderDuties _duties;
+    private readonly MemberDuties _members;
+    private readonly PlacementDuties _placement;
+    private readonly LeaseDuties _leases;
+    private readonly FenceRemovals _fences;
+
+    public LeaderTasks(GroupReplica replica, RaftNode raft, GroupClock clock, ProposalQueue proposals,
+        FollowerProgress followers, DriverServices services)
+    {
+        (_replica, _raft, _clock, _proposals, _services) = (replica, raft, clock, proposals, services);
+        _versions = new KnownVersions(services.Options.Id, services.Options.ElectionTimeoutMax);
+        _duties = new LeaderDuties(replica, services, _versions);
+        _members = new MemberDuties(replica, services, followers);
+        _placement = new PlacementDuties(replica, services, followers);
+        _leases = new LeaseDuties(replica, services.Calls);
+        _fences = new FenceRemovals(replica, services.Calls);
+    }
+
+    public void Run(MonotonicTime now)
+    {
+        _duties.Run(_raft, _proposals, now);
+        _members.Run(_raft, now);
+        _placement.Run(_raft, _proposals, now);
+        _leases.Run(_raft, _proposals, _clock, now);
+        if (_raft.Role == RaftRole.Leader && _replica.Machine is { } machine) _fences.Run(machine.Locks.Removals, now);
+    }
+
+    /// <summary>Records the newest cluster version that a node supports, as reported in a heartbeat response.</summary>
+    public void ObserveVersion(NodeId node, uint version, MonotonicTime now) => _versions.Observe(node, version, now);
+
+    /// <summary>Returns why a change of the cluster map must not be proposed, or null if it may be.</summary>
+    public NodeError? Validate(ChangeClusterMap change, MonotonicTime now)
+    {
+        if (_services.Map() is not { } map)
+            return new NodeError(NodeErrorCode.Unavailable, "there is no cluster map yet");
+        return _versions.Refusal(change, map, _raft.Configuration.Members().Select(NodeOf), now) is { } refusal
+            ? new NodeError(NodeErrorCode.FailedPrecondition, refusal) : _placement.Refusal(change, map, now);
+    }
+
+    private NodeId NodeOf(ReplicaId member) =>
+        member == _replica.Id ? _services.Options.Id : _services.Addresses.NodeOf(_replica.Group, member);
+}

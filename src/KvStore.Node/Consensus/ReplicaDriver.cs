@@ -1,0 +1,452 @@
+using KvStore.Node.Apply;
+using KvStore.Node.Disk;
+using KvStore.Node.Leases;
+using KvStore.Node.Membership;
+using KvStore.Node.Peer;
+using KvStore.Node.Reads;
+using KvStore.Node.Replicas;
+using KvStore.Node.Time;
+using KvStore.Node.Transport;
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Wal;
+
+namespace KvStore.Node.Consensus;
+
+/// <summary>
+/// The consensus side of one replica: feeds its <see cref="RaftNode"/> and carries out each Ready. Owned by one loop.
+/// </summary>
+internal sealed class ReplicaDriver
+{
+    private readonly RaftNode _raft;
+    private readonly GroupClock _clock;
+    private readonly GroupTimes _times;
+    private readonly ProposalQueue _proposals;
+    private readonly ReadRounds _reads;
+    private readonly DriverServices _services;
+    private readonly LeaderTasks _leaderTasks;
+    private readonly RaftMessageSender _messages;
+    private readonly LeaseRenewals _renewals = new();
+    private readonly FollowerProgress _followers = new();
+    private readonly ReturningFollowers _returning = new();
+    private readonly LogTail _tail;
+    private int _submissionsInFlight;
+    private bool _stopped;
+    private RemovalStep _removal;
+    private readonly RemovalNews _removalNews = new();
+    private MonotonicTime? _transferUntil;
+    /// <summary>The replica's own read after its start, or the newest attempt at it; null before the first.</summary>
+    private ReadWaiter? _catchingUp;
+
+    public ReplicaDriver(GroupReplica replica, ReplicaApplier applier, RaftNode raft, GroupClock clock,
+        DriverServices services)
+    {
+        Replica = replica;
+        Applier = applier;
+        _raft = raft;
+        _clock = clock;
+        _times = new GroupTimes(raft, clock);
+        _services = services;
+        _proposals = new(replica, services.PayloadWriter, services.Options.EntryBytesMax, services.WallClock);
+        _reads = new ReadRounds(replica, services.Random.Next(), services.Options);
+        _leaderTasks = new LeaderTasks(replica, raft, clock, _proposals, _followers, services);
+        _messages = new RaftMessageSender(replica.Group, raft, _times, services);
+        _tail = new LogTail(services.Options, raft.FirstIndex.Previous);
+    }
+
+    public GroupReplica Replica { get; }
+    public ReplicaApplier Applier { get; }
+
+    /// <summary>The group was never led, and this is its lowest replica.</summary>
+    public bool LeadsFirst { get; init; }
+
+    /// <summary>The loop's mark for replicas that its turn has to gather.</summary>
+    public bool Dirty { get; set; }
+
+    /// <summary>Nothing of a caller is left here, and leadership is elsewhere or cannot go elsewhere.</summary>
+    public bool IsDrained(MonotonicTime now) => _stopped
+        || (_proposals.IsEmpty && _renewals.IsEmpty && _reads.IsEmpty && _submissionsInFlight == 0
+            && (_raft.Role != RaftRole.Leader || !HasOtherVoter() || (_transferUntil is { } until && now >= until)));
+
+    /// <summary>The replica joins its loop.</summary>
+    public void Start(MonotonicTime now)
+    {
+        NoticeRole(now);
+        LeadFirst(now);
+    }
+
+    /// <summary>
+    /// In a group that was never led its lowest replica campaigns as soon as anybody may, and again until there was an
+    /// election: a first start waits for no election timeout, and the groups are led where the first map wants them to
+    /// be. The others' promises end a little later than its own, by as much as they started later.
+    /// </summary>
+    private void LeadFirst(MonotonicTime now)
+    {
+        if (LeadsFirst && _raft.Term == Term.None) _raft.Campaign(now);
+    }
+
+    public void Propose(WriteBatch batch)
+    {
+        if (!_stopped)
+        {
+            _proposals.Add(batch);
+            return;
+        }
+        Replica.Unqueue(batch);
+        batch.Failed(Replica.StoppedError());
+    }
+
+    public void Propose(GroupProposal proposal, MonotonicTime now)
+    {
+        if (_stopped) proposal.Completed(LogIndex.None, default, Replica.StoppedError());
+        else if (proposal.Command.CommandCase == GroupCommand.CommandOneofCase.KeepLeasesAlive)
+            _renewals.Add(proposal, now);
+        else if (proposal.Command.ChangeClusterMap is { } change
+            && _leaderTasks.Validate(change, now) is { } problem)
+            proposal.Completed(LogIndex.None, default, problem);
+        else _proposals.Add(proposal);
+    }
+
+    public void Read(ReadWaiter waiter)
+    {
+        if (_stopped) waiter.Fail(Replica.StoppedError());
+        else _reads.Add(waiter);
+    }
+
+    public void Step(GroupMessage message, NodeId from, MonotonicTime now)
+    {
+        if (_stopped || message.To != Replica.Id.Value) return;
+        RaftMessage decoded;
+        try
+        {
+            decoded = FrameCodec.Decode(message);
+        }
+        catch (FormatException refused)
+        {
+            NodeLog.MessageRefused(_services.Logger, Replica.Group, from, refused.Message);
+            return;
+        }
+        // A snapshot is announced by this node itself, once it has been installed.
+        if (decoded.Kind == MessageKind.InstallSnapshot) return;
+        _services.Addresses.Learn(Replica.Group, decoded.From, from);
+        _followers.Observe(decoded, _raft.Term);
+        _followers.ObserveHeartbeat(decoded, _raft.Term, message.GroupsLed, now);
+        _returning.Observe(decoded, _raft.Term, _raft.Commit, now);
+        if (decoded.Kind == MessageKind.HeartbeatResponse && Replica.Group == GroupId.Meta)
+            _leaderTasks.ObserveVersion(from, message.ClusterVersion, now);
+        _followers.ObserveDisk(decoded.From, message.DiskNearlyFull, now);
+        if (!_services.Wal.HasRoomForOthers || _services.Wal.AwaitsCheckpoint)
+        {
+            if (FullDisk.Reduce(decoded, _raft) is not { } reduced) return;
+            decoded = reduced;
+        }
+        _raft.Step(decoded, now);
+        if (_raft.ClockFault is { } fault && _services.LeaseTrust.GiveUp())
+            NodeLog.ClockWrong(_services.Logger, Replica.Group, fault.Ours.TotalMilliseconds,
+                fault.Theirs.TotalMilliseconds, from);
+        _times.Learn(message, decoded, now);
+        if (decoded.Term == _raft.Term) Replica.Completeness.Hear(message, now);
+    }
+
+    public void Tick(MonotonicTime now)
+    {
+        if (_stopped) return;
+        _raft.Tick(now);
+        LeadFirst(now);
+        NoticeRemoval();
+        CatchUp();
+        _proposals.FailUndecided(now);
+        Replica.Completeness.Tick(Replica, now);
+        if (Replica.View.Leader == NodeId.None) _services.Leaders.Leaderless(Replica, now);
+    }
+
+    /// <summary>
+    /// A read of nothing, after the start, until one succeeds: then all that the group had committed has been applied
+    /// here (<see cref="GroupReplica.HasCaughtUp"/>).
+    /// </summary>
+    private void CatchUp()
+    {
+        if (Replica.HasCaughtUp || _raft.Leader == ReplicaId.None || _catchingUp is { IsDone: false }) return;
+        _catchingUp = new ReadWaiter();
+        _reads.Add(_catchingUp);
+    }
+
+    public void Applied(LogIndex index, MonotonicTime now)
+    {
+        if (!_stopped) _raft.Applied(LogIndex.Min(index, _raft.Commit), now);
+    }
+
+    public void Unreachable(NodeId node)
+    {
+        if (_stopped) return;
+        foreach (var member in _raft.Configuration.Members())
+            if (_services.Addresses.NodeOf(Replica.Group, member) == node) _raft.ReportUnreachable(member);
+    }
+
+    public void SnapshotSent(Snapshots.SnapshotReport report)
+    {
+        if (_stopped) return;
+        if (report.Outcome != SnapshotOutcome.Sent) _returning.End(report.To);
+        _raft.ReportSnapshot(report.To, report.Outcome, report.Index);
+    }
+
+    public void SnapshotContinued(Snapshots.SnapshotReport report) => _returning.Raise(report.To, report.Index);
+
+    /// <summary>The applied state has been switched to a snapshot: now the core may know.</summary>
+    public void SnapshotInstalled(Snapshots.InstalledSnapshot installed, MonotonicTime now)
+    {
+        if (_stopped) return;
+        _clock.Set(installed.GroupTimeMicroseconds, now);
+        _raft.Step(new RaftMessage
+        {
+            Kind = MessageKind.InstallSnapshot,
+            From = installed.From,
+            To = Replica.Id,
+            Term = installed.SenderTerm,
+            Index = installed.Metadata.Index,
+            LogTerm = installed.Metadata.Term,
+            Configuration = installed.Metadata.Configuration,
+        }, now);
+        Invariant.That(_raft.Commit >= installed.Metadata.Index, "the log is not behind what is applied");
+    }
+
+    /// <summary>A node to lead instead of this one, if it has a voter here.</summary>
+    public void Transfer(NodeId node, MonotonicTime now)
+    {
+        if (_stopped) return;
+        foreach (var voter in _raft.Configuration.Voters)
+            if (voter != Replica.Id && _services.Addresses.NodeOf(Replica.Group, voter) == node)
+                _raft.TransferLeadership(voter, now);
+    }
+
+    public void TakeOver(TakeOver order, MonotonicTime now)
+    {
+        if (_stopped) order.Refuse(Replica.StoppedError().Message);
+        else order.Run(_raft, NodeOf, _clock.At(now), now);
+    }
+
+    /// <summary>
+    /// Gives leadership to the voter that is furthest, once; see <see cref="IsDrained"/>. True when it has just begun
+    /// to.
+    /// </summary>
+    public bool Drain(MonotonicTime now)
+    {
+        if (_stopped || _transferUntil is not null || _raft.Role != RaftRole.Leader || !HasOtherVoter()) return false;
+        _transferUntil = now + _services.Options.ElectionTimeoutMax;
+        return _raft.TransferLeadership(_followers.Furthest(_raft.Configuration, Replica.Id), now);
+    }
+
+    /// <summary>The log up to a checkpoint may be forgotten, but for a tail that followers may still need.</summary>
+    public void Checkpointed(LogIndex index, LoopTurn turn)
+    {
+        if (_stopped) return;
+        // The apply worker says what it has applied at the end of its turn, and a quick checkpoint may be done before
+        // that.
+        Applied(index, turn.Now);
+        var slowest = _raft.Role == RaftRole.Leader
+            ? _followers.Slowest(_raft.Configuration, Replica.Id) : (LogIndex?)null;
+        var toForget = _services.IndexToForget(Replica.Group);
+        var until = _tail.Checkpointed(index, slowest, toForget, _returning.HeldByAll(turn.Now));
+        // The WAL may hold entries from before the core's log (Recovery.Start).
+        var least = toForget == LogIndex.None ? _raft.FirstIndex : _raft.FirstIndex.Previous;
+        if (until > index || until < least || until == LogIndex.None) return;
+        turn.Wal.Records.Add(WalRecord.Compacted(Replica.Group, until, _raft.TermAt(until)));
+        _raft.Compact(until);
+        NodeLog.Checkpointed(_services.Logger, Replica.Group, index, _raft.FirstIndex);
+    }
+
+    private void NoticeRemoval()
+    {
+        if (_removal != RemovalStep.None || !_removalNews.IsRemoved(Replica, _raft, _services.Map())) return;
+        _removal = RemovalStep.Told;
+        _services.Removal.Begin(Replica);
+    }
+
+    /// <summary>
+    /// The replica has stopped for good: the WAL is to forget its log and its votes, behind all that it has written.
+    /// </summary>
+    public void Forget() => _removal = RemovalStep.Wanted;
+
+    /// <summary>Nothing of this replica is left in the WAL.</summary>
+    public bool IsForgotten => _removal == RemovalStep.Written && _submissionsInFlight == 0;
+
+    private void ForgetLog(LoopTurn turn)
+    {
+        if (_removal != RemovalStep.Wanted || _submissionsInFlight > 0) return;
+        _removal = RemovalStep.Written;
+        _submissionsInFlight++;
+        turn.Wal.Records.Add(WalRecord.Removed(Replica.Group));
+        turn.Wal.Acknowledgements.Add(new WalSubmission.Acknowledgement(this, LogIndex.None, Term.None, null, []));
+    }
+
+    private enum RemovalStep { None, Told, Wanted, Written }
+
+    public void Durable(WalSubmission.Acknowledgement durable, LoopTurn turn)
+    {
+        _submissionsInFlight--;
+        if (IsForgotten) _services.Removal.Forgotten(Replica);
+        if (_stopped) return;
+        if (durable.Last > LogIndex.None)
+        {
+            Replica.Durable = LogIndex.Max(Replica.Durable, durable.Last);
+            _raft.Persisted(durable.Last, durable.Term, turn.Now);
+            _proposals.Logged(durable.Last, turn.Now);
+        }
+        if (durable.HardState is { } state) _raft.HardStatePersisted(state);
+        if (durable.HardState is not null) Replica.HasStoredTerm = true;
+        Publish(turn.Now);
+        _messages.Send(durable.Messages, turn);
+    }
+
+    /// <summary>Takes what waits into the core and carries out what the core gives out.</summary>
+    public void Gather(LoopTurn turn)
+    {
+        if (_stopped)
+        {
+            ForgetLog(turn);
+            return;
+        }
+        NoticeRole(turn.Now);
+        RefuseOnFullDisk(turn.Now);
+        _leaderTasks.Run(turn.Now);
+        _renewals.MoveTo(_proposals, turn.Now);
+        _proposals.HoldsBatches = _services.Wal.AwaitsCheckpoint;
+        _proposals.Fold(_raft, _clock, turn.Now);
+        _reads.Begin(_raft, turn.Now);
+        while (_raft.HasReady)
+        {
+            var ready = _raft.TakeReady();
+            NoticeRole(turn.Now);
+            Publish(turn.Now);
+            CarryOut(ready, turn);
+        }
+        Publish(turn.Now);
+    }
+
+    /// <summary>
+    /// What callers want. The leader's own few entries go on, for they end leases and history, and so make room.
+    /// </summary>
+    private void RefuseOnFullDisk(MonotonicTime now)
+    {
+        var full = !_services.Wal.HasRoom ? _services.Options.Id
+            : _raft.Role == RaftRole.Leader
+                && _followers.NearlyFull(_raft.Configuration, now, _services.Options.ElectionTimeoutMax) is var follower
+                && follower != ReplicaId.None ? _services.Addresses.NodeOf(Replica.Group, follower)
+            : NodeId.None;
+        if (full == NodeId.None) return;
+        _renewals.MoveTo(_proposals, now);
+        _proposals.RefuseWaiting(FullDisk.Error(full));
+    }
+
+    private void CarryOut(Ready ready, LoopTurn turn)
+    {
+        _messages.Send(ready.Messages, turn);
+        Submit(ready, turn);
+        if (ready.Committed.Count > 0) Apply(ready.Committed, turn.Now);
+        foreach (var state in ready.ReadStates)
+            if (_reads.Answer(state) is { Count: > 0 } answered)
+                Replica.ApplyWorker.Post(ApplyJob.Read(Applier, answered));
+        foreach (var follower in ready.SnapshotsToSend) StartSnapshot(follower, turn.Now);
+    }
+
+    private void Submit(Ready ready, LoopTurn turn)
+    {
+        if (ready.HardState is { } state) turn.Wal.HardStates.Add((Replica.Group, state));
+        if (ready.InstalledSnapshot is { } installed)
+        {
+            turn.Wal.Records.Add(WalRecord.Reset(Replica.Group, installed.Index, installed.Term));
+            _tail.Reset(installed.Index);
+            _services.Observer?.Reset(Replica, installed.Index, installed.Term);
+        }
+        if (ready.Entries.Count > 0)
+        {
+            turn.Wal.Records.Add(WalRecord.Append(Replica.Group, ready.Entries));
+            _clock.Observe(ready.Entries, turn.Now);
+            _tail.Appended(ready.Entries);
+            _services.Observer?.Logged(Replica, ready.Entries);
+        }
+        if (ready.HardState is null && ready.Entries.Count == 0 && ready.InstalledSnapshot is null
+            && (ready.MessagesAfterSync.Count == 0 || _submissionsInFlight == 0))
+        {
+            _messages.Send(ready.MessagesAfterSync, turn);
+            return;
+        }
+        _submissionsInFlight++;
+        var (last, term) = ready.Entries.Count > 0 ? (ready.Entries[^1].Index, ready.Entries[^1].Term)
+            : ready.InstalledSnapshot is { } snapshot ? (snapshot.Index, snapshot.Term)
+            : (LogIndex.None, Term.None);
+        turn.Wal.Acknowledgements.Add(
+            new WalSubmission.Acknowledgement(this, last, term, ready.HardState, ready.MessagesAfterSync));
+    }
+
+    private void Apply(IReadOnlyList<Entry> committed, MonotonicTime now)
+    {
+        List<AppendedProposals>? waiting = null;
+        Configuration? configuration = null;
+        foreach (var entry in committed)
+        {
+            if (_proposals.Take(entry, now) is { } appended) (waiting ??= []).Add(appended);
+            if (entry.Kind == EntryKind.ConfigurationChange) configuration = _raft.ConfigurationAt(entry.Index);
+        }
+        Replica.ApplyWorker.Post(
+            ApplyJob.Apply(Applier, new ApplyJob.Committed(committed, waiting ?? [], configuration)));
+    }
+
+    private void StartSnapshot(ReplicaId follower, MonotonicTime now)
+    {
+        var node = _services.Addresses.NodeOf(Replica.Group, follower);
+        if (node == NodeId.None)
+        {
+            _raft.ReportSnapshot(follower, SnapshotOutcome.Failed, LogIndex.None);
+            return;
+        }
+        _returning.Begin(follower, Replica.Applied, now);
+        _services.Snapshots.Start(Applier, follower, node, _raft.Term);
+    }
+
+    private void NoticeRole(MonotonicTime now)
+    {
+        var before = Replica.View;
+        var leader = NodeOf(_raft.Leader);
+        if (before.Role == _raft.Role && before.Term == _raft.Term && before.Leader == leader
+            && ReferenceEquals(before.Configuration, _raft.Configuration))
+            return;
+        Replica.View = new ReplicaView(_raft.Role, _raft.Term, leader, _raft.Configuration);
+        if (_raft.Role == RaftRole.Leader && before.Role != RaftRole.Leader) _followers.Clear(now);
+        if (_raft.Role != RaftRole.Leader && before.Role == RaftRole.Leader)
+            _proposals.LeadershipLost(now + _services.Options.ElectionTimeoutMax);
+        if (before.Role != _raft.Role || before.Leader != leader) _services.Leaders.Changed(Replica, now);
+    }
+
+    /// <summary>
+    /// Before anything of this turn leaves: what another node or a caller can know of is never ahead of what readers
+    /// here see.
+    /// </summary>
+    private void Publish(MonotonicTime now)
+    {
+        Replica.Commit = _raft.Commit;
+        Replica.Last = _raft.LastIndex;
+        Replica.LastTerm = _raft.TermAt(Replica.Last);
+        Replica.First = _raft.FirstIndex;
+        Replica.GroupTimeOffset = (long)_clock.At(now) - now.Nanoseconds / 1000;
+        Replica.LeaseUntil = _raft.LeaseReadIndex(now) is not null && _raft.LeaseView is { } lease
+            ? lease.Until : default;
+    }
+
+    private NodeId NodeOf(ReplicaId member) =>
+        member == Replica.Id ? _services.Options.Id : _services.Addresses.NodeOf(Replica.Group, member);
+
+    private bool HasOtherVoter() => _raft.Configuration.Voters.Any(voter => voter != Replica.Id);
+
+    public void Stop(NodeError error)
+    {
+        if (_stopped) return;
+        _stopped = true;
+        Replica.LeaseUntil = default;
+        Replica.View = Replica.View with { Role = RaftRole.Follower, Leader = NodeId.None };
+        _renewals.MoveAllTo(_proposals);
+        _proposals.RefuseWaiting(error with { OutcomeUnknown = false });
+        _proposals.FailAppended(error with { OutcomeUnknown = true });
+        _reads.Fail(error);
+    }
+}

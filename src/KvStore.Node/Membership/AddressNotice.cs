@@ -1,0 +1,47 @@
+using System.Text;
+using KvStore.Node.Calls;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Node.Membership;
+
+/// <summary>
+/// A node that moved tells the cluster map where it is dialled, for as long as its configuration says something else
+/// than the map.
+/// </summary>
+internal sealed class AddressNotice(NodeOptions options, Func<ClusterMap?> newest, GroupCalls calls, ITimeSource time,
+    ILogger logger)
+{
+    private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(5);
+
+    private int _isTelling;
+
+    /// <summary>The map has changed, or is seen for the first time. Any thread.</summary>
+    public void Compare(ClusterMap map)
+    {
+        if (options.Own is not { } own || map.ClusterVersion < ClusterVersions.ChangingMap
+            || map.Find(own.Id) is not { } known
+            || (known.ClientAddress, known.PeerAddress) == (own.ClientAddress, own.PeerAddress)
+            || Interlocked.Exchange(ref _isTelling, 1) != 0)
+            return;
+        var change = new SetNodeAddresses
+        {
+            NodeId = own.Id.Value, ClientAddress = own.ClientAddress, PeerAddress = own.PeerAddress,
+        };
+        calls.Call(GroupId.Meta,
+            new GroupCommand { ChangeClusterMap = new ChangeClusterMap { SetNodeAddresses = change } },
+            time.Now + AnswerTime, CallRetry.UntilAnswered, Answered);
+    }
+
+    private void Answered(LogIndex index, CommandResult result, NodeError? error)
+    {
+        Volatile.Write(ref _isTelling, 0);
+        if (error is null && result.Status != CommandStatus.Ok)
+            NodeLog.AddressRefused(logger, Encoding.UTF8.GetString(result.Response ?? []));
+        else if (error is { Code: not NodeErrorCode.Internal } && newest() is { } map) Compare(map);
+    }
+}

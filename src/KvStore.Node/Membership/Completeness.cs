@@ -1,0 +1,61 @@
+using KvStore.Node.Peer;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+
+namespace KvStore.Node.Membership;
+
+/// <summary>
+/// Until when a replica held all that its group had committed, and how fast the group was written to: what an operator
+/// has to know before that replica goes on alone. Nothing is decided by it. Written by the replica's loop.
+/// </summary>
+internal sealed class Completeness
+{
+    private static readonly TimeSpan RateInterval = TimeSpan.FromSeconds(1);
+
+    private long _wholeAt = long.MinValue;
+    private long _writesPerSecondMax;
+    /// <summary>The oldest word of a leader that this replica has not caught up with.</summary>
+    private (LogIndex Commit, MonotonicTime At)? _told;
+    private (ulong Revisions, MonotonicTime At)? _counted;
+
+    /// <summary>Null: not since the node's start.</summary>
+    public MonotonicTime? WholeAt => Volatile.Read(ref _wholeAt) is var at and not long.MinValue ? new(at) : null;
+
+    /// <summary>In the busiest second since the node's start.</summary>
+    public long WritesPerSecondMax => Volatile.Read(ref _writesPerSecondMax);
+
+    public void Hear(GroupMessage message, MonotonicTime now)
+    {
+        if (message.LeaderCommit > 0) _told ??= (new LogIndex(message.LeaderCommit), now);
+    }
+
+    public void Tick(GroupReplica replica, MonotonicTime now)
+    {
+        if (_told is { } told && replica.Commit >= told.Commit)
+        {
+            Volatile.Write(ref _wholeAt, told.At.Nanoseconds);
+            _told = null;
+        }
+        if (replica.LeaseUntil > now) Volatile.Write(ref _wholeAt, now.Nanoseconds);
+        if (replica.HasCaughtUp && !(now - _counted?.At < RateInterval)) Count(replica, now);
+    }
+
+    private void Count(GroupReplica replica, MonotonicTime now)
+    {
+        if (replica.Machine?.Owned.All is not { } ranges) return;
+        var (revisions, history) = (0UL, 0UL);
+        foreach (var range in ranges)
+        {
+            var compacted = range.Store.CompactRevision.Value;
+            revisions += range.Store.Revision.Value;
+            history += range.Store.Revision.Value - compacted;
+        }
+        if (_counted is { } before && revisions > before.Revisions)
+        {
+            // Revisions that a restore has skipped are no writes, and not in the history.
+            var rate = Math.Min(revisions - before.Revisions, history) / (now - before.At).TotalSeconds;
+            Volatile.Write(ref _writesPerSecondMax, Math.Max(_writesPerSecondMax, (long)Math.Ceiling(rate)));
+        }
+        _counted = (revisions, now);
+    }
+}

@@ -1,0 +1,57 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Membership;
+
+/// <summary>
+/// Keeps changes of the cluster map out of the log while some node of the cluster could not apply them: such a node
+/// would stop. Every node has a replica of the meta group, and says with its answers to heartbeats which cluster
+/// version it knows.
+/// </summary>
+internal sealed class KnownVersions(NodeId self, TimeSpan silenceMax)
+{
+    private readonly SortedDictionary<NodeId, (uint Version, MonotonicTime SaidAt)> _known = [];
+
+    public void Observe(NodeId node, uint version, MonotonicTime now) =>
+        _known[node] = (Math.Max(version, ClusterVersions.First), now);
+
+    /// <summary>The newest that all of these nodes know; null while one of them has said nothing.</summary>
+    public uint? CommonTo(IEnumerable<NodeId> nodes)
+    {
+        var common = ClusterVersions.Newest;
+        foreach (var node in nodes.Where(node => node != self))
+        {
+            if (!_known.TryGetValue(node, out var known)) return null;
+            common = Math.Min(common, known.Version);
+        }
+        return common;
+    }
+
+    /// <summary>Why the change must not be proposed; null: it may be.</summary>
+    /// <param name="change">The change.</param>
+    /// <param name="map">What it changes.</param>
+    /// <param name="members">The nodes that have a replica of the meta group.</param>
+    /// <param name="now">The time.</param>
+    public string? Refusal(ChangeClusterMap change, ClusterMap map, IEnumerable<NodeId> members, MonotonicTime now)
+    {
+        if (change.ChangeCase != ChangeClusterMap.ChangeOneofCase.RaiseClusterVersion)
+        {
+            return map.ClusterVersion >= ClusterVersions.ChangingMap ? null
+                : ClusterVersions.TooOld(map.ClusterVersion);
+        }
+        if (change.RaiseClusterVersion > ClusterVersions.Newest)
+            return $"cluster version {change.RaiseClusterVersion} is not known; the newest one is "
+                + $"{ClusterVersions.Newest}";
+        foreach (var node in members.Where(node => node != self))
+        {
+            if (!_known.TryGetValue(node, out var known))
+                return $"node {node} has not said which cluster version it knows";
+            if (known.Version < change.RaiseClusterVersion)
+                return $"node {node} knows cluster version {known.Version} only: it runs an earlier release";
+            if (change.RaiseClusterVersion > map.ClusterVersion && now - known.SaidAt > silenceMax)
+                return $"node {node} does not answer: it may come back with an earlier release";
+        }
+        return null;
+    }
+}

@@ -1,0 +1,140 @@
+using KvStore.Node.Peer;
+using KvStore.Node.Replicas;
+using KvStore.Node.Startup;
+using KvStore.Node.Transport;
+using KvStore.Node.Workers;
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Membership;
+
+/// <summary>
+/// Owns the node's <see cref="MembershipState"/>: bootstrapping a cluster, joining one, replacing a lost node, and
+/// being removed. A node is a member for as long as it has a replica of the meta group. Thread-safe.
+/// </summary>
+public sealed class NodeMembership
+{
+    private readonly NodeOptions _options;
+    private readonly DataDirectory _directory;
+    private readonly ReplicaRegistry _registry;
+    private readonly ITransport _transport;
+    private readonly BackgroundWorker _background;
+    private readonly NodeFailure _failure;
+    private readonly FounderGreetings _greetings;
+    private readonly Action<GroupDescriptor> _createMeta;
+    /// <summary>The next contact from the meta group's leader creates this node's replica of that group.</summary>
+    private volatile bool _acceptsMetaReplica;
+    /// <summary>The replica of the meta group is being rebuilt, so its removal does not remove the node.</summary>
+    private volatile bool _rebuildsMetaReplica;
+    private volatile string? _refusal;
+
+    internal NodeMembership(NodeOptions options, DataDirectory directory, PeerIdentities peers,
+        ReplicaRegistry registry, ITransport transport, BackgroundWorker background, NodeFailure failure,
+        Action<GroupDescriptor> createMeta)
+    {
+        (_options, _directory, _registry, _transport) = (options, directory, registry, transport);
+        (_background, _failure, _createMeta) = (background, failure, createMeta);
+        _greetings = new FounderGreetings(options, transport, background, peers, ReplaceLostNode);
+    }
+
+    /// <summary>The current state.</summary>
+    public MembershipState State =>
+        _greetings.Awaited is not null ? MembershipState.Bootstrapping
+        : _directory.Identity.AwaitsPlace ? MembershipState.AwaitingReplacement
+        : _registry.View.Find(GroupId.Meta) is not null ? MembershipState.Member
+        : !_rebuildsMetaReplica && _directory.Removed.HasAny(GroupId.Meta) ? MembershipState.Removed
+        : MembershipState.Joining;
+
+    /// <summary>
+    /// Whether the node has no replicas and must not vote yet. The host asks the cluster to admit such a node, because
+    /// an initial member that has lost its disk looks like one that is bootstrapping.
+    /// </summary>
+    public bool AwaitsAdmission => State is MembershipState.Bootstrapping or MembershipState.AwaitingReplacement;
+
+    /// <summary>Why the state keeps the node from serving, or null if it does not.</summary>
+    internal string? NotReadyReason => State switch
+    {
+        MembershipState.Bootstrapping => _refusal ?? _greetings.Awaited,
+        MembershipState.AwaitingReplacement => _refusal ?? "the node waits to replace a lost node",
+        MembershipState.Removed => "this node was removed from the cluster",
+        _ => null,
+    };
+
+    /// <inheritdoc cref="FounderGreetings.CommonVersion"/>
+    internal uint? InitialMembersVersion => _greetings.CommonVersion;
+
+    /// <summary>Records that the cluster has admitted this node as the replacement of a lost node.</summary>
+    /// <param name="lastLost">The highest replica id of the lost node. Only higher ids belong to this node.</param>
+    public void ReplaceLostNode(ReplicaId lastLost) => _background.Post(() =>
+    {
+        if (!AwaitsAdmission) return;
+        _directory.TakePlace(lastLost);
+        _greetings.End();
+        _acceptsMetaReplica = true;
+    });
+
+    /// <summary>Records why the cluster has not admitted this node yet, for the readiness probe.</summary>
+    public void AdmissionRefused(string reason) => _refusal = reason;
+
+    /// <summary>Whether this node must host the replica: it is assigned here, and neither lost nor removed.</summary>
+    internal bool Owns(ReplicaDescriptor replica) => replica.Node == _options.Id
+        && replica.Id > _directory.Identity.JoinedAfter.GetValueOrDefault() && !_directory.Removed.Has(replica.Id);
+
+    /// <summary>Starts bootstrapping if the node has no cluster map.</summary>
+    internal void Start()
+    {
+        _acceptsMetaReplica = !_directory.IsAsFounded && _registry.View.Find(GroupId.Meta) is null;
+        if (_registry.View.Map is null) Bootstrap();
+    }
+
+    internal void Received(NodeId from, PeerFrame frame) => _greetings.Received(from, frame);
+
+    /// <summary>
+    /// Handles a message from the meta group's leader. A node without a map learns its replica id from this message.
+    /// </summary>
+    /// <returns>The local replica of the meta group if it must be rebuilt; otherwise null.</returns>
+    internal GroupReplica? MetaLeaderAddressed(ReplicaId addressee)
+    {
+        if (_acceptsMetaReplica)
+        {
+            var own = new ReplicaDescriptor(addressee, _options.Id, ReplicaKind.Learner) { Joins = true };
+            if (!Owns(own)) return null;
+            _acceptsMetaReplica = false;
+            _createMeta(new GroupDescriptor(GroupId.Meta, [own]));
+            return null;
+        }
+        if (_registry.View.Find(GroupId.Meta) is not { } local) return null;
+        if (addressee > local.Id) _rebuildsMetaReplica = true;
+        return addressee > local.Id || local.StoppedReason is not null ? local : null;
+    }
+
+    internal void MetaReplicaStarted() => _rebuildsMetaReplica = false;
+
+    /// <summary>The last applied map may predate the assignment of a new replica, so the node awaits one.</summary>
+    internal void MetaReplicaRemoved() => _acceptsMetaReplica = true;
+
+    /// <summary>
+    /// Stops the node when a peer reports that the cluster has abandoned its replicas. Together with other lost nodes
+    /// they could form a quorum and serve outdated data.
+    /// </summary>
+    internal void ReplicasAbandoned(ReplicaId lastLost) => _background.Post(() =>
+    {
+        if (lastLost <= _directory.Identity.JoinedAfter.GetValueOrDefault() || !_registry.View.Replicas.Any()) return;
+        _failure.Report("peers", new NodeStartException(
+            $"the cluster has gone on without the data in {_directory.Path}: start this node with an empty data "
+            + $"directory, then kvctl node replace {_options.Id}"));
+    });
+
+    /// <summary>Without a map, the node knows only the initial members. A joining node knows no other node.</summary>
+    private void Bootstrap()
+    {
+        var meta = FirstMap.MetaGroup(_options.Founders);
+        foreach (var replica in meta.Replicas) _registry.Addresses.Learn(GroupId.Meta, replica.Id, replica.Node);
+        var others = _options.Founders.Where(founder => founder.Id != _options.Id).ToList();
+        _transport.SetPeers(
+            others.ToDictionary(founder => founder.Id, IReadOnlyList<string> (founder) => [founder.PeerAddress]));
+        // A node that has voted before needs no greeting. It finds the map in its log.
+        if (_registry.View.Find(GroupId.Meta) is not null || _directory.Removed.HasAny(GroupId.Meta)) return;
+        _background.Post(() => _greetings.Begin([.. others.Select(founder => founder.Id)], () => _createMeta(meta)));
+    }
+}

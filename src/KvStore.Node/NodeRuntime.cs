@@ -1,0 +1,182 @@
+using KvStore.Node.Apply;
+using KvStore.Node.Calls;
+using KvStore.Node.Checkpoints;
+using KvStore.Node.Consensus;
+using KvStore.Node.Disk;
+using KvStore.Node.Leases;
+using KvStore.Node.Locks;
+using KvStore.Node.Membership;
+using KvStore.Node.Reads;
+using KvStore.Node.Replicas;
+using KvStore.Node.Snapshots;
+using KvStore.Node.Startup;
+using KvStore.Node.Transport;
+using KvStore.Node.Watches;
+using KvStore.Node.Workers;
+using KvStore.Raft;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Placement;
+using KvStore.Storage.Engine;
+using KvStore.Storage.Wal;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Node;
+
+/// <summary>The composition root of a node: it creates the workers and their collaborators, and starts them.</summary>
+internal sealed class NodeRuntime
+{
+    private readonly NodeOptions _options;
+    private readonly NodeServices _services;
+    private readonly NodeFailure _failure;
+    private readonly BackgroundWorker _background;
+    private readonly AddressNotice _addressNotice;
+    private readonly FrameRouter _frames;
+
+    /// <remarks>
+    /// The order of construction fixes the order of timers and of random draws, on which simulation seeds depend.
+    /// </remarks>
+    public NodeRuntime(NodeOptions options, NodeServices services, DataDirectory directory, PeerIdentities peers,
+        Wal wal, NodeFailure failure, SeededRandom random, ILogger logger)
+    {
+        (_options, _services, _failure) = (options, services, failure);
+        var (time, transport) = (services.Time, services.Transport);
+        _background = new BackgroundWorker(time, failure);
+        var maintenance = new MaintenanceQueue(_background,
+            () => View.Replicas.Select(replica => View.FindApplier(replica.Group)).OfType<ReplicaApplier>());
+        var checkpoints = new ReplicaCheckpoints(Registry, maintenance, _background, directory, logger);
+        WalWriter = new WalWriter(wal, time, failure, services.Measures, () => View, checkpoints.TryRequest);
+
+        Membership = new NodeMembership(options, directory, peers, Registry, transport, _background, failure,
+            createMeta: meta => Factory!.CreateMissing([meta]));
+        peers.Map = () => View.Map;
+        peers.GivenUp = Membership.ReplicasAbandoned;
+
+        var sender = new SnapshotSender(
+            _background, transport, time, new CopyPace(options.CopyBytesPerSecondMax), random, logger);
+        var room = new DiskRoom(services.FileSystem, options, WalWriter);
+        _background.AddTimer(room.Look);
+        var receiver = new SnapshotReceiver(_background, transport, time, maintenance, BeginInstall, room, logger)
+        {
+            Replaced = group => services.RecordStoresOf(group).Replaced(),
+        };
+        var removal = new ReplicaRemoval(directory, _background, maintenance, receiver, WalWriter,
+            group => View.FindApplier(group), ReplicaRemoved, logger);
+
+        LeaseTrust = new LeaseTrust(options.LeaseReads);
+        Calls = new GroupCalls(options, () => View, transport, time, random.Next(), failure);
+        _addressNotice = new AddressNotice(options, () => View.Map, Calls, time, logger);
+        Watches = new WatchHub(options, time, () => View, failure);
+        LeaseAdmissions = new LeaseAdmissions(Calls, () => View.Map);
+        var damaged = new DamagedReplicas(directory, () => View, Calls, removal);
+        _background.AddTimer(damaged.Look);
+
+        var led = new LedGroups(() => View);
+        var leaders = new LeaderLog(options, logger);
+        Workers = new ReplicaWorkers(
+            [.. Enumerable.Range(0, options.ReplicaLoops).Select(NewLoop)],
+            [.. Enumerable.Range(0, options.ApplyWorkers).Select(NewApplyWorker)]);
+        Factory = new ReplicaFactory(options, services, directory, wal, Registry, Workers, Membership, removal,
+            _background, room, random, logger);
+        _frames = new FrameRouter(
+            peers, Membership, Registry, Workers, damaged, Calls, sender, receiver, _background, time);
+
+        SnapshotInstall BeginInstall(ReplicaApplier applier) => GroupStore.BeginInstall(services.FileSystem,
+            directory.Group(applier.Replica.Group), services.RecordStoresOf(applier.Replica.Group), logger);
+
+        (ReplicaLoop, DriverServices) NewLoop(int number) => (
+            new ReplicaLoop(number, time, transport, WalWriter, options.HeartbeatInterval, failure),
+            new DriverServices(options, WalWriter, Registry.Addresses, sender, new EntryPayloadWriter(), random, logger)
+            {
+                IndexToForget = wal.IndexToForget, Map = () => View.Map, Observer = services.Observer, Calls = Calls,
+                LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led,
+                WallClock = services.WallClock, FoundersVersion = () => Membership.InitialMembersVersion,
+            });
+
+        (ApplyWorker, ApplierServices) NewApplyWorker(int number) => (
+            new ApplyWorker(number, failure),
+            new ApplierServices(options, maintenance, Registry.Addresses, new OutgoingFrames(transport), logger)
+            {
+                Time = time, Measures = services.Measures, MapApplied = MapApplied,
+                Checkpointed = checkpoints.Completed, Observer = services.Observer, LockWaits = LockWaits,
+                StartLongApplyWorker = StartLongApplyWorker,
+            });
+    }
+
+    public ReplicaRegistry Registry { get; } = new();
+    public ReplicaFactory Factory { get; }
+    public ReplicaWorkers Workers { get; }
+    public NodeMembership Membership { get; }
+    public WalWriter WalWriter { get; }
+    public LeaseTrust LeaseTrust { get; }
+    public GroupCalls Calls { get; }
+    public WatchHub Watches { get; }
+    public LockWaits LockWaits { get; } = new();
+    public LeaseAdmissions LeaseAdmissions { get; }
+
+    private NodeView View => Registry.View;
+
+    /// <summary>Starts every worker, and with them the replicas that were found on disk.</summary>
+    public void Start()
+    {
+        _services.Transport.Receive(_frames);
+        WalWriter.StartOn(_services.Workers);
+        _background.StartOn(_services.Workers);
+        Calls.StartOn(_services.Workers);
+        foreach (var worker in Workers.ApplyWorkers) worker.StartOn(_services.Workers);
+        foreach (var loop in Workers.Loops) loop.StartOn(_services.Workers);
+        Watches.StartOn(_services.Workers);
+        Membership.Start();
+        if (View.Map is { } map) MapApplied(map);
+    }
+
+    public void WakeAll()
+    {
+        WalWriter.Wake();
+        _background.Wake();
+        Calls.Wake();
+        Watches.Wake();
+        foreach (var worker in Workers.ApplyWorkers) worker.Wake();
+        foreach (var loop in Workers.Loops) loop.Wake();
+    }
+
+    /// <summary>Call it only after the workers have stopped.</summary>
+    public void DisposeStores()
+    {
+        foreach (var replica in View.Replicas) View.FindApplier(replica.Group)?.Store.Dispose();
+    }
+
+    private LongApplyWorker StartLongApplyWorker(GroupId group)
+    {
+        var worker = new LongApplyWorker(group, _failure);
+        worker.StartOn(_services.Workers);
+        return worker;
+    }
+
+    private void MapApplied(ClusterMap map)
+    {
+        Registry.Publish(map);
+        _services.Transport.SetPeers(map.Nodes.Where(node => node.Id != _options.Id)
+            .ToDictionary(node => node.Id, node => PeerAddressesOf(node, map)));
+        Factory.IdentifyCorrupt(map);
+        Factory.CreateMissing(map.Groups);
+        _background.Wake();
+        _addressNotice.Compare(map);
+    }
+
+    /// <summary>
+    /// The map's address comes first from the cluster version at which the map can change. The configured address lets
+    /// initial members find each other after all of them have moved at once.
+    /// </summary>
+    private IReadOnlyList<string> PeerAddressesOf(NodeDescriptor node, ClusterMap map) =>
+        _options.Founders.FirstOrDefault(founder => founder.Id == node.Id) is not { } configured ? [node.PeerAddress]
+        : map.ClusterVersion < ClusterVersions.ChangingMap ? [configured.PeerAddress]
+        : [node.PeerAddress, configured.PeerAddress];
+
+    /// <summary>The map may already assign a new replica of the same group to this node.</summary>
+    private void ReplicaRemoved(GroupReplica replica)
+    {
+        Registry.Remove(replica.Group);
+        if (replica.Group == GroupId.Meta) Membership.MetaReplicaRemoved();
+        if (View.Map is { } map) Factory.CreateMissing(map.Groups);
+    }
+}

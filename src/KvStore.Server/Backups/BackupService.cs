@@ -1,0 +1,144 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Backups;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Server.Keys;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+using V1 = KvStore.Protocol.V1;
+
+namespace KvStore.Server.Backups;
+
+/// <summary>kvstore.v1.Backup: what backups are made of.</summary>
+internal sealed class BackupService(KvNode node, RangeResolver ranges, Router router, ITimeSource time)
+    : V1.Backup.BackupBase
+{
+    private const int PieceBytesMax = 1 << 20;
+    private const int PieceKeysMax = 20_000;
+
+    /// <summary>Who takes nothing for so long does not make the node keep old versions any longer.</summary>
+    private static readonly TimeSpan ReaderPatience = TimeSpan.FromSeconds(60);
+
+    private readonly NodeBackups _backups = new(node);
+
+    public override async Task ReadRange(ReadRangeRequest request, IServerStreamWriter<ReadRangeResponse> responses,
+        ServerCallContext context)
+    {
+        try
+        {
+            if (router.ChannelToReplica(Find(request.Route).Group, context) is not { } channel)
+            {
+                await ReadAsync(request, responses, context.CancellationToken).ConfigureAwait(false);
+                return;
+            }
+            using var call = new V1.Backup.BackupClient(channel).ReadRange(request, Router.Options(context));
+            while (await call.ResponseStream.MoveNext(context.CancellationToken).ConfigureAwait(false))
+                await responses.WriteAsync(call.ResponseStream.Current, context.CancellationToken)
+                    .ConfigureAwait(false);
+        }
+        catch (NodeException e)
+        {
+            throw Errors.ToRpc(e.Error);
+        }
+        catch (TimeoutException)
+        {
+            throw Errors.ToRpc(
+                new NodeError(NodeErrorCode.Unavailable, $"nothing was taken for {ReaderPatience.TotalSeconds} s"));
+        }
+    }
+
+    public override Task<StartAboveResponse> StartAbove(StartAboveRequest request, ServerCallContext context) =>
+        AnswerAsync(async () =>
+    {
+        await _backups.StartAboveAsync(request.Number, request.LeaseNumber, CallTime.Deadline(context, time))
+            .ConfigureAwait(false);
+        return new StartAboveResponse();
+    });
+
+    public override Task<HoldHistoryResponse> HoldHistory(HoldHistoryRequest request, ServerCallContext context) =>
+        AnswerAsync(async () =>
+    {
+        var range = Find(request.Route);
+        var hold = new HoldHistory
+        {
+            Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, Name = request.Name, Log = request.Log,
+            Run = request.Run, Begin = request.Begin, SavedRevision = request.SavedRevision,
+            SavedSecond = request.SavedSecond,
+        };
+        var (revision, second) =
+            await _backups.HoldAsync(range.Group, hold, CallTime.Deadline(context, time)).ConfigureAwait(false);
+        return new HoldHistoryResponse { Revision = revision.Value, Second = second };
+    });
+
+    public override Task<ReadChangesResponse> ReadChanges(ReadChangesRequest request, ServerCallContext context) =>
+        AnswerAsync(async () =>
+    {
+        var range = Find(request.Route);
+        if (router.ChannelToReplica(range.Group, context) is { } channel)
+            return await new V1.Backup.BackupClient(channel).ReadChangesAsync(request, Router.Options(context))
+                .ResponseAsync.ConfigureAwait(false);
+        var page =
+            await _backups.ReadChangesAsync(new RangeRoute(range.Id, range.Epoch), new Revision(request.After),
+                request.Skip, new Revision(request.Through), context.CancellationToken).ConfigureAwait(false);
+        var response = new ReadChangesResponse { More = page.More };
+        foreach (var (write, second) in page.Changes)
+            response.Changes.Add(new Change { Kv = CommandResponses.ToProto(write), Second = second });
+        return response;
+    });
+
+    public override Task<ReleaseHistoryResponse> ReleaseHistory(ReleaseHistoryRequest request,
+        ServerCallContext context) => AnswerAsync(async () => new ReleaseHistoryResponse
+    {
+        Released = await _backups.ReleaseAsync(request.Name, CallTime.Deadline(context, time)).ConfigureAwait(false),
+    });
+
+    private static async Task<T> AnswerAsync<T>(Func<Task<T>> answer)
+    {
+        try
+        {
+            return await answer().ConfigureAwait(false);
+        }
+        catch (NodeException e)
+        {
+            throw Errors.ToRpc(e.Error);
+        }
+    }
+
+    private StateMachine.Placement.RangeDescriptor Find(V1.Route? route) => route is null
+        ? throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, "route: is missing"))
+        : ranges.Find(route.RangeId, route.Epoch);
+
+    private async Task ReadAsync(ReadRangeRequest request, IServerStreamWriter<ReadRangeResponse> responses,
+        CancellationToken cancellationToken)
+    {
+        var range = Find(request.Route);
+        using var held =
+            await node.HoldAsync(new RangeRoute(range.Id, range.Epoch),
+                request.Revision == 0 ? null : new Revision(request.Revision), cancellationToken).ConfigureAwait(false);
+        var header =
+            new ResponseHeader { RangeId = range.Id.Value, Epoch = range.Epoch, Revision = held.Revision.Value };
+        await SendAsync(
+            new ReadRangeResponse
+            {
+                Header = header, RangeKeys = (ulong)held.Keys, RangeBytes = (ulong)held.Bytes,
+            }).ConfigureAwait(false);
+        var start = request.Start.Memory;
+        for (var more = true; more;)
+        {
+            (var values, more) =
+                await held.ReadAsync(start, request.End.Memory, PieceKeysMax, PieceBytesMax).ConfigureAwait(false);
+            if (values.Count == 0) return;
+            start = (byte[])[.. values[^1].Key.Span, 0];
+            var piece = new ReadRangeResponse { Header = header };
+            foreach (var value in values) piece.Kvs.Add(CommandResponses.ToProto(value));
+            await SendAsync(piece).ConfigureAwait(false);
+        }
+
+        Task SendAsync(ReadRangeResponse response) =>
+            responses.WriteAsync(response, cancellationToken).WaitAsync(ReaderPatience, cancellationToken);
+    }
+}

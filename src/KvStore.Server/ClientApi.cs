@@ -1,0 +1,76 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Time;
+using KvStore.Server.Access;
+using KvStore.Server.Backups;
+using KvStore.Server.Configuration;
+using KvStore.Server.Grpc;
+using KvStore.Server.Keys;
+using KvStore.Server.Leases;
+using KvStore.Server.Locks;
+using KvStore.Server.Membership;
+using KvStore.Server.Metrics;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.Server.Session;
+using KvStore.Server.Telemetry;
+using KvStore.Server.Watches;
+using KvStore.StateMachine.Commands;
+using Microsoft.AspNetCore.Builder;
+
+namespace KvStore.Server;
+
+/// <summary>Creates the gRPC services of the client port and wraps them in authorization and tracing.</summary>
+internal sealed class ClientApi(
+    KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
+    OperationCounts operations, SlowCalls slow, ITimeSource time)
+{
+    private readonly OpenStreams _streams = new();
+    private readonly KeyspaceNames _keyspaces = new(node);
+    private readonly WatchService _watches =
+        new(node, ranges, options.ToNodeOptions().WatchBookmarkInterval, access.ForWatches, router);
+
+    public void MapTo(WebApplication web)
+    {
+        foreach (var service in Services())
+        {
+            var traced = TracedCalls.Wrap(Guarded(service), _keyspaces, operations);
+            web.MapGrpcService(_streams.Count(StreamsEndWithServer.Wrap(traced, web.Lifetime.ApplicationStopping)));
+        }
+        // The watch service and the health service close their streams themselves.
+        web.MapGrpcService(_streams.Count(Guarded(Protocol.V1.Watch.BindService(_watches))));
+        web.MapGrpcHealthChecksService();
+    }
+
+    public void CloseWatches() => _watches.Close();
+
+    /// <summary>Completes when all streams have closed, or after the timeout.</summary>
+    public Task StreamsEndedAsync(TimeSpan timeout) => _streams.EndedAsync(timeout);
+
+    private IEnumerable<ServerServiceDefinition> Services()
+    {
+        var limits = new RequestLimits(new CommandLimits { ValueBytesMax = options.ValueBytesMax },
+            TimeSpan.FromSeconds(options.SessionTimeToLiveSeconds), (long)options.LeaseMebibytesMax << 20);
+        var kv = new KvService(node, ranges, router, limits, slow, access.Gate, time);
+        var counts = new SessionCounts(operations, slow, time);
+        var sessions = new SessionService(node, ranges, kv, limits, _keyspaces, counts, access.Gate, time);
+        var locks = new LockRequests(node, router, time);
+        return
+        [
+            SessionBinding.Bind(kv, sessions),
+            Protocol.V1.Locking.Lock.BindService(new LockService(locks)),
+            Protocol.V1.Locking.Election.BindService(
+                new ElectionService(locks, options.ToNodeOptions().WatchLeaderlessMax)),
+            Protocol.V1.Lease.BindService(new LeaseService(node, ranges, router, limits, access.Leases, time)),
+            Protocol.V1.Backup.BindService(new BackupService(node, ranges, router, time)),
+            Protocol.V1.Cluster.BindService(new ClusterService(node, ranges, router, options.Tls, time)),
+            Protocol.V1.Members.BindService(new MembersService(node, router, time)),
+            Protocol.V1.Recovery.BindService(new RecoveryService(node, time)),
+            Protocol.V1.Users.BindService(access.Users),
+            .. Reflection.Services(),
+        ];
+    }
+
+    private ServerServiceDefinition Guarded(ServerServiceDefinition service) =>
+        UnservableCalls.Wrap(ClusterIdCheck.Wrap(access.Calls.Wrap(service), node.ClusterId));
+}

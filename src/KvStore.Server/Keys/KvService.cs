@@ -1,0 +1,224 @@
+using Google.Protobuf;
+using Grpc.Core;
+using Grpc.Net.Client;
+using KvStore.Node;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Server.Access;
+using KvStore.Server.Grpc;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.Server.Telemetry;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Sessions;
+using KvStore.Storage.Engine;
+using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
+
+namespace KvStore.Server.Keys;
+
+/// <summary>The unary calls of kvstore.v1.Kv. Any node answers: what another node leads is passed on to it.</summary>
+internal sealed class KvService(KvNode node, RangeResolver ranges, Router router, RequestLimits limits,
+    SlowCalls slow, AccessGate gate, ITimeSource time) : Kv.KvBase
+{
+    // What a call says that its deadline ends: they are shared and never changed.
+    private static readonly string NotProposed =
+        Errors.TextOf(new NodeError(NodeErrorCode.DeadlineExceeded, "the deadline passed; not proposed"));
+    private static readonly string MayBeProposed =
+        Errors.TextOf(
+            new NodeError(NodeErrorCode.DeadlineExceeded, "the deadline passed; the write may or may not take effect")
+            {
+                OutcomeUnknown = true,
+            });
+    private readonly ScanService _scans = new(node, ranges);
+    private readonly WriteCompletions _completions = new(slow, time);
+    private readonly WriteProposals _proposals = new(node.Propose, TimeProvider.System);
+
+    public override Task<GetResponse> Get(GetRequest request, ServerCallContext context)
+    {
+        limits.CheckKey(request.Key);
+        return Serve(context, request.Consistency,
+            () => ranges.Resolve(request.Keyspace, request.Key.Span, request.Route),
+            range => ReadAsync(range, request, context.CancellationToken),
+            (channel, options) => new Kv.KvClient(channel).GetAsync(request, options).ResponseAsync);
+    }
+
+    public override Task<PutResponse> Put(PutRequest request, ServerCallContext context)
+    {
+        limits.CheckKey(request.Key);
+        limits.CheckValue(request.Value.Length, "value");
+        return Write(context,
+            new WriteHead(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
+            new Operation
+            {
+                Put = new PutRequest
+                {
+                    Key = request.Key, Value = request.Value, Lease = request.Lease, Version = request.Version,
+                },
+            },
+            CommandResponses.Put,
+            (channel, options) => new Kv.KvClient(channel).PutAsync(request, options).ResponseAsync);
+    }
+
+    public override Task<DeleteResponse> Delete(DeleteRequest request, ServerCallContext context)
+    {
+        limits.CheckKey(request.Key);
+        return Write(context,
+            new WriteHead(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
+            new Operation { Delete = new DeleteRequest { Key = request.Key } },
+            CommandResponses.Delete,
+            (channel, options) => new Kv.KvClient(channel).DeleteAsync(request, options).ResponseAsync);
+    }
+
+    public override Task<CompareAndSwapResponse> CompareAndSwap(CompareAndSwapRequest request,
+        ServerCallContext context)
+    {
+        limits.CheckKey(request.Key);
+        limits.CheckValue(request.Expected.Length, "expected");
+        limits.CheckValue(request.NewValue.Length, "new_value");
+        var command = request.Clone();
+        (command.Keyspace, command.Route, command.WriteId, command.Fence) = ("", null, null, null);
+        return Write(context,
+            new WriteHead(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
+            new Operation { CompareAndSwap = command },
+            CommandResponses.CompareAndSwap,
+            (channel, options) => new Kv.KvClient(channel).CompareAndSwapAsync(request, options).ResponseAsync);
+    }
+
+    public override Task<IncrementResponse> Increment(IncrementRequest request, ServerCallContext context)
+    {
+        limits.CheckKey(request.Key);
+        return Write(context,
+            new WriteHead(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
+            new Operation { Increment = new IncrementRequest { Key = request.Key, Delta = request.Delta } },
+            CommandResponses.Increment,
+            (channel, options) => new Kv.KvClient(channel).IncrementAsync(request, options).ResponseAsync);
+    }
+
+    public override Task<TransactionResponse> Transaction(TransactionRequest request, ServerCallContext context)
+    {
+        var command = request.Clone();
+        (command.Keyspace, command.Route, command.WriteId, command.Fence) = ("", null, null, null);
+        return Write(context,
+            new WriteHead(request.Keyspace, TransactionKey.Of(request), request.Route, request.WriteId, request.Fence),
+            new Operation { Transaction = command },
+            CommandResponses.Transaction,
+            (channel, options) => new Kv.KvClient(channel).TransactionAsync(request, options).ResponseAsync);
+    }
+
+    public override Task<ScanResponse> Scan(ScanRequest request, ServerCallContext context) =>
+        Serve(context, request.Consistency, () => _scans.RangeOf(request),
+            range => _scans.PageAsync(range, request, context.CancellationToken).AsTask(),
+            (channel, options) => new Kv.KvClient(channel).ScanAsync(request, options).ResponseAsync);
+
+    public override Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context) =>
+        Serve(context, Consistency.Linearizable,
+            () => request.Route is { } route
+                ? ranges.Find(route.RangeId, route.Epoch) : ranges.Resolve(request.Keyspace, request.Key.Span, null),
+            range => OpenSessionAsync(range, Caller.Of(context), CallTime.Deadline(context, time)),
+            (channel, options) => new Kv.KvClient(channel).OpenSessionAsync(request, options).ResponseAsync);
+
+    internal Task<OpenSessionResponse> OpenSessionAsync(RangeDescriptor range, Caller caller,
+        Raft.MonotonicTime deadline)
+    {
+        var user = gate.UserIdOf(caller);
+        var completion =
+            new TaskCompletionSource<OpenSessionResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.OpenSession(range.Group, deadline, (index, error) =>
+        {
+            if (error is not null) completion.TrySetException(new NodeException(error));
+            else
+                completion.TrySetResult(
+                    new OpenSessionResponse
+                    {
+                        SessionGroup = SessionId.Of(range.Group, index.Value, user).Group.Value,
+                        SessionIndex = index.Value,
+                        TimeToLiveMs = (ulong)limits.SessionTimeToLive.TotalMilliseconds,
+                    });
+        }, user);
+        return completion.Task;
+    }
+
+    /// <summary>What all writes say beside what they write.</summary>
+    private readonly record struct WriteHead(string Keyspace, ByteString Key, Route? Route, WriteId? WriteId,
+        Fence? Fence);
+
+    private Task<TResponse> Write<TResponse>(ServerCallContext context, WriteHead head, Operation operation,
+        Respond<TResponse> respond, Func<GrpcChannel, CallOptions, Task<TResponse>> forward) =>
+        Serve(context, Consistency.Linearizable, () => ranges.Resolve(head.Keyspace, head.Key.Span, head.Route),
+            range =>
+        {
+            var now = time.Now;
+            var write = new AwaitedWrite<TResponse>(_completions, range, respond)
+            {
+                Kind = operation.OperationCase, Begin = now, Commands = CommandsOf(range, head, operation),
+                Deadline = now + CallTime.Left(context), IsRouted = head.Route is not null,
+            };
+            // A caller that is gone or past its deadline is told so by the call itself; the write goes on to its
+            // outcome.
+            AtDeadline(context, MayBeProposed);
+            _proposals.Add(write);
+            return write.Response;
+        }, (channel, options) =>
+        {
+            AtDeadline(context, MayBeProposed);
+            return forward(channel, options);
+        }, CallEffect.Writes);
+
+    /// <summary>A batch of one: its wire form is that of logged commands.</summary>
+    private ValidatedCommands CommandsOf(RangeDescriptor range, WriteHead head, Operation operation)
+    {
+        var batch = new Batch { Route = new Route { RangeId = range.Id.Value, Epoch = range.Epoch } };
+        if (head.WriteId is { } id)
+        {
+            if (id.Sequence == 0)
+                throw new NodeException(
+                    new NodeError(NodeErrorCode.InvalidArgument, "write_id.sequence: must be at least 1"));
+            (batch.SessionGroup, batch.SessionIndex, batch.LowestAwaited, operation.Sequence) = (id.SessionGroup,
+                id.SessionIndex, id.LowestAwaited, id.Sequence);
+        }
+
+        operation.Fence = head.Fence;
+        batch.Operations.Add(operation);
+        return CommandValidator.Check(batch.ToByteArray(), limits.Commands, out var validated,
+            range.Colocation) is not { } refusal
+            ? validated
+            : throw new NodeException(
+                NodeError.Of(
+                    refusal with
+                    {
+                        Message = refusal.Message.Replace("operations[0].", "", StringComparison.Ordinal),
+                    }));
+    }
+
+    private async Task<GetResponse> ReadAsync(RangeDescriptor range, GetRequest request,
+        CancellationToken cancellationToken)
+    {
+        var answer =
+            await node.GetAsync(
+                new GetQuery(new RangeRoute(range.Id, range.Epoch), request.Key.Memory,
+                    (ReadConsistency)request.Consistency,
+            TimeSpan.FromMilliseconds(request.MaxStalenessMs),
+            request.Revision == 0 ? null : new Revision(request.Revision)), cancellationToken).ConfigureAwait(false);
+        return new GetResponse
+        {
+            Header = new ResponseHeader
+            {
+                RangeId = range.Id.Value, Epoch = range.Epoch, Revision = answer.Revision.Value,
+            },
+            Kv = answer.Value is { } value ? CommandResponses.ToProto(value) : null,
+        };
+    }
+
+    private Task<TResponse> Serve<TResponse>(ServerCallContext context, Consistency consistency,
+        Func<RangeDescriptor> find, Func<RangeDescriptor, Task<TResponse>> here,
+        Func<GrpcChannel, CallOptions, Task<TResponse>> there, CallEffect effect = CallEffect.Reads)
+    {
+        var wanted = consistency is Consistency.Follower or Consistency.Bounded or Consistency.Stale
+            ? ReplicaWanted.Any : ReplicaWanted.Leader;
+        return router.ServeAsync(context, new Routing(wanted, effect, AtDeadline: NotProposed), find,
+            static range => range.Group, here, there);
+    }
+
+    private static void AtDeadline(ServerCallContext context, string error) => DeadlineTrailer.Set(context, error);
+}

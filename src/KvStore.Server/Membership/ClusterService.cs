@@ -1,0 +1,178 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Membership;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Raft;
+using KvStore.Server.Configuration;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using V1 = KvStore.Protocol.V1;
+
+namespace KvStore.Server.Membership;
+
+/// <summary>kvstore.v1.Cluster: the map, this node's status, leadership transfer.</summary>
+internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time)
+    : V1.Cluster.ClusterBase
+{
+    /// <summary>Less than a client waits for a map. The last one names other nodes that it can ask itself.</summary>
+    private static readonly TimeSpan AskOthersFor = TimeSpan.FromSeconds(1);
+
+    private readonly MonotonicTime _started = time.Now;
+
+    /// <summary>
+    /// Who knows only the address of a node that has left finds the cluster by it, as long as that still runs.
+    /// </summary>
+    public override async Task<V1.ClusterMap> GetMap(GetMapRequest request, ServerCallContext context)
+    {
+        if (node is { Membership.State: MembershipState.Removed, Map: { } last } && !Router.IsForwarded(context))
+        {
+            var options = Router.Options(context).WithDeadline(DateTime.UtcNow + AskOthersFor);
+            foreach (var other in last.Nodes.Where(other => other.Id != node.Id))
+            {
+                if (router.ChannelTo(other.Id) is not { } channel) continue;
+                try
+                {
+                    return await new V1.Cluster.ClusterClient(channel).GetMapAsync(request, options)
+                        .ResponseAsync.ConfigureAwait(false);
+                }
+                catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
+                {
+                    // Another one may answer.
+                }
+            }
+        }
+        return MapFor(context);
+    }
+
+    private V1.ClusterMap MapFor(ServerCallContext context)
+    {
+        if (node.Map is not { } map)
+            throw Errors.ToRpc(
+                new NodeError(NodeErrorCode.Unavailable, "the cluster has not finished its first start"));
+        var answer = new V1.ClusterMap
+        {
+            ClusterId = Convert.ToHexStringLower(map.ClusterId.Span), Revision = map.Revision,
+            ClusterVersion = map.ClusterVersion, Recoveries = { map.Recoveries.Select(ToProto) },
+            ReplicasPerGroup = (uint)map.ReplicasPerGroup,
+        };
+        var authority = ClientAddresses.AuthorityOf(context);
+        foreach (var n in map.Nodes)
+            answer.Nodes.Add(
+                new V1.NodeDescriptor
+                {
+                    NodeId = n.Id.Value, ClientAddress = ClientAddresses.Find(node, n, authority),
+                    PeerAddress = node.WithAddresses(n).PeerAddress, Zone = n.Zone, State = StateOf(n),
+                });
+        foreach (var g in map.Groups)
+        {
+            var group = new V1.GroupDescriptor
+            {
+                GroupId = g.Id.Value, LeaderNode = node.LeaderOf(g.Id).Value, Term = node.TermOf(g.Id).Value,
+                Replicas = { g.Replicas.Select(ToProto) }, Wanted = { g.Wanted.Select(ToProto) },
+            };
+            answer.Groups.Add(group);
+        }
+
+        foreach (var r in map.Ranges) answer.Ranges.Add(Errors.ToProto(r, map));
+        return answer;
+    }
+
+    public override Task<StatusResponse> Status(StatusRequest request, ServerCallContext context)
+    {
+        var status = node.Status();
+        var answer = new StatusResponse
+        {
+            NodeId = status.Id.Value,
+            Version = typeof(ClusterService).Assembly.GetName().Version!.ToString(3),
+            Ready = status.NotReadyReason is null,
+            NotReadyReason = status.NotReadyReason ?? "",
+            WalBytes = (ulong)status.WalBytes,
+            UptimeMs = (ulong)(time.Now - _started).TotalMilliseconds,
+            ClusterId = Convert.ToHexStringLower(status.ClusterId.Span),
+            NewestClusterVersion = StateMachine.Placement.ClusterVersions.Newest,
+            RequiresTls = tls == TlsMode.Required,
+        };
+        foreach (var r in status.Replicas)
+        {
+            var hash = new byte[8];
+            System.Buffers.Binary.BinaryPrimitives.WriteUInt64LittleEndian(hash, r.StateHash);
+            answer.Replicas.Add(new V1.ReplicaStatus
+            {
+                GroupId = r.Group.Value,
+                ReplicaId = r.Replica.Value,
+                Role = r.StoppedReason is not null ? "stopped" : RoleName(r.Role),
+                Term = r.Term.Value,
+                LeaderNode = r.Leader.Value,
+                CommitIndex = r.Commit.Value,
+                AppliedIndex = r.Applied.Value,
+                LastIndex = r.Last.Value,
+                LastTerm = r.LastTerm.Value,
+                FirstIndex = r.First.Value,
+                Keys = (ulong)r.Keys,
+                StateHash = UnsafeByteOperations.UnsafeWrap(hash),
+                StoppedReason = r.StoppedReason ?? "",
+                Sessions = (ulong)r.Sessions,
+                WritesPerSecondMax = (ulong)r.WritesPerSecondMax,
+            });
+            if (r.WholeAt is { } whole) answer.Replicas[^1].WholeAgoMs = (ulong)(time.Now - whole).TotalMilliseconds;
+        }
+
+        return Task.FromResult(answer);
+    }
+
+    public override async Task<TransferLeadershipResponse> TransferLeadership(TransferLeadershipRequest request,
+        ServerCallContext context)
+    {
+        var group = new GroupId(request.GroupId);
+        var target = new NodeId(request.TargetNode);
+        var replicas = ranges.Map.Find(group)?.Replicas
+            ?? throw Errors.ToRpc(new NodeError(NodeErrorCode.NotFound, $"group_id: there is no group {group}"));
+        if (replicas.All(r => r.Node != target))
+            throw Errors.ToRpc(
+                new NodeError(NodeErrorCode.NotFound, $"target_node: node {target} has no replica of group {group}"));
+        if (node.Leads(group))
+        {
+            if (target != node.Id && !node.TransferLeadership(group, target))
+                throw Errors.ToRpc(
+                    new NodeError(NodeErrorCode.Unavailable, $"leadership of group {group} cannot be transferred now"));
+            return new TransferLeadershipResponse();
+        }
+
+        var leader = node.LeaderOf(group);
+        if (Router.IsForwarded(context) || router.ChannelTo(leader) is not { } channel)
+            throw Errors.ToRpc(
+                new NodeError(NodeErrorCode.NotLeader, $"this node does not lead group {group}")
+                {
+                    LeaderNode = leader,
+                });
+        return await new V1.Cluster.ClusterClient(channel).TransferLeadershipAsync(request,
+            Router.Options(context)).ResponseAsync.ConfigureAwait(false);
+    }
+
+    private static V1.ReplicaDescriptor ToProto(StateMachine.Placement.ReplicaDescriptor replica) => new()
+    {
+        ReplicaId = replica.Id.Value, NodeId = replica.Node.Value,
+        Learner = replica.Kind == StateMachine.Placement.ReplicaKind.Learner,
+    };
+
+    private static RecoveryDescriptor ToProto(StateMachine.Placement.RecoveryMark mark) =>
+        new() { LostNodes = { mark.LostNodes.Select(id => id.Value) }, UnixTimeMs = mark.UnixTimeMilliseconds };
+
+    private static V1.NodeState StateOf(StateMachine.Placement.NodeDescriptor node) => (V1.NodeState)node.State switch
+    {
+        V1.NodeState.Active when node.IsExpected => V1.NodeState.Expected,
+        V1.NodeState.Active when node.IsGivenUp => V1.NodeState.Lost,
+        var state => state,
+    };
+
+    private static string RoleName(RaftRole role) => role switch
+    {
+        RaftRole.Leader => "leader",
+        RaftRole.Follower => "follower",
+        RaftRole.Candidate => "candidate",
+        RaftRole.PreCandidate => "pre-candidate",
+        _ => throw new ArgumentOutOfRangeException(nameof(role)),
+    };
+}

@@ -1,0 +1,202 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Raft;
+using KvStore.Server.Keys;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
+using NodeState = KvStore.StateMachine.Placement.NodeState;
+
+namespace KvStore.Server.Membership;
+
+/// <summary>kvstore.v1.Members: changes of the cluster map, proposed by the leader of the meta group.</summary>
+internal sealed class MembersService(KvNode node, Router router, ITimeSource time) : Members.MembersBase
+{
+    private readonly ReplacementRequests _places = new(time);
+
+    private static readonly NodeError EarlierLeader =
+        new(NodeErrorCode.FailedPrecondition,
+            "the node that leads the meta group runs an earlier release, which changes no members: upgrade it first");
+
+    public override Task<AddNodeResponse> AddNode(AddNodeRequest request, ServerCallContext context) =>
+        ServeAsync(context, async () =>
+        {
+            if (ReleaseProblem(request) is { } problem)
+                throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition, problem));
+            var added = new NodeRecord
+            {
+                ClientAddress = request.ClientAddress, PeerAddress = request.PeerAddress, Zone = request.Zone,
+                Incarnation = request.Incarnation, NodeId = request.NodeId, Expected = request.Incarnation.IsEmpty,
+            };
+            CommandResult result;
+            try
+            {
+                result = await ChangeAsync(new ChangeClusterMap { AddNode = added }, context).ConfigureAwait(false);
+            }
+            catch (NodeException e) when (e.Error.Code == NodeErrorCode.NotFound)
+            {
+                _places.Note(added);
+                throw;
+            }
+
+            var place = NodeRecord.Parser.ParseFrom(result.Response);
+            return new AddNodeResponse
+            {
+                NodeId = place.NodeId, ClusterId = UnsafeByteOperations.UnsafeWrap(node.ClusterId),
+                LostReplicaId = place.LostReplicaId,
+            };
+        }, (leader, options) => leader.AddNodeAsync(request, options));
+
+    public override Task<ReplaceNodeResponse> ReplaceNode(ReplaceNodeRequest request, ServerCallContext context) =>
+        ServeAsync(context, async () =>
+        {
+            var id = new NodeId(request.NodeId);
+            if (node.Map?.Find(id) is not { } lost)
+                throw new NodeException(new NodeError(NodeErrorCode.NotFound, $"there is no node {id}"));
+            if (request.RequestId != 0 && lost.ReplaceRequest == request.RequestId) return new ReplaceNodeResponse();
+            await RefuseAliveAsync(request.NodeId, context).ConfigureAwait(false);
+            var newcomer =
+                await _places.FindAsync(id, lost.Incarnation, context.CancellationToken).ConfigureAwait(false)
+                ?? throw new NodeException(
+                    new NodeError(NodeErrorCode.FailedPrecondition,
+                        $"nobody asks for the place of node {id}: start it with an empty data directory, then repeat "
+                        + "this"));
+            var change = new ReplaceNode
+            {
+                NodeId = request.NodeId, Incarnation = newcomer.Incarnation, ClientAddress = newcomer.ClientAddress,
+                PeerAddress = newcomer.PeerAddress, RequestId = request.RequestId,
+            };
+            await ChangeAsync(new ChangeClusterMap { ReplaceNode = change }, context).ConfigureAwait(false);
+            return new ReplaceNodeResponse();
+        }, (leader, options) => leader.ReplaceNodeAsync(request, options));
+
+    /// <summary>The leader refuses a stranger in any node's place, and says whether that node lives.</summary>
+    private async Task RefuseAliveAsync(ulong id, ServerCallContext context)
+    {
+        var stranger = new NodeRecord { NodeId = id, Incarnation = ByteString.CopyFrom(Guid.NewGuid().ToByteArray()) };
+        try
+        {
+            await ChangeAsync(new ChangeClusterMap { AddNode = stranger }, context).ConfigureAwait(false);
+        }
+        catch (NodeException e) when (e.Error.Code == NodeErrorCode.NotFound)
+        {
+            // It does not.
+        }
+    }
+
+    /// <summary>Nodes of two major versions do not understand each other.</summary>
+    private string? ReleaseProblem(AddNodeRequest request)
+    {
+        if (node.Map is { } map && request.ClusterVersion > 0 && request.ClusterVersion < map.ClusterVersion)
+            return $"the cluster has version {map.ClusterVersion}, and the node's release knows "
+                + $"{request.ClusterVersion} at most: start one of a newer release";
+        var here = typeof(MembersService).Assembly.GetName().Version!;
+        return Version.TryParse(request.Release, out var there) && there.Major != here.Major
+            ? $"the cluster runs release {here.ToString(3)}, and the node is of {request.Release}: nodes of two major "
+                + "versions cannot be in one cluster" : null;
+    }
+
+    public override Task<DrainNodeResponse> DrainNode(DrainNodeRequest request, ServerCallContext context) =>
+        ServeAsync(context, async () =>
+        {
+            await SetStateAsync(new NodeId(request.NodeId), NodeState.Draining, context).ConfigureAwait(false);
+            return new DrainNodeResponse();
+        }, (leader, options) => leader.DrainNodeAsync(request, options));
+
+    public override Task<UndrainNodeResponse> UndrainNode(UndrainNodeRequest request, ServerCallContext context) =>
+        ServeAsync(context, async () =>
+        {
+            await SetStateAsync(new NodeId(request.NodeId), NodeState.Active, context).ConfigureAwait(false);
+            return new UndrainNodeResponse();
+        }, (leader, options) => leader.UndrainNodeAsync(request, options));
+
+    public override Task<RemoveNodeResponse> RemoveNode(RemoveNodeRequest request, ServerCallContext context) =>
+        ServeAsync(context, async () =>
+        {
+            var id = new NodeId(request.NodeId);
+            if (node.Map is { } map && GroupsOn(map, id) is { Count: > 0 } held)
+            {
+                throw new NodeException(
+                    new NodeError(NodeErrorCode.FailedPrecondition,
+                        $"node {id} holds replicas of {held.Count} groups ({string.Join(", ", held)}): "
+                        + "drain it first"));
+            }
+            await SetStateAsync(id, NodeState.Leaving, context).ConfigureAwait(false);
+            return new RemoveNodeResponse();
+        }, (leader, options) => leader.RemoveNodeAsync(request, options));
+
+    public override Task<ReseedReplicaResponse> ReseedReplica(ReseedReplicaRequest request,
+        ServerCallContext context) => ServeAsync(context, async () =>
+    {
+        var (group, on) = (new GroupId(request.GroupId), new NodeId(request.NodeId));
+        // The older one, while another one takes its place.
+        var replica = node.Map?.Find(group)?.Replicas.Where(each => each.Node == on).MinBy(each => each.Id)
+            ?? throw new NodeException(
+                new NodeError(NodeErrorCode.NotFound, $"node {on} has no replica of group {group}"));
+        var reseed = new ReseedReplica { GroupId = group.Value, ReplicaId = replica.Id.Value };
+        var result = await ChangeAsync(new ChangeClusterMap { ReseedReplica = reseed }, context).ConfigureAwait(false);
+        return new ReseedReplicaResponse { ReplicaId = (ulong)result.Number };
+    }, (leader, options) => leader.ReseedReplicaAsync(request, options));
+
+    public override Task<RaiseClusterVersionResponse> RaiseClusterVersion(RaiseClusterVersionRequest request,
+        ServerCallContext context) => ServeAsync(context, async () =>
+    {
+        var version = request.ClusterVersion == 0 ? ClusterVersions.Newest : request.ClusterVersion;
+        await ChangeAsync(new ChangeClusterMap { RaiseClusterVersion = version }, context).ConfigureAwait(false);
+        return new RaiseClusterVersionResponse { ClusterVersion = Math.Max(version, node.Map?.ClusterVersion ?? 0) };
+    }, (leader, options) => leader.RaiseClusterVersionAsync(request, options));
+
+    /// <summary>Every node has a replica of the meta group, and keeps it to the end: it brings the map.</summary>
+    private static List<GroupId> GroupsOn(ClusterMap map, NodeId id) =>
+        [.. map.Groups.Where(group => group.Id != GroupId.Meta
+            && group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == id)).Select(group => group.Id)];
+
+    private async Task SetStateAsync(NodeId id, NodeState state, ServerCallContext context)
+    {
+        var change = new SetNodeState { NodeId = id.Value, State = (uint)state };
+        try
+        {
+            await ChangeAsync(new ChangeClusterMap { SetNodeState = change }, context).ConfigureAwait(false);
+        }
+        catch (NodeException e) when (e.Error.Code == NodeErrorCode.FailedPrecondition
+            && node.Map is { ClusterVersion: >= ClusterVersions.ChangingMap } map && map.Find(id) is null)
+        {
+            throw new NodeException(e.Error with { Code = NodeErrorCode.NotFound });
+        }
+    }
+
+    /// <exception cref="NodeException">Nothing has changed, or it says that it may have.</exception>
+    private async Task<CommandResult> ChangeAsync(ChangeClusterMap change, ServerCallContext context)
+    {
+        var completion = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.ChangeMap(change, CallTime.Deadline(context, time), (result, error) =>
+        {
+            if ((error ?? CommandResponses.ErrorOf(result)) is { } refusal)
+                completion.SetException(new NodeException(refusal));
+            else completion.SetResult(result);
+        });
+        return await completion.Task.WaitAsync(context.CancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<TResponse> ServeAsync<TResponse>(ServerCallContext context, Func<Task<TResponse>> here,
+        Func<Members.MembersClient, CallOptions, AsyncUnaryCall<TResponse>> there)
+    {
+        try
+        {
+            return await router.ServeAsync(context, new Routing(ReplicaWanted.Leader, CallEffect.Writes),
+                static () => GroupId.Meta, static group => group, _ => here(),
+                (channel, options) => there(new Members.MembersClient(channel), options).ResponseAsync)
+                .ConfigureAwait(false);
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            throw Errors.ToRpc(EarlierLeader);
+        }
+    }
+}
