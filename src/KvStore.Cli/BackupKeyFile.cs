@@ -1,3 +1,5 @@
+using KvStore.Protocol.Text;
+
 namespace KvStore.Cli;
 
 /// <summary>Reads the file that <c>--key-file</c> names.</summary>
@@ -9,7 +11,7 @@ internal static class BackupKeyFile
     /// <exception cref="CommandException">The file holds none.</exception>
     public static byte[] Read(string path)
     {
-        var text = File.ReadAllText(path).Trim();
+        var text = InputFile.Read("the key file", path, InputLimits.SecretBytesMax).Trim();
         var key = new byte[Bytes];
         if (Convert.TryFromBase64String(text, key, out var length) && length == Bytes) return key;
         throw new CommandException(ExitCode.Usage,

@@ -6,7 +6,7 @@ namespace KvStore.Cli;
 internal sealed record CredentialPaths(string? Authority, string? Certificate, string? Key)
 {
     /// <summary>Who signs in by password, which is fetched when first needed; null: nobody.</summary>
-    public (string Name, Lazy<string> Password)? User { get; init; }
+    public (string Name, Lazy<Password> Password)? User { get; init; }
 
     /// <summary>The same options with these files.</summary>
     public KvClientOptions In(KvClientOptions options)
@@ -14,7 +14,7 @@ internal sealed record CredentialPaths(string? Authority, string? Certificate, s
         options.AuthorityFile = Authority;
         options.CertificateFile = Certificate;
         options.KeyFile = Key ?? KeyBeside(Certificate);
-        (options.User, options.Password) = (User?.Name, User?.Password.Value);
+        (options.User, options.Password) = (User?.Name, User?.Password.Value.Text);
         return options;
     }
 

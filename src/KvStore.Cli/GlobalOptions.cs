@@ -112,15 +112,18 @@ internal sealed class GlobalOptions
                 certificate ?? profile.CertificateFile,
                 Of(Key, KeyVariable) ?? (certificate is null ? profile.KeyFile : null))
             {
-                User = user is null ? null : (user, new Lazy<string>(() => PasswordOf(user))),
+                User = user is null ? null : (user, new Lazy<Password>(() => PasswordOf(user))),
             },
             Durations.Parse(parsed.GetValue(Timeout)!, "--timeout"), parsed.GetValue(Keyspace)!,
             parsed.GetValue(Output), parsed.GetValue(Keys));
 
-        string PasswordOf(string name) => passwordFile is not null ? PasswordInput.FromFile(passwordFile)
-            : Given(console.Environment(PasswordVariable))
-                ?? (name == profile.User && profile.PasswordFile is { } file
-                    ? PasswordInput.FromFile(file) : PasswordInput.Ask(console, name));
+        Password PasswordOf(string name)
+        {
+            if (passwordFile is not null) return PasswordInput.FromFile(passwordFile);
+            if (Given(console.Environment(PasswordVariable)) is { } given) return new Password(given);
+            return name == profile.User && profile.PasswordFile is { } file
+                ? PasswordInput.FromFile(file) : new Password(PasswordInput.Ask(console, name));
+        }
 
         string? Of(Option<string?> option, string variable) =>
             Given(parsed.GetValue(option)) ?? Given(console.Environment(variable));
@@ -134,13 +137,26 @@ internal sealed class GlobalOptions
 internal sealed record CommandContext(CliConsole Console, string Endpoints, CredentialPaths Credentials,
     TimeSpan Timeout, string Keyspace, OutputFormat Format, KeyEncoding Keys)
 {
-    public Task<KvClient> ConnectAsync(CancellationToken cancellationToken,
-        KvTransport transport = KvTransport.Unary) =>
-        KvClient.ConnectAsync(Endpoints,
-            Credentials.In(new KvClientOptions
-            {
-                Transport = transport, Timeout = Timeout, ConnectTimeout = Timeout, DefaultKeyspace = Keyspace,
-            }), cancellationToken);
+    public async Task<KvClient> ConnectAsync(CancellationToken cancellationToken,
+        KvTransport transport = KvTransport.Unary)
+    {
+        var options = Credentials.In(new KvClientOptions
+        {
+            Transport = transport, Timeout = Timeout, ConnectTimeout = Timeout, DefaultKeyspace = Keyspace,
+        });
+        try
+        {
+            return await KvClient.ConnectAsync(Endpoints, options, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvPermissionDeniedException) when (Credentials.User?.Password.Value.AsSetByEarlierReleases is { } marked)
+        {
+            options.Password = marked;
+            var client = await KvClient.ConnectAsync(Endpoints, options, cancellationToken).ConfigureAwait(false);
+            Console.Error.WriteLine($"kvctl: the stored password of {options.User} includes the byte order mark of "
+                + $"its file, so other clients cannot use it; set it again with kvctl user password {options.User}");
+            return client;
+        }
+    }
 
     /// <summary>For a command that has succeeded when its work returns.</summary>
     public async Task<ExitCode> WithClientAsync(Func<KvClient, Task> work, CancellationToken cancellationToken)

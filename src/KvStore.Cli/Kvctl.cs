@@ -29,6 +29,11 @@ internal static class Kvctl
             console.Error.WriteLine($"Try: {CommandLine(parsed, console.Program)} --help");
             return (int)ExitCode.Usage;
         }
+        if (!Examples.IsHelp(parsed) && EmptyPaths.In(parsed).FirstOrDefault() is { } empty)
+        {
+            console.Error.WriteLine($"kvctl: {empty}");
+            return (int)ExitCode.Usage;
+        }
         var invocation = new InvocationConfiguration
         {
             EnableDefaultExceptionHandler = false,

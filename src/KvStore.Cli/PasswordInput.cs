@@ -1,4 +1,5 @@
 using System.Text;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Cli;
 
@@ -6,17 +7,13 @@ namespace KvStore.Cli;
 internal static class PasswordInput
 {
     /// <exception cref="CommandException">It cannot be read.</exception>
-    public static string FromFile(string file)
-    {
-        try
-        {
-            return FirstLine(File.ReadAllText(file), file);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new CommandException(ExitCode.Usage, $"the password file {file} cannot be read: {e.Message}");
-        }
-    }
+    public static Password FromFile(string file) =>
+        InputFile.Read("the password file", file, InputLimits.SecretBytesMax, bytes =>
+            new Password(FirstLine(TextDecoding.Decode(bytes), file))
+            {
+                AsSetByEarlierReleases =
+                    TextDecoding.DeclaredBy(bytes) is null ? null : FirstLine(Encoding.UTF8.GetString(bytes), file),
+            });
 
     /// <summary>The caller's own. Standard input that is no terminal belongs to the command.</summary>
     public static string Ask(CliConsole console, string user) => console.IsTerminal()
@@ -29,7 +26,8 @@ internal static class PasswordInput
     {
         if (!console.IsTerminal())
             return FirstLine(
-                Encoding.UTF8.GetString(await console.ReadInputAsync(cancellationToken).ConfigureAwait(false)),
+                await StandardInput.ReadTextAsync(console, InputLimits.SecretBytesMax,
+                    bytes => TextDecoding.Decode(bytes), cancellationToken).ConfigureAwait(false),
                 "standard input");
         var password = Typed(console, $"New password of {user}");
         return password == Typed(console, "Once more")

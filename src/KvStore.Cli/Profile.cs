@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Cli;
 
@@ -25,29 +26,61 @@ internal sealed record Profile
     {
         if (file is null && !File.Exists(Usual)) return new Profile();
         file ??= Usual;
+        var text = InputFile.Read("the profile", file, InputLimits.SettingsBytesMax);
         try
         {
-            var profile = JsonSerializer.Deserialize(File.ReadAllBytes(file), ProfileJson.Default.Profile)!;
-            return profile with
-            {
-                AuthorityFile = Beside(profile.AuthorityFile), CertificateFile = Beside(profile.CertificateFile),
-                KeyFile = Beside(profile.KeyFile), PasswordFile = Beside(profile.PasswordFile),
-            };
+            return Parse(text, Path.GetDirectoryName(file) ?? "");
         }
-        catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)
+        catch (JsonException e)
         {
             throw new CommandException(ExitCode.Usage, $"the profile {file} cannot be read: {e.Message}");
         }
-
-        string? Beside(string? path) => path is null
-            ? null : Path.Combine(Path.GetDirectoryName(file) ?? "", path);
     }
+
+    /// <summary>
+    /// Follows the rules of a node's configuration file: names ignore case, the last duplicate wins, null or empty
+    /// means not set, and <c>~/</c> is the home directory.
+    /// </summary>
+    /// <exception cref="JsonException">The text is not a valid profile.</exception>
+    internal static Profile Parse(string text, string directory)
+    {
+        var profile = new Profile();
+        foreach (var member in SettingsJson.Parse(text).EnumerateObject())
+        {
+            var value = TextOf(member.Value, member.Name) is { Length: > 0 } given ? given : null;
+            profile = member.Name.ToUpperInvariant() switch
+            {
+                "ENDPOINTS" => profile with { Endpoints = value },
+                "AUTHORITYFILE" => profile with { AuthorityFile = Resolve(value) },
+                "CERTIFICATEFILE" => profile with { CertificateFile = Resolve(value) },
+                "KEYFILE" => profile with { KeyFile = Resolve(value) },
+                "USER" => profile with { User = value },
+                "PASSWORDFILE" => profile with { PasswordFile = Resolve(value) },
+                _ => throw new JsonException($"'{member.Name}' is not a setting; expected Endpoints, AuthorityFile, "
+                    + "CertificateFile, KeyFile, User or PasswordFile"),
+            };
+        }
+        return profile;
+
+        string? Resolve(string? path) => path is null ? null
+            : path.StartsWith("~/", StringComparison.Ordinal)
+                ? Path.Join(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), path[2..])
+                : Path.Combine(directory, path);
+    }
+
+    private static string? TextOf(JsonElement value, string name) => value.ValueKind switch
+    {
+        JsonValueKind.Null or JsonValueKind.String => value.GetString(),
+        JsonValueKind.Number => value.GetRawText(),
+        JsonValueKind.Array when name.Equals(nameof(Endpoints), StringComparison.OrdinalIgnoreCase) =>
+            string.Join(',', value.EnumerateArray().Select(item => TextOf(item, name))),
+        _ => throw new JsonException($"{name} must be a string"),
+    };
 
     public void Write(string file) =>
         File.WriteAllBytes(file, JsonSerializer.SerializeToUtf8Bytes(this, ProfileJson.Default.Profile));
 }
 
-[JsonSourceGenerationOptions(WriteIndented = true, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
+[JsonSourceGenerationOptions(WriteIndented = true, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(Profile))]
 internal sealed partial class ProfileJson : JsonSerializerContext;

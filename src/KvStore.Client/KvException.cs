@@ -1,3 +1,5 @@
+using KvStore.Protocol.Text;
+
 namespace KvStore.Client;
 
 /// <summary>
@@ -6,8 +8,8 @@ namespace KvStore.Client;
 /// </summary>
 public abstract class KvException : Exception
 {
-    private protected KvException(string message, KvOutcome outcome, Exception? inner) : base(message, inner) =>
-        Outcome = outcome;
+    private protected KvException(string message, KvOutcome outcome, Exception? inner)
+        : base(ControlCharacters.Escape(message), inner) => Outcome = outcome;
 
     /// <summary>
     /// Whether the same call may succeed later without any change. The SDK has already tried until the call's deadline.

@@ -1,4 +1,5 @@
 using System.Text;
+using KvStore.Protocol.Text;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Protocol;
@@ -6,7 +7,7 @@ namespace KvStore.Protocol;
 /// <summary>
 /// Writes a warning or an error that comes again and again once, and then once a minute with how often it came: what is
 /// down for an hour is tried many times a second. Lines are the same when all that they name is, but for counts.
-/// Thread-safe.
+/// Control characters are escaped, because messages quote names that clients choose. Thread-safe.
 /// </summary>
 internal sealed class PacedLogger(ILogger logger, TimeProvider time) : ILogger
 {
@@ -36,11 +37,16 @@ internal sealed class PacedLogger(ILogger logger, TimeProvider time) : ILogger
         if (logLevel >= LogLevel.Warning && state is IReadOnlyList<KeyValuePair<string, object?>> values
             && !MayWrite(KeyOf(eventId, values), out withheld))
             return;
-        if (withheld == 0) logger.Log(logLevel, eventId, state, exception, formatter);
-        else
-            logger.Log(logLevel, eventId, state, exception,
-                (said, thrown) => $"{formatter(said, thrown)} (and {withheld} times since this was last written)");
+        var suffix = withheld == 0 ? "" : $" (and {withheld} times since this was last written)";
+        // Providers print an exception themselves, so one with control characters goes into the message instead.
+        var inlined = HasControlCharacters(exception) ? $" {exception}" : "";
+        logger.Log(logLevel, eventId, state, inlined.Length == 0 ? exception : null,
+            (said, _) => ControlCharacters.Escape(formatter(said, exception) + suffix + inlined));
     }
+
+    private static bool HasControlCharacters(Exception? exception) => exception is not null
+        && (ControlCharacters.Escape(exception.Message) != exception.Message
+            || HasControlCharacters(exception.InnerException));
 
     private bool MayWrite(string key, out int withheld)
     {

@@ -2,7 +2,7 @@
 # Commands under a lock, in real shells: nothing that they started outlives the lock, however it ends, and a terminal stays usable.
 # Job control gives each job a process group of its own, as in a shell that somebody types into.
 # Whoever runs the tests may ignore signals (nohup), and what a shell ignores when it starts it cannot take back.
-[ -n "${KVSTORE_SIGNALS:-}" ] || KVSTORE_SIGNALS=default exec env --default-signal=HUP,INT,QUIT,TERM bash "$0"
+[ -n "${KVSTORE_SIGNALS:-}" ] || KVSTORE_SIGNALS=default exec env --default-signal=HUP,INT,QUIT,TERM,USR1,ABRT bash "$0"
 unset KVSTORE_SIGNALS
 set -euo pipefail -m
 . "$(dirname "$0")/../../tools/lib.sh"
@@ -54,7 +54,7 @@ for kind in lock elect; do
   kvctl lease revoke "$(lease $kind-job)" 2>/dev/null
   ended "$kind, lost" 9
   grep -q "was lost" "$directory/err" || fail "$kind, lost: it is not said"
-  for signal in HUP TERM INT; do
+  for signal in HUP TERM INT QUIT $([ $kind = lock ] && echo ABRT || echo USR1); do
     start "$kind, SIG$signal" "${words[@]}" --ttl 60s
     kill -$signal $pid
     ended "$kind, SIG$signal" 0

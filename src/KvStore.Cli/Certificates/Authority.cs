@@ -82,6 +82,20 @@ internal sealed partial class Authority : IDisposable
             old.Extensions.Where(extension => extension.Oid!.Value is Names or ExtendedUsage), days);
     }
 
+    /// <summary>Whether this CA signed the certificate, which may have expired.</summary>
+    public bool HasIssued(X509Certificate2 certificate)
+    {
+        using var chain = new X509Chain();
+        chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
+        chain.ChainPolicy.CustomTrustStore.Add(_certificate);
+        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
+        chain.ChainPolicy.DisableCertificateDownloads = true;
+        // Only the first link matters: this CA may be an intermediate whose root is not here.
+        _ = chain.Build(certificate);
+        return chain.ChainElements is [var leaf, var issuer, ..] && issuer.Certificate.Equals(_certificate)
+            && !leaf.ChainElementStatus.Any(status => status.Status.HasFlag(X509ChainStatusFlags.NotSignatureValid));
+    }
+
     public void Dispose() => _certificate.Dispose();
 
     private X509Certificate2 Issue(CertificateFiles files, string commonName, SubjectAlternativeNameBuilder names,

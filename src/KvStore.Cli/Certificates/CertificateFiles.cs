@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Cli.Certificates;
 
@@ -26,13 +27,15 @@ internal sealed record CertificateFiles(string Directory, string Name)
     {
         foreach (var file in (string[])[Certificate, Key])
             if (!File.Exists(file)) throw new CommandException(ExitCode.Error, $"there is no {file}");
+        var key = ReadPem(Key);
         try
         {
-            return X509Certificate2.CreateFromPemFile(Certificate, Key);
+            return X509Certificate2.CreateFromPem(ReadPem(Certificate), key);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new CommandException(ExitCode.Error, $"{Certificate} and {Key} are no pair: {e.Message}");
+            throw new CommandException(ExitCode.Error,
+                PrivateKeyPem.Problem(key, Key) ?? $"{Certificate} and {Key} are no pair: {e.Message}");
         }
     }
 
@@ -43,13 +46,15 @@ internal sealed record CertificateFiles(string Directory, string Name)
         if (!File.Exists(Certificate)) throw new CommandException(ExitCode.Error, $"there is no {Certificate}");
         try
         {
-            return X509Certificate2.CreateFromPem(File.ReadAllText(Certificate));
+            return X509Certificate2.CreateFromPem(ReadPem(Certificate));
         }
         catch (CryptographicException)
         {
             throw new CommandException(ExitCode.Error, $"{Certificate} holds no certificate in PEM");
         }
     }
+
+    public bool CertificateContainsKey() => ReadPem(Certificate).Contains("PRIVATE KEY-----", StringComparison.Ordinal);
 
     /// <summary>Each file is replaced whole; only its owner may read the key.</summary>
     public void Write(X509Certificate2 certificate, ECDsa key)
@@ -60,9 +65,12 @@ internal sealed record CertificateFiles(string Directory, string Name)
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
     }
 
+    private static string ReadPem(string file) => InputFile.Read("the PEM file", file, InputLimits.PemBytesMax);
+
     private static void Replace(string file, string pem, UnixFileMode mode)
     {
-        var temporary = file + ".new";
+        // Not ".new", which is a likely name for the next key that an operator has prepared.
+        var temporary = file + ".kvctl-tmp";
         // What an interrupted run left would keep its own mode.
         File.Delete(temporary);
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };

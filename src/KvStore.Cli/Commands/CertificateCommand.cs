@@ -117,13 +117,13 @@ internal static class CertificateCommand
     {
         var names = new Argument<string[]>("NAME")
         {
-            Description = "As its file is called without .crt, such as node-1; none: all in the directory",
+            Description = "The file name without .crt, such as node-1. Default: all certificates that ca.crt issued",
             Arity = ArgumentArity.ZeroOrMore,
         };
         var days = DaysOption(Days, "How long it is valid; up to a twelfth less, so that not all end together");
         var command =
             CommandBuilder.New("renew",
-                "Replaces certificates by others with the same names, a new key and a new end.",
+                "Reissues certificates with the same names, a new key and a new expiry date.",
                 "kvctl cert renew node-1");
         command.Add(names);
         command.Add(days);
@@ -131,14 +131,12 @@ internal static class CertificateCommand
         {
             var into = parsed.GetValue(directory)!;
             using var authority = Authority.Open(into);
-            var chosen = parsed.GetValue(names) is { Length: > 0 } given ? given : AllIn(into);
-            if (chosen.Contains(Authority.Name))
-                throw new CommandException(ExitCode.Usage,
-                    "an authority is not renewed but replaced: make another one in a directory of its own");
+            var renewals = new Renewals(authority, into);
+            var chosen = parsed.GetValue(names) is { Length: > 0 } given
+                ? renewals.Named(given) : renewals.All(context.Console.Error);
             var made = new List<(CertificateFiles Files, DateTime End)>();
-            foreach (var name in chosen)
+            foreach (var files in chosen)
             {
-                var files = new CertificateFiles(into, name);
                 using var certificate = authority.Renew(files, parsed.GetValue(days));
                 made.Add((files, certificate.NotAfter));
             }
@@ -146,13 +144,6 @@ internal static class CertificateCommand
             return Print(context, made);
         });
     }
-
-    private static string[] AllIn(string directory) =>
-    [
-        .. Directory.EnumerateFiles(directory, "*" + CertificateFiles.CertificateEnding)
-            .Select(file => Path.GetFileNameWithoutExtension(file)).Where(name => name != Authority.Name)
-            .Order(StringComparer.Ordinal),
-    ];
 
     private static Option<int> DaysOption(int days, string description)
     {

@@ -62,8 +62,10 @@ internal static class ElectCommand
     private static Argument<string> Name() => new("NAME") { Description = "The election" };
 
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
-        CancellationToken cancellationToken)
+        CancellationToken interrupted)
     {
+        using var signals = new TerminationSignals(interrupted);
+        var cancellationToken = signals.Token;
         var what = $"the leadership of '{options.Name}'";
         using var limit = new WaitLimit(options.Lock.Wait, what, TimeProvider.System);
         await using var client =
@@ -91,7 +93,7 @@ internal static class ElectCommand
             context.Console.Error.WriteLine($"kvctl: nobody leads '{name}'");
             return ExitCode.NotFound;
         }
-        context.Print(Show(leader));
+        context.Print(Show(leader, new TerminalText(context.Console)));
         return ExitCode.Ok;
     }
 
@@ -103,7 +105,7 @@ internal static class ElectCommand
         try
         {
             await foreach (var leader in client.Elections.ObserveAsync(name, cancellationToken).ConfigureAwait(false))
-                context.Print(Show(leader));
+                context.Print(Show(leader, new TerminalText(context.Console)));
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -112,7 +114,7 @@ internal static class ElectCommand
         return ExitCode.Ok;
     }
 
-    private static CommandResult Show(KvLeader? leader)
+    private static CommandResult Show(KvLeader? leader, TerminalText shown)
     {
         var fields =
             CommandResult.One(("value", leader?.Value.Memory), ("token", leader?.FencingToken),
@@ -120,7 +122,7 @@ internal static class ElectCommand
         return new CommandResult
         {
             Columns = fields.Columns, Rows = fields.Rows, IsList = false,
-            Text = Encoding.UTF8.GetBytes($"{(leader is null ? "" : Printers.Show(leader.Value.Memory))}\n"),
+            Text = Encoding.UTF8.GetBytes(shown.Field(Printers.Show(leader?.Value.Memory)) + "\n"),
         };
     }
 }

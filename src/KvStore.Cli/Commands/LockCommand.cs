@@ -41,8 +41,10 @@ internal static class LockCommand
     }
 
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
-        CancellationToken cancellationToken)
+        CancellationToken interrupted)
     {
+        using var signals = new TerminationSignals(interrupted);
+        var cancellationToken = signals.Token;
         var what = $"lock '{options.Name}'";
         using var limit = new WaitLimit(options.Lock.Wait, what, TimeProvider.System);
         await using var client =

@@ -9,8 +9,11 @@ internal sealed record NodeState(KvNode Node, KvNodeStatus? Status)
 {
     public bool Serves => Status is { Ready: true };
 
+    /// <summary>Set if the node refused the caller, which is different from not answering.</summary>
+    public KvPermissionDeniedException? Denial { get; init; }
+
     public object?[] Row => Status is null
-        ? [Node.Id, Node.ClientAddress, "no answer", null, null, null, null, null, null, null]
+        ? [Node.Id, Node.ClientAddress, Denial?.Message ?? "no answer", null, null, null, null, null, null, null]
         :
         [
             Node.Id, Node.ClientAddress,
@@ -27,13 +30,13 @@ internal static class NodeStates
 
     /// <summary>
     /// The cluster map with all leaders: the node that gave it knows only those of its own groups. Others are asked
-    /// when some are missing.
+    /// when some are missing, if the user is permitted to ask them.
     /// </summary>
     public static async Task<KvClusterMap> MapAsync(KvClient client, CancellationToken cancellationToken)
     {
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         return map.Groups.All(group => group.Leader != 0) ? map
-            : WithLeaders(map, await AskAsync(client, map, cancellationToken).ConfigureAwait(false));
+            : WithLeaders(map, await AskEachAsync(client, map, cancellationToken).ConfigureAwait(false));
     }
 
     public static KvClusterMap WithLeaders(KvClusterMap map, IReadOnlyList<NodeState> states) => map with
@@ -48,12 +51,31 @@ internal static class NodeStates
     };
 
     /// <summary>Asks every node of the map at once.</summary>
+    /// <exception cref="KvPermissionDeniedException">
+    /// Every node that answered refused the caller. A refusal by only some nodes, whose list of users may be out of
+    /// date, appears in their rows.
+    /// </exception>
     public static async Task<NodeState[]> AskAsync(KvClient client, KvClusterMap map,
-        CancellationToken cancellationToken) =>
-        await Task.WhenAll(map.Nodes.Select(node => AskAsync(client, node, cancellationToken))).ConfigureAwait(false);
+        CancellationToken cancellationToken)
+    {
+        var states = await AskEachAsync(client, map, cancellationToken).ConfigureAwait(false);
+        return states.All(state => state.Status is null) && states.FirstOrDefault(state => state.Denial is not null)
+            is { Denial: { } denial } ? throw denial : states;
+    }
 
-    /// <summary>One that does not answer in 2 s is a line too.</summary>
+    /// <summary>A node that does not answer within 2 s gets a state without a status.</summary>
+    /// <exception cref="KvPermissionDeniedException">The node refused the caller.</exception>
     public static async Task<NodeState> AskAsync(KvClient client, KvNode node, CancellationToken cancellationToken)
+    {
+        var state = await AskOneAsync(client, node, cancellationToken).ConfigureAwait(false);
+        return state.Denial is { } denial ? throw denial : state;
+    }
+
+    private static Task<NodeState[]> AskEachAsync(KvClient client, KvClusterMap map,
+        CancellationToken cancellationToken) =>
+        Task.WhenAll(map.Nodes.Select(node => AskOneAsync(client, node, cancellationToken)));
+
+    private static async Task<NodeState> AskOneAsync(KvClient client, KvNode node, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(AskTimeout);
@@ -65,7 +87,7 @@ internal static class NodeStates
         catch (Exception e) when (e is KvException
             || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
-            return new NodeState(node, null);
+            return new NodeState(node, null) { Denial = e as KvPermissionDeniedException };
         }
     }
 }

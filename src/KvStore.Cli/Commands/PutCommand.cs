@@ -1,5 +1,6 @@
 using System.CommandLine;
 using KvStore.Client;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Cli.Commands;
 
@@ -41,7 +42,8 @@ internal static class PutCommand
         CancellationToken cancellationToken)
     {
         KvBytes value = options.Value == "-"
-            ? await context.Console.ReadInputAsync(cancellationToken).ConfigureAwait(false)
+            ? await StandardInput.ReadAsync(context.Console, InputLimits.ValueBytesMax, cancellationToken)
+                .ConfigureAwait(false)
             : ByteText.Bytes(options.Value);
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         var result = await client.PutAsync(options.Key, value, options.Write, cancellationToken).ConfigureAwait(false);

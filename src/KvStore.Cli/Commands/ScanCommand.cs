@@ -86,13 +86,14 @@ internal static class ScanCommand
         CommandContext context)
     {
         var buffered = new BufferedStream(context.Console.Output, 1 << 16);
+        var shown = new TerminalText(context.Console);
         await foreach (var entry in entries.ConfigureAwait(false))
         {
-            buffered.Write(context.Keys.Write(entry.Key).Span);
+            buffered.Write(shown.Field(context.Keys.Write(entry.Key).Span));
             if (content == KvScanContent.KeysAndValues)
             {
                 buffered.WriteByte((byte)'\t');
-                buffered.Write(entry.Value.Memory.Span);
+                buffered.Write(shown.Field(entry.Value.Span));
             }
             buffered.WriteByte((byte)'\n');
         }

@@ -4,6 +4,7 @@ using KvStore.Cli.Output;
 using KvStore.Cli.Transactions;
 using KvStore.Client;
 using KvStore.Client.Transactions;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Cli.Commands;
 
@@ -49,7 +50,7 @@ internal static class TransactionCommand
         var result =
             await client.Transaction().When(script.Compares).Then(script.Then).Else(script.Else)
                 .CommitAsync(options.Write, cancellationToken).ConfigureAwait(false);
-        context.Print(Describe(result, context.Keys));
+        context.Print(Describe(result, context.Keys, new TerminalText(context.Console)));
         return result.Succeeded ? ExitCode.Ok : ExitCode.CompareFailed;
     }
 
@@ -59,7 +60,8 @@ internal static class TransactionCommand
         if (options.When.Length + options.Then.Length + options.Else.Length == 0)
         {
             return TransactionScript.Parse(
-                ByteText.Of(await context.Console.ReadInputAsync(cancellationToken).ConfigureAwait(false)),
+                await StandardInput.ReadTextAsync(context.Console, InputLimits.ScriptBytesMax,
+                    bytes => ByteText.Of(TextDecoding.ToUtf8(bytes)), cancellationToken).ConfigureAwait(false),
                 context.Keys);
         }
         var script = new TransactionScript(context.Keys);
@@ -69,10 +71,10 @@ internal static class TransactionCommand
         return script;
     }
 
-    private static CommandResult Describe(KvTransactionResult result, KeyEncoding keys)
+    private static CommandResult Describe(KvTransactionResult result, KeyEncoding keys, TerminalText shown)
     {
         var text = new StringBuilder($"{(result.Succeeded ? "then" : "else")}, revision {result.Revision}\n");
-        foreach (var one in result.Results) text.Append(Text(one, keys));
+        foreach (var one in result.Results) text.Append(Text(one, keys, shown));
         var fields =
             CommandResult.One(("succeeded", result.Succeeded), ("revision", result.Revision),
                 ("results",
@@ -93,17 +95,18 @@ internal static class TransactionCommand
         _ => throw new InvalidOperationException($"kvctl sends no operation that answers {result.GetType().Name}"),
     };
 
-    private static string Text(KvOperationResult result, KeyEncoding keys) => result switch
+    private static string Text(KvOperationResult result, KeyEncoding keys, TerminalText shown) => result switch
     {
         KvGetResult { Entries.Count: 0, Count: > 0 } count => $"count {count.Count}\n",
-        KvGetResult get => "get\n" + Lines(get.Entries, keys),
-        KvPutResult put => "put\n" + Lines(put.Previous is { } previous ? [previous] : [], keys),
-        KvDeleteResult delete => $"del {delete.Deleted}\n" + Lines(delete.Previous, keys),
+        KvGetResult get => "get\n" + Lines(get.Entries, keys, shown),
+        KvPutResult put => "put\n" + Lines(put.Previous is { } previous ? [previous] : [], keys, shown),
+        KvDeleteResult delete => $"del {delete.Deleted}\n" + Lines(delete.Previous, keys, shown),
         _ => throw new InvalidOperationException($"kvctl sends no operation that answers {result.GetType().Name}"),
     };
 
-    private static string Lines(IEnumerable<KvEntry> entries, KeyEncoding keys) =>
-        string.Concat(entries.Select(e => $"  {Printers.Show(keys.Write(e.Key))}\t{Printers.Show(e.Value.Memory)}\n"));
+    private static string Lines(IEnumerable<KvEntry> entries, KeyEncoding keys, TerminalText shown) =>
+        string.Concat(entries.Select(e =>
+            $"  {shown.Field(Printers.Show(keys.Write(e.Key)))}\t{shown.Field(Printers.Show(e.Value.Memory))}\n"));
 
     private static CommandResult Entries(IEnumerable<KvEntry> entries, KeyEncoding keys) =>
         CommandResult.List(["key", "value", "mod_revision", "version"],

@@ -76,6 +76,7 @@ internal static class WatchCommand
         // It waits because nothing happens; there is nothing to say about that.
         Waiting.Silenced = true;
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        var shown = new TerminalText(context.Console);
         var left = options.Count > 0 ? options.Count : long.MaxValue;
         try
         {
@@ -89,7 +90,7 @@ internal static class WatchCommand
                     var token = i == batch.Events.Count - 1 ? batch.ResumeToken : null;
                     if (context.Format == OutputFormat.Json)
                         WatchPrinter.Json(batch.Events[i], context.Keys, batch.RangeId, token, lines);
-                    else WatchPrinter.Text(batch.Events[i], context.Keys, options.Watch.Previous, lines);
+                    else WatchPrinter.Text(batch.Events[i], context.Keys, options.Watch.Previous, shown, lines);
                 }
                 context.Console.Output.Write(lines.GetBuffer().AsSpan(0, (int)lines.Length));
                 await context.Console.Output.FlushAsync(cancellationToken).ConfigureAwait(false);

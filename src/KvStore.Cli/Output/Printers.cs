@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Cli.Output;
 
@@ -26,6 +27,9 @@ internal static class Printers
         IFormattable f => f.ToString(null, CultureInfo.InvariantCulture),
         _ => value.ToString() ?? "",
     };
+
+    /// <summary>A cell of a table. Control characters are always escaped, because they would forge rows.</summary>
+    public static string Cell(object? value) => ControlCharacters.Escape(Show(value));
 
     public static string? AsText(ReadOnlySpan<byte> bytes) =>
         System.Text.Unicode.Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : null;

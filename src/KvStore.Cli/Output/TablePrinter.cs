@@ -12,7 +12,7 @@ internal static class TablePrinter
         foreach (var column in result.Columns) table.AddColumn(new TableColumn(new Text(column)));
         foreach (var row in result.Rows)
             table.AddRow(
-                row.Select(cell => (Spectre.Console.Rendering.IRenderable)new Text(Printers.Show(cell))).ToArray());
+                row.Select(cell => (Spectre.Console.Rendering.IRenderable)new Text(Printers.Cell(cell))).ToArray());
         var text = new StringWriter();
         var ansi =
             AnsiConsole.Create(

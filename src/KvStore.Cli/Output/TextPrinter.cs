@@ -9,11 +9,11 @@ internal static class TextPrinter
     {
         if (result.Text is { } text)
         {
-            console.Output.Write(text.Span);
+            console.Output.Write(new TerminalText(console).Block(text.Span));
             return;
         }
         var cells =
-            result.Rows.Select(r => r.Select(Printers.Show).ToArray())
+            result.Rows.Select(r => r.Select(Printers.Cell).ToArray())
                 .Prepend(result.Columns.Select(c => c.ToUpperInvariant()).ToArray()).ToList();
         var widths = Enumerable.Range(0, result.Columns.Length).Select(c => cells.Max(r => r[c].Length)).ToArray();
         var lines = new StringBuilder();

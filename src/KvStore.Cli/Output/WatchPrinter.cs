@@ -11,18 +11,19 @@ internal static class WatchPrinter
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>
-    /// Revision, kind, key, value and, if asked for, the value before; separated by tabs, bytes as they are.
+    /// Revision, kind, key, value and, if asked for, the value before; separated by tabs.
     /// </summary>
-    public static void Text(KvWatchEvent happened, KeyEncoding keys, KvWatchPrevious previous, Stream output)
+    public static void Text(KvWatchEvent happened, KeyEncoding keys, KvWatchPrevious previous, TerminalText shown,
+        Stream output)
     {
         output.Write(Encoding.UTF8.GetBytes($"{happened.Revision}\t{Kind(happened)}\t"));
-        output.Write(keys.Write(happened.Entry.Key).Span);
+        output.Write(shown.Field(keys.Write(happened.Entry.Key).Span));
         output.WriteByte((byte)'\t');
-        output.Write(happened.Entry.Value.Memory.Span);
+        output.Write(shown.Field(happened.Entry.Value.Span));
         if (previous == KvWatchPrevious.Include)
         {
             output.WriteByte((byte)'\t');
-            if (happened.Previous is { } before) output.Write(before.Value.Memory.Span);
+            if (happened.Previous is { } before) output.Write(shown.Field(before.Value.Span));
         }
         output.WriteByte((byte)'\n');
     }

@@ -1,4 +1,5 @@
 using System.Text;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Cli.Streams;
 
@@ -24,6 +25,9 @@ internal sealed class MessageWriter(Stream output) : TextWriter
         }
     }
 
-    /// <summary>In one piece, so that lines of several processes do not mix.</summary>
-    public override void WriteLine(string? value) => Write(value + "\n");
+    /// <summary>
+    /// Writes exactly one line, in one piece so that the lines of several processes do not mix. Control characters are
+    /// escaped, because messages quote keys, values and arguments.
+    /// </summary>
+    public override void WriteLine(string? value) => Write(ControlCharacters.Escape(value ?? "") + "\n");
 }

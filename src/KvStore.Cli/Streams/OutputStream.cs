@@ -6,8 +6,10 @@ namespace KvStore.Cli.Streams;
 /// Standard output or error. Unlike the console's stream it tells when the reader has gone, and unlike a file's it
 /// writes where the descriptor stands, which other processes share.
 /// </summary>
-internal sealed class OutputStream(int descriptor) : WriteOnlyStream
+internal sealed class OutputStream(int descriptor) : WriteOnlyStream, IOutputDevice
 {
+    public bool IsTerminal => IsTerminalDevice(descriptor) == 1;
+
     /// <exception cref="ReaderGoneException">Nobody reads any more.</exception>
     /// <exception cref="IOException">It cannot be written.</exception>
     public override void Write(ReadOnlySpan<byte> buffer)
@@ -33,6 +35,9 @@ internal sealed class OutputStream(int descriptor) : WriteOnlyStream
                 && (polled.Returned & DescriptorCalls.ReaderGone) != 0)
                 return;
     }
+
+    [DllImport("libc", EntryPoint = "isatty")]
+    private static extern int IsTerminalDevice(int descriptor);
 
     private void Recover(int error)
     {

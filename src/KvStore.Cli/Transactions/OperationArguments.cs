@@ -16,7 +16,7 @@ internal sealed class OperationArguments
     {
         (Line, _keys) = (line, keys);
         var words = ScriptTokens.Read(line, ScriptTokens.SignMode.PartOfWords);
-        Verb = words[0].Text;
+        Verb = words.Count > 0 ? words[0].Text : throw TransactionScript.Bad(line, "the operation is empty");
         _words = words[1..];
     }
 

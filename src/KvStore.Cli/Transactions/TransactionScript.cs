@@ -96,7 +96,8 @@ internal sealed class TransactionScript(KeyEncoding keys)
         var count = arguments.Flag("--count");
         var keysOnly = arguments.Flag("--keys-only");
         var reverse = arguments.Flag("--reverse");
-        var limit = arguments.Value("--limit") is { } text ? (int)Number(text, arguments.Line) : 0;
+        var limit = arguments.Value("--limit") is { } text
+            ? (int)Math.Min(Number(text, arguments.Line), int.MaxValue) : 0;
         var range = arguments.TakeRange();
         if (range is null && !count) return KvOperation.Get(arguments.Key);
         var interval = range ?? new KvRange(arguments.Key, (byte[])[.. arguments.Key.Memory.Span, 0]);

@@ -9,13 +9,19 @@ internal static class CertificateCheck
     /// <summary>Null when TLS found nothing wrong with the other side's certificate.</summary>
     public static string? Refusal(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
-        if (errors == SslPolicyErrors.None) return null;
+        if (errors == SslPolicyErrors.None)
+            return RefusalByAuthorities(chain!) is { } refusal
+                ? $"its certificate ({certificate!.Subject}) is not accepted: {refusal}" : null;
         if (certificate is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
             return "it shows no certificate";
         if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) && chain is not null)
             return $"its certificate ({certificate.Subject}) is not accepted: {Describe(chain)}";
         return $"its certificate ({certificate.Subject}) is for another address";
     }
+
+    /// <summary>Why a valid chain is not covered by the CA file that it was built with, or null if it is.</summary>
+    public static string? RefusalByAuthorities(X509Chain chain) =>
+        new TrustedAuthorities(chain.ChainPolicy.CustomTrustStore).Refusal(ChainLink.Of(chain));
 
     public static string Describe(X509Chain chain)
     {

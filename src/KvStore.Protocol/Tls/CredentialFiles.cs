@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Protocol.Tls;
 
@@ -18,12 +19,11 @@ internal sealed record CredentialFiles(string Authority, string Certificate, str
         if (file.Length == 0) return "";
         try
         {
-            return File.ReadAllText(file);
+            return TextFile.Read(file, InputLimits.PemBytesMax);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (TextInputException e)
         {
-            throw new UnreadableException(
-                Directory.Exists(file) ? $"{file} is a directory" : $"{file} cannot be read: {e.Message}");
+            throw new UnreadableException($"{file} cannot be read: {e.Message}");
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Protocol.Tls;
 
@@ -78,9 +79,11 @@ internal sealed class Credentials
     {
         using var chain = new X509Chain { ChainPolicy = NewPolicy() };
         chain.ChainPolicy.ExtraStore.AddRange(between);
-        if (!chain.Build(certificate))
-            throw new CredentialException($"{files.Certificate} does not lead to an authority in {files.Authority}: "
-                + CertificateCheck.Describe(chain));
+        var refusal = chain.Build(certificate)
+            ? CertificateCheck.RefusalByAuthorities(chain) : CertificateCheck.Describe(chain);
+        if (refusal is not null)
+            throw new CredentialException(
+                $"{files.Certificate} does not lead to an authority in {files.Authority}: {refusal}");
         return [.. chain.ChainElements.Select(link => link.Certificate)];
     }
 
@@ -104,8 +107,8 @@ internal sealed class Credentials
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new CredentialException(
-                $"{files.KeyOrCertificate} is not the key of {files.Certificate}: {e.Message}");
+            throw new CredentialException(PrivateKeyPem.Problem(texts.Key, files.KeyOrCertificate)
+                ?? $"{files.KeyOrCertificate} is not the key of {files.Certificate}: {e.Message}");
         }
     }
 

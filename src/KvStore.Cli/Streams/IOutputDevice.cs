@@ -1,0 +1,7 @@
+namespace KvStore.Cli.Streams;
+
+/// <summary>An output stream that knows whether a terminal displays it.</summary>
+internal interface IOutputDevice
+{
+    bool IsTerminal { get; }
+}

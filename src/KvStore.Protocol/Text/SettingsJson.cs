@@ -1,0 +1,50 @@
+using System.Text.Json;
+
+namespace KvStore.Protocol.Text;
+
+/// <summary>The JSON dialect of a node's configuration file and of kvctl's profile.</summary>
+internal static class SettingsJson
+{
+    private static readonly JsonDocumentOptions Options =
+        new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
+
+    /// <summary>Parses a JSON object that may have comments and trailing commas.</summary>
+    /// <exception cref="JsonException">The text is not valid JSON, or its root is not an object.</exception>
+    public static JsonElement Parse(string text)
+    {
+        using var document = JsonDocument.Parse(text, Options);
+        if (document.RootElement.ValueKind != JsonValueKind.Object) throw new JsonException("expected a JSON object");
+        try
+        {
+            DecodeStrings(document.RootElement);
+        }
+        catch (InvalidOperationException e)
+        {
+            throw new JsonException("a string contains an unpaired surrogate escape", e);
+        }
+
+        return document.RootElement.Clone();
+    }
+
+    /// <summary>The parser checks escapes only when a string is read, so every string is read once here.</summary>
+    private static void DecodeStrings(JsonElement element)
+    {
+        switch (element.ValueKind)
+        {
+            case JsonValueKind.String:
+                _ = element.GetString();
+                break;
+            case JsonValueKind.Array:
+                foreach (var item in element.EnumerateArray()) DecodeStrings(item);
+                break;
+            case JsonValueKind.Object:
+                foreach (var member in element.EnumerateObject())
+                {
+                    _ = member.Name;
+                    DecodeStrings(member.Value);
+                }
+
+                break;
+        }
+    }
+}

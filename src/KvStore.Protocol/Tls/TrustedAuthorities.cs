@@ -1,0 +1,54 @@
+using System.Security.Cryptography.X509Certificates;
+
+namespace KvStore.Protocol.Tls;
+
+/// <summary>
+/// Decides whether a valid certificate chain is covered by the CA file. Chain validation alone trusts everything below
+/// a root, but a file that lists intermediates means only those intermediates, and not their siblings.
+/// </summary>
+/// <remarks>Each root is judged separately, so that a root without intermediates can be rotated to one with.</remarks>
+internal sealed class TrustedAuthorities
+{
+    private readonly HashSet<string> _certificates = [];
+    private readonly Dictionary<string, Role> _holders = [];
+
+    /// <param name="file">The certificates of the CA file. Empty means the system's trust store.</param>
+    public TrustedAuthorities(X509Certificate2Collection file)
+    {
+        var intermediates = file.Where(IsIntermediate).ToList();
+        foreach (var certificate in file)
+        {
+            var link = ChainLink.Of(certificate);
+            _certificates.Add(link.Certificate);
+            _holders[link.Holder] = new Role(IsIntermediate(certificate),
+                intermediates.Exists(intermediate => IsIssuedBy(intermediate, certificate)));
+        }
+    }
+
+    /// <summary>The reason to refuse a chain, given from leaf to root, or null if it is trusted.</summary>
+    public string? Refusal(IReadOnlyList<ChainLink> chain)
+    {
+        if (_certificates.Count == 0) return null;
+        if (!_certificates.Contains(chain[^1].Certificate)) return "it comes from an unknown authority";
+        var (depth, lowest) = chain.Index().First(link => _holders.ContainsKey(link.Item.Holder));
+        var role = _holders[lowest.Holder];
+        return !role.HasListedIntermediates || (role.IsIntermediate && depth <= 1)
+            ? null
+            : $"the CA file lists intermediate CAs below {lowest.Subject}, and its chain passes through none of them";
+    }
+
+    private static bool IsIntermediate(X509Certificate2 certificate) => !IsIssuedBy(certificate, certificate)
+        && certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(basic => basic.CertificateAuthority);
+
+    /// <summary>Key identifiers distinguish CAs of the same name, as during a rotation.</summary>
+    private static bool IsIssuedBy(X509Certificate2 certificate, X509Certificate2 issuer)
+    {
+        if (certificate.Issuer != issuer.Subject) return false;
+        var named = certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault();
+        var own = issuer.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault();
+        return named?.KeyIdentifier is not { } key || own is null
+            || key.Span.SequenceEqual(own.SubjectKeyIdentifierBytes.Span);
+    }
+
+    private readonly record struct Role(bool IsIntermediate, bool HasListedIntermediates);
+}
