@@ -19,15 +19,6 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
     /// value.</exception>
     public Stream Input => input ?? throw new CommandException(ExitCode.Error, "standard input is closed");
 
-    /// <summary>Standard input to its end. An interrupt does not wait for somebody to type.</summary>
-    /// <exception cref="CommandException">As <see cref="Input"/>.</exception>
-    public async Task<byte[]> ReadInputAsync(CancellationToken cancellationToken)
-    {
-        var buffer = new MemoryStream();
-        await Input.CopyToAsync(buffer, cancellationToken).WaitAsync(cancellationToken).ConfigureAwait(false);
-        return buffer.ToArray();
-    }
-
     /// <summary>Whether somebody types what standard input gives.</summary>
     public Func<bool> IsTerminal { get; private init; } = static () => false;
 

@@ -55,6 +55,20 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
     }
 
     [Theory]
+    [InlineData("{\n  \"header\": {},\n  \"kvs\": [\n    {\"key\": \"ZC8x\", \"value\": \"b25l\"}\n  ]\n}\n")]
+    [InlineData("\uFEFF{ \"count\": 1,\r\n \"kvs\": [{\"key\": \"ZC8x\", \"value\": \"b25l\"}] }\r\n")]
+    [InlineData("[\n\t{\n\t\t\"key\": \"d/1\",\n\t\t\"flags\": 0,\n\t\t\"value\": \"b25l\"\n\t}\n]\n")]
+    public async Task Pretty_printed_dumps_of_etcd_and_Consul_are_imported(string dump)
+    {
+        await CliRun.OfAsync(["del", "d/1"], node.Endpoint);
+        var import = await ImportAsync(dump);
+        Assert.Equal((0, "1\n", ""), (import.ExitCode, import.Output, import.Error));
+        Assert.Equal("""{"key":"d/1","value":"one"}""" + "\n", await ExportAsync("d/"));
+    }
+
+    [Theory]
+    [InlineData("""{"header":{},"kvs":[{"key":"Yg=="}],"more":true,"count":9}""", "the etcd dump is incomplete")]
+    [InlineData("""[{"key":"b","value":"text"}]""", "line 2: item 1 of the array: has no flags")]
     [InlineData("""{"key":"b","value":"1\""", "line 2: is no JSON, or cut off")]
     [InlineData("""["b"]""", "line 2: is no JSON object")]
     [InlineData("""{"value":"1"}""", "line 2: has neither key nor key_base64")]

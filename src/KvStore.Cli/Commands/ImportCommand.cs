@@ -12,7 +12,8 @@ internal static class ImportCommand
     {
         var command =
             CommandBuilder.New("import",
-                "Writes the keys that standard input names, as kvctl export prints them or an etcd's get -w json. "
+                "Writes the keys that standard input names, from kvctl export, etcdctl get -w json or consul kv "
+                + "export. "
                 + "Prints how many. Other keys stay as they are, and the same import again goes on after a failure. "
                 + "Lines without a keyspace go to --keyspace.", "kvctl export user/ | kvctl import --keyspace etcd");
         return builder.Runs(command, (_, context, token) => RunAsync(context, token));

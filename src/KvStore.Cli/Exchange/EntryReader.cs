@@ -1,16 +1,16 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Cli.Exchange;
 
 /// <summary>
-/// Reads keys from JSON lines, and from the answer of an etcd's <c>get -w json</c>, which is one line however many keys
-/// it has. Holds no more than one key at a time.
+/// Reads keys from JSON lines, and from the dumps of etcd and Consul in any layout. It holds no more than one key at
+/// a time.
 /// </summary>
 internal sealed class EntryReader(Stream input, KeyEncoding keys)
 {
-    /// <summary>A value of 1 MiB, with each byte written as an escape, takes 6.</summary>
-    private const int EntryBytesMax = 64 << 20;
+    private const int EntryBytesMax = InputLimits.ImportEntryBytesMax;
 
     private byte[] _buffer = new byte[1 << 16];
     private int _start;
@@ -24,19 +24,24 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
     /// <exception cref="CommandException">A line is not what it should be; it is named.</exception>
     public async IAsyncEnumerable<EntryLine> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        while (true)
+        while (Left.Length < TextDecoding.MarkBytesMax && !_hasEnded)
+            await FillAsync(cancellationToken).ConfigureAwait(false);
+        SkipByteOrderMark();
+        var isTruncated = false;
+        while (!_hasEnded || !Left.IsEmpty)
         {
-            if (IsEtcdAnswer() is not { } isEtcd)
+            if (IsDump() is not { } isDump)
             {
                 await FillAsync(cancellationToken).ConfigureAwait(false);
                 continue;
             }
-            if (isEtcd)
+            if (isDump)
             {
-                var answer = new EtcdAnswer();
+                var answer = new DumpCursor();
                 while (!answer.HasEnded)
                     if (Step(answer) is { } entry) yield return entry;
                     else if (!answer.HasEnded) await FillAsync(cancellationToken).ConfigureAwait(false);
+                isTruncated |= answer.IsTruncated;
                 continue;
             }
             var length = Left.IndexOf((byte)'\n');
@@ -48,17 +53,44 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
             if (length < 0) length = Left.Length;
             if (ReadLine(length) is { } line) yield return line;
             Consume(Math.Min(length + 1, Left.Length));
-            if (_hasEnded && Left.IsEmpty) yield break;
         }
+        if (isTruncated)
+            throw new CommandException(ExitCode.Error, "the etcd dump is incomplete (\"more\":true): create it again "
+                + "without --limit, or import the remaining keys separately");
     }
 
-    /// <summary>Null: more has to be read to tell.</summary>
-    private bool? IsEtcdAnswer()
+    private void SkipByteOrderMark()
     {
-        var beginning = "{\"header\":"u8;
-        var known = Math.Min(Left.Length, beginning.Length);
-        if (!Left[..known].SequenceEqual(beginning[..known])) return false;
-        return known == beginning.Length ? true : _hasEnded ? false : null;
+        if (TextDecoding.DeclaredBy(Left) is not { } encoding) return;
+        if (encoding is not System.Text.UTF8Encoding)
+            throw Bad($"the input is {encoding.WebName}; convert it with iconv -f {encoding.WebName} -t utf-8");
+        Consume(encoding.Preamble.Length);
+    }
+
+    /// <summary>Whether a dump starts here, judged by its first members. Null if more input is needed.</summary>
+    private bool? IsDump()
+    {
+        // Blank lines are consumed one by one, so that errors name the right line.
+        if (Left.TrimStart(" \t\r"u8).StartsWith("\n"u8)) return false;
+        var reader = new Utf8JsonReader(Left, isFinalBlock: false, default);
+        try
+        {
+            if (!reader.Read()) return _hasEnded ? false : null;
+            if (reader.TokenType != JsonTokenType.StartObject) return reader.TokenType == JsonTokenType.StartArray;
+            while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+            {
+                if (reader.ValueSpan.SequenceEqual("header"u8) || reader.ValueSpan.SequenceEqual("kvs"u8)) return true;
+                // Sorted output, as from jq -S, has "count" first.
+                if (!reader.ValueSpan.SequenceEqual("count"u8)) return false;
+                if (!reader.TrySkip()) break;
+            }
+            return _hasEnded || reader.TokenType == JsonTokenType.EndObject ? false : null;
+        }
+        catch (JsonException)
+        {
+            // Parsing the line reports the error.
+            return false;
+        }
     }
 
     private EntryLine? ReadLine(int length)
@@ -72,18 +104,21 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         });
     }
 
-    /// <summary>The next key of an etcd's answer; null: there is none in what was read.</summary>
-    private EntryLine? Step(EtcdAnswer answer)
+    /// <summary>The next key of a dump; null: there is none in what was read.</summary>
+    private EntryLine? Step(DumpCursor answer)
     {
         JsonDocument? found = null;
-        Parse($"key {answer.Count + 1} of etcd's answer ", () =>
+        var isArray = answer.IsConsul || (answer.Count == 0 && Left.TrimStart(" \t\r\n"u8).StartsWith("["u8));
+        Parse(isArray ? "" : $"key {answer.Count + 1} of etcd's answer ", () =>
         {
             Consume(answer.Read(Left, _hasEnded, out found));
             return default;
         });
         if (found is null) return null;
         using (found)
-            return Parse($"key {answer.Count} of etcd's answer: ", () => EntryLine.OfEtcd(found.RootElement, _line));
+            return answer.IsConsul
+                ? Parse($"item {answer.Count} of the array: ", () => ConsulExport.Read(found.RootElement, _line))
+                : Parse($"key {answer.Count} of etcd's answer: ", () => EntryLine.OfEtcd(found.RootElement, _line));
     }
 
     private EntryLine Parse(string what, Func<EntryLine> parse)
@@ -103,7 +138,7 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         catch (InvalidOperationException)
         {
             // Of a text with an escape like \ud800 alone.
-            throw Bad(what + "holds half of a surrogate pair");
+            throw Bad(what + "holds half of a surrogate pair, or bytes that are not UTF-8");
         }
     }
 

@@ -3,12 +3,19 @@ using System.Text.Json;
 namespace KvStore.Cli.Exchange;
 
 /// <summary>
-/// Where one is in the JSON answer of an etcd to a get: <c>{"header":{…},"kvs":[{…},{…}],"count":2}</c>.
+/// A position in a dump that is one JSON document: etcd's <c>{"header":{…},"kvs":[{…},{…}],"count":2}</c> or Consul's
+/// <c>[{…},{…}]</c>.
 /// </summary>
-internal sealed class EtcdAnswer
+internal sealed class DumpCursor
 {
     private JsonReaderState _state;
     private bool _isInKeys;
+    private bool _isAtMore;
+
+    public bool IsConsul { get; private set; }
+
+    /// <summary>Whether etcd reported that it left keys out.</summary>
+    public bool IsTruncated { get; private set; }
 
     public bool HasEnded { get; private set; }
 
@@ -18,7 +25,7 @@ internal sealed class EtcdAnswer
     /// <summary>Goes on to the next key, as far as there are bytes.</summary>
     /// <param name="bytes">What follows on what was consumed.</param>
     /// <param name="isLast">No more will come.</param>
-    /// <param name="key">One of <c>kvs</c>; null: none in these bytes.</param>
+    /// <param name="key">One entry; null: none in these bytes.</param>
     /// <returns>How many bytes are consumed.</returns>
     /// <exception cref="JsonException">It is no JSON, or cut off.</exception>
     public int Read(ReadOnlySpan<byte> bytes, bool isLast, out JsonDocument? key)
@@ -30,8 +37,14 @@ internal sealed class EtcdAnswer
         {
             switch (reader.TokenType, reader.CurrentDepth)
             {
-                case (JsonTokenType.PropertyName, 1): _isInKeys = reader.ValueTextEquals("kvs"u8); break;
-                case (JsonTokenType.EndObject, 0): HasEnded = true; break;
+                case (JsonTokenType.StartArray, 0): IsConsul = true; break;
+                case (JsonTokenType.PropertyName, 1):
+                    (_isInKeys, _isAtMore) = (reader.ValueTextEquals("kvs"u8), reader.ValueTextEquals("more"u8));
+                    break;
+                case (JsonTokenType.True, 1) when _isAtMore: IsTruncated = true; break;
+                case (JsonTokenType.EndObject or JsonTokenType.EndArray, 0): HasEnded = true; break;
+                case (not JsonTokenType.StartObject, 1) when IsConsul: throw new FormatException("is no JSON object");
+                case (JsonTokenType.StartObject, 1) when IsConsul:
                 case (JsonTokenType.StartObject, 2) when _isInKeys:
                     if (!JsonDocument.TryParseValue(ref reader, out key)) return Stop(before);
                     Count++;

@@ -1,0 +1,23 @@
+using System.Text.Json;
+
+namespace KvStore.Cli.Exchange;
+
+/// <summary>Reads the output of <c>consul kv export</c>: <c>[{"key":"a","flags":0,"value":"BASE64"}]</c>.</summary>
+internal static class ConsulExport
+{
+    /// <exception cref="FormatException">The item is not an entry of a Consul export.</exception>
+    public static EntryLine Read(JsonElement json, long line)
+    {
+        // Only "flags" shows that the value is base64. Other arrays, such as that of scan -o json, have plain text.
+        if (!json.TryGetProperty("flags", out _))
+            throw new FormatException("has no flags, so the array is not the output of consul kv export");
+        if (!json.TryGetProperty("key", out var key) || key.ValueKind != JsonValueKind.String)
+            throw new FormatException("key is missing or not a string");
+        if (!json.TryGetProperty("value", out var value)) throw new FormatException("value is missing");
+        byte[]? bytes = [];
+        if (value.ValueKind != JsonValueKind.Null
+            && (value.ValueKind != JsonValueKind.String || !value.TryGetBytesFromBase64(out bytes)))
+            throw new FormatException("value is not base64");
+        return new EntryLine(line, null, key.GetString()!, bytes, null, 0);
+    }
+}
