@@ -31,7 +31,7 @@ internal static class ExistingUsers
         CancellationToken cancellationToken)
     {
         var asUser =
-            context with { Credentials = context.Credentials with { User = (name, new Lazy<string>(password)) } };
+            context with { Credentials = context.Credentials with { User = (name, new Lazy<Password>(new Password(password))) } };
         try
         {
             await using var client = await asUser.ConnectAsync(cancellationToken).ConfigureAwait(false);
