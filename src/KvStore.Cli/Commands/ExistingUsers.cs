@@ -30,8 +30,8 @@ internal static class ExistingUsers
     private static async Task<bool> CanSignInAsync(string name, string password, CommandContext context,
         CancellationToken cancellationToken)
     {
-        var asUser =
-            context with { Credentials = context.Credentials with { User = (name, new Lazy<Password>(new Password(password))) } };
+        var user = (name, new Lazy<Password>(new Password(password)));
+        var asUser = context with { Credentials = context.Credentials with { User = user } };
         try
         {
             await using var client = await asUser.ConnectAsync(cancellationToken).ConfigureAwait(false);

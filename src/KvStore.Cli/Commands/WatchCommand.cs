@@ -90,7 +90,7 @@ internal static class WatchCommand
                     var token = i == batch.Events.Count - 1 ? batch.ResumeToken : null;
                     if (context.Format == OutputFormat.Json)
                         WatchPrinter.Json(batch.Events[i], context.Keys, batch.RangeId, token, lines);
-                    else WatchPrinter.Text(batch.Events[i], context.Keys, options.Watch.Previous, shown, lines);
+                    else WatchPrinter.Text(batch.Events[i], context.Keys, options.Watch.Previous, lines, shown);
                 }
                 context.Console.Output.Write(lines.GetBuffer().AsSpan(0, (int)lines.Length));
                 await context.Console.Output.FlushAsync(cancellationToken).ConfigureAwait(false);

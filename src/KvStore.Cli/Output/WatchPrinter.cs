@@ -13,8 +13,8 @@ internal static class WatchPrinter
     /// <summary>
     /// Revision, kind, key, value and, if asked for, the value before; separated by tabs.
     /// </summary>
-    public static void Text(KvWatchEvent happened, KeyEncoding keys, KvWatchPrevious previous, TerminalText shown,
-        Stream output)
+    public static void Text(KvWatchEvent happened, KeyEncoding keys, KvWatchPrevious previous, Stream output,
+        TerminalText shown = default)
     {
         output.Write(Encoding.UTF8.GetBytes($"{happened.Revision}\t{Kind(happened)}\t"));
         output.Write(shown.Field(keys.Write(happened.Entry.Key).Span));
