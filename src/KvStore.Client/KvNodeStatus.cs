@@ -53,7 +53,15 @@ public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong T
     /// <summary>Of the entry at <see cref="LastIndex"/>; 0: the node runs an earlier release.</summary>
     public ulong LastTerm { get; init; }
 
-    /// <summary>So long ago it held all that its group had committed; null: not since the node's start.</summary>
+    /// <summary>What the group still has to reconcile after a recovery; empty if nothing remains.</summary>
+    public string Reconciliation { get; init; } = "";
+
+    /// <summary>
+    /// A bound: the replica has applied every write that was acknowledged longer ago than this. Null if unknown.
+    /// </summary>
+    public TimeSpan? CompleteAgo { get; init; }
+
+    /// <summary>An estimate of how long ago the replica was up to date; null if unknown.</summary>
     public TimeSpan? WholeAgo { get; init; }
 
     /// <summary>In the group's busiest second since the node's start.</summary>
@@ -65,6 +73,8 @@ public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong T
             Convert.ToHexStringLower(r.StateHash.Span), r.StoppedReason)
         {
             LastTerm = r.LastTerm, WritesPerSecondMax = r.WritesPerSecondMax,
+            Reconciliation = r.Reconciliation,
+            CompleteAgo = r.HasCompleteAgoMs ? TimeSpan.FromMilliseconds(r.CompleteAgoMs) : null,
             WholeAgo = r.HasWholeAgoMs ? TimeSpan.FromMilliseconds(r.WholeAgoMs) : null,
         };
 }

@@ -50,6 +50,11 @@ public sealed record NodeOptions
     /// Simulations also go without, so that nodes start on maps as old as a crash before the checkpoint leaves them.
     /// </summary>
     internal bool CheckpointsEachMap { get; init; } = true;
+    /// <summary>
+    /// How often each replica confirms with a quorum that it is up to date, which bounds the loss in a recovery. Null:
+    /// only once after its start.
+    /// </summary>
+    internal TimeSpan? RecoveryPointInterval { get; init; } = TimeSpan.FromSeconds(2);
     public long FollowerLagBytesMax { get; init; } = 256L << 20;
     public int EntryBytesMax { get; init; } = 1 << 20;
     /// <summary>Proposals waiting in one group's queue beyond this are refused at once.</summary>

@@ -28,6 +28,12 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <inheritdoc cref="Completeness.WritesPerSecondMax"/>
     internal long WritesPerSecondMax { get; init; }
 
+    /// <summary>What remains to be reconciled after a recovery; null if nothing does.</summary>
+    internal string? Reconciliation { get; init; }
+
+    /// <summary>It has applied every write acknowledged before this time; null if no such time is known.</summary>
+    internal MonotonicTime? CompleteAt { get; init; }
+
     /// <summary>How often it has become the group's leader since the node's start.</summary>
     internal long TimesLed { get; init; }
 
@@ -48,6 +54,8 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
         {
             Alarm = statistics.Alarm, LastTerm = replica.LastTerm,
             WholeAt = replica.Completeness.WholeAt, WritesPerSecondMax = replica.Completeness.WritesPerSecondMax,
+            Reconciliation = replica.Machine?.Reconciliation.Describe(),
+            CompleteAt = replica.HasCaughtUp ? replica.FreshSince : null,
             TimesLed = replica.TimesLed, Followers = view.IsLeader ? replica.Followers : [],
             Holds = replica.Machine?.Owned.All.SelectMany(HoldStatus.Of).ToArray() ?? [],
         };

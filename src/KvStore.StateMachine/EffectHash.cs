@@ -48,6 +48,7 @@ internal enum EffectKind : byte
     StartedAbove = 50,
     VersionGiven = 51,
     HistoryHeld = 52,
+    Reconciled = 90,
 }
 
 /// <summary>

@@ -8,6 +8,7 @@ using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Reconciliation;
 using KvStore.StateMachine.Sessions;
 using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
@@ -44,6 +45,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
 
     /// <summary>Any thread.</summary>
     public UserTable Users => Volatile.Read(ref _users);
+
+    public required Reconciler Reconciler { get; init; }
 
     public void BeginEntry(LogIndex entry, ulong time)
     {
@@ -82,6 +85,9 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
                 return HoldCommands.Hold(ranges, command.HoldHistory, hash);
             case GroupCommand.CommandOneofCase.ReleaseHistory:
                 return HoldCommands.Release(ranges, command.ReleaseHistory);
+            case GroupCommand.CommandOneofCase.Reconcile:
+                if (command.Reconcile.Begin is not null) Volatile.Write(ref _users, UserGap.After(_users));
+                return Reconciler.Apply(command.Reconcile, _index);
             case GroupCommand.CommandOneofCase.CompareHash:
                 _hashComparison = true;
                 return Unchanged;

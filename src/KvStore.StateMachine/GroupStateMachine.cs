@@ -9,6 +9,7 @@ using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Reconciliation;
 using KvStore.StateMachine.Sessions;
 using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
@@ -30,6 +31,7 @@ public sealed class GroupStateMachine
     private readonly LockTable _locks;
     private readonly FenceTable _fences;
     private readonly LockCommands _lockCommands;
+    private readonly Reconciler _reconciler;
     private readonly RangeCommandsApplier _rangeCommands;
     private readonly GroupCommandApplier _groupCommands;
     private ulong _applied;
@@ -64,10 +66,15 @@ public sealed class GroupStateMachine
                 new CommandExecutor(records, attachments, new FenceGuard(_ranges, _locks, _fences)), _hash);
         var leaseCommands = new LeaseCommands(group, _ranges, _leases, records);
         _lockCommands = new LockCommands(_ranges, _sessions, _leases, _locks, _fences);
+        _reconciler = new Reconciler(_leases, leaseCommands, _locks, _fences, _rangeCommands, _hash);
+        _reconciler.Restore(state.Reconciliation);
         _groupCommands =
             new GroupCommandApplier(group, _ranges, _sessions, leaseCommands, _lockCommands, _hash,
                 state.ClusterMap is null ? null : ClusterMapRecords.FromRecord(state.ClusterMap), state.SessionBase,
-                state.Users is null ? UserTable.Empty : new UserTable(state.Users));
+                state.Users is null ? UserTable.Empty : new UserTable(state.Users))
+            {
+                Reconciler = _reconciler,
+            };
         _applied = state.AppliedIndex;
         _appliedTerm = state.AppliedTerm;
         _groupTime = state.GroupTimeUs;
@@ -86,6 +93,8 @@ public sealed class GroupStateMachine
     internal LockTable Locks => _locks;
     /// <summary>Only on the apply worker, but for what is known.</summary>
     internal FenceTable Fences => _fences;
+    /// <summary>What remains to be reconciled after a recovery. Immutable; safe to read from any thread.</summary>
+    internal ReconciliationAgenda Reconciliation => _reconciler.Agenda;
 
     /// <summary>
     /// The hash after the newest CompareHash that was applied since the start, for replicas to compare; null before the
@@ -148,6 +157,7 @@ public sealed class GroupStateMachine
         state.Locks.AddRange(_locks.All.Select(LockRecords.ToRecord));
         state.LastFencingToken = _locks.LastToken;
         _fences.Capture(state);
+        state.Reconciliation = _reconciler.Capture();
         return state;
     }
 

@@ -57,9 +57,12 @@ public sealed class RecoveryPlanTests
     {
         var map = Map(new KvGroup(7, 0, 0, Replicas(1, 2, 3)), new KvGroup(8, 0, 0, Replicas(1, 2, 3)));
         var heard = Replica(7, 11) with { WholeAgo = TimeSpan.FromSeconds(30), WritesPerSecondMax = 5 };
+        heard = heard with { CompleteAgo = TimeSpan.FromSeconds(40) };
         var table = RecoveryPlan.Of(map, Lost, [Node(1, heard, Replica(8, 11))])
             .Describe(DateTimeOffset.UnixEpoch.AddMinutes(1));
-        Assert.Equal(["unknown, unknown, 1970-01-01 00:00:30Z, 150", "unknown, unknown, unknown, unknown"],
+        Assert.Equal([
+                "1970-01-01 00:00:20Z, unknown, 1970-01-01 00:00:30Z, 150", "unknown, unknown, unknown, unknown",
+            ],
             table.Rows.Select(row => string.Join(", ", row.TakeLast(4))));
     }
 

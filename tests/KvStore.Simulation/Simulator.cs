@@ -1,4 +1,5 @@
 using KvStore.Simulation.Membership;
+using KvStore.Simulation.QuorumLoss;
 using KvStore.Simulation.Running;
 
 namespace KvStore.Simulation;
@@ -14,6 +15,11 @@ public static class Simulator
     {
         ArgumentNullException.ThrowIfNull(options);
         if (IsMembership(seed, options)) return new MembershipRun(seed, options).Run();
+        if (options.Workload == QuorumLossRun.Name)
+        {
+            using var loss = new QuorumLossRun(seed, options);
+            return loss.Run();
+        }
         using var run = new SimulationRun(seed, options);
         return run.Run();
     }

@@ -14,6 +14,7 @@ internal static class NemesisList
         new ClockNemesis(),
         new TransferNemesis(),
         new MembershipNemesis(),
+        new RecoveryNemesis(),
     ];
 
     /// <param name="names">Separated by commas; "none": no faults.</param>

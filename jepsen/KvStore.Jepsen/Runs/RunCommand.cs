@@ -32,6 +32,7 @@ internal static class RunCommand
             throw new UsageException(
                 $"--nemesis: packets and {other.Name} do not go together: one drops packets between the nodes, the "
                 + "other needs proxies there");
+        if (nemeses.Any(n => n is RecoveryNemesis)) workload = LossyHistory.Adapt(workload);
         var isSecure = arguments.Text("secure") is not null;
         if (isSecure) nemeses = [.. nemeses, new TlsNemesis()];
         var directory = arguments.Text("out")

@@ -20,7 +20,8 @@ internal static class MatrixSoak
         var arguments = new Arguments(rest, "time", "workload", "nemesis", "nodes", "clients", "seed", "out", "server");
         var workloads = arguments.Text("workload") is { } names
             ? [.. names.Split(',').Select(WorkloadList.Find)] : WorkloadList.All;
-        var nemeses = arguments.Text("nemesis") is { } chosen ? NemesisList.Find(chosen) : NemesisList.All;
+        var nemeses = arguments.Text("nemesis") is { } chosen ? NemesisList.Find(chosen)
+            : [.. NemesisList.All.Where(nemesis => nemesis is not RecoveryNemesis)];
         var directory =
             Path.GetFullPath(
                 arguments.Text("out")
@@ -45,7 +46,7 @@ internal static class MatrixSoak
 
                 var result = await JepsenRun.RunAsync(new RunOptions
                 {
-                    Workload = workload,
+                    Workload = nemesis is RecoveryNemesis ? LossyHistory.Adapt(workload) : workload,
                     Nemeses = [nemesis],
                     Time = time,
                     Nodes = arguments.OneOf("nodes", 3, 3, 5),

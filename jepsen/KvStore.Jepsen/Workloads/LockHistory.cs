@@ -72,7 +72,7 @@ internal static class LockHistory
         return null;
     }
 
-    private static HistoryFault? OldTokensAccepted(IReadOnlyList<Acquisition> acquisitions,
+    public static HistoryFault? OldTokensAccepted(IReadOnlyList<Acquisition> acquisitions,
         IEnumerable<SectionWrite> writes)
     {
         var byLock = acquisitions.ToLookup(a => a.Lock, StringComparer.Ordinal);

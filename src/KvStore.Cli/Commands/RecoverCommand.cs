@@ -65,11 +65,16 @@ internal static class RecoverCommand
         Waiting.Silenced = true;
         if (!plan.TakeOvers.Any())
         {
+            await ReconciliationWait.RunAsync(client, map, options.Lost, error, cancellationToken)
+                .ConfigureAwait(false);
             error.WriteLine("kvctl: the cluster has already been recovered without these nodes");
             return ExitCode.Ok;
         }
         error.WriteLine("kvctl: acknowledged writes that reached only the lost nodes will be lost. The survivors "
             + "cannot count them: the actual loss can be larger than the estimates");
+        if (map.ClusterVersion < ReconciliationWait.ClusterVersion)
+            error.WriteLine("kvctl: below cluster version 3, old fencing tokens can be accepted again and keys of "
+                + "expired leases can remain. Stop all lock holders first, and run kvctl cluster upgrade afterwards");
         if (!options.Yes && !await context.Console.ConfirmsAsync("Go on without them?", cancellationToken)
             .ConfigureAwait(false))
         {
@@ -82,7 +87,9 @@ internal static class RecoverCommand
             await TakeOverAsync(client, address, step.Group, options.Lost, cancellationToken).ConfigureAwait(false);
             error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} serves again"));
         }
-        return plan.Obstacle is { } obstacle ? throw new CommandException(ExitCode.Error, obstacle) : ExitCode.Ok;
+        if (plan.Obstacle is { } obstacle) throw new CommandException(ExitCode.Error, obstacle);
+        await ReconciliationWait.RunAsync(client, map, options.Lost, error, cancellationToken).ConfigureAwait(false);
+        return ExitCode.Ok;
     }
 
     /// <summary>Whether an earlier run of this command has recorded all of these nodes as lost.</summary>

@@ -29,7 +29,8 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
             + ": stop such a node once its other groups have copies elsewhere, and name it in --lost too";
 
     /// <summary>
-    /// No survivor knows what the lost nodes acknowledged without it, so the loss of a recovered group has no bound.
+    /// No survivor knows what the lost nodes acknowledged without it, so the number of lost writes has no bound.
+    /// <c>whole_until</c> is a bound: the start of the last read that a quorum confirmed to the survivor.
     /// The two estimates come from the last heartbeat that the survivor processed and the highest write rate it saw.
     /// </summary>
     /// <param name="askedAt">A time before the survivors were asked for their status.</param>
@@ -41,15 +42,22 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
         Steps.Select(step => (object?[])
         [
             step.Group, step.Does, step.Replica?.Keys, step.Replica?.CommitIndex, step.Replica?.LastIndex,
+            step switch
+            {
+                { Node: 0, IsStuck: false } => "-",
+                { Node: not 0, Replica.CompleteAgo: { } ago } =>
+                    (askedAt - ago).ToString("u", CultureInfo.InvariantCulture),
+                _ => Unknown,
+            },
             .. step switch
             {
-                { Node: 0, IsStuck: false } => (object[])["-", 0, "-", 0],
+                { Node: 0, IsStuck: false } => (object[])[0, "-", 0],
                 { Node: not 0, Replica: { WholeAgo: { } ago } replica } =>
                 [
-                    Unknown, Unknown, (askedAt - ago).ToString("u", CultureInfo.InvariantCulture),
+                    Unknown, (askedAt - ago).ToString("u", CultureInfo.InvariantCulture),
                     (long)Math.Ceiling(ago.TotalSeconds * replica.WritesPerSecondMax),
                 ],
-                _ => [Unknown, Unknown, Unknown, Unknown],
+                _ => [Unknown, Unknown, Unknown],
             },
         ]));
 

@@ -1,6 +1,7 @@
 using KvStore.Node.Leases;
 using KvStore.Node.Locks;
 using KvStore.Node.Membership;
+using KvStore.Node.Reconciliation;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
@@ -9,8 +10,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// The periodic work of a group's leader: history compaction, membership changes, placement, lease expiry and fence
-/// removal. It runs on the group's loop, and each task checks the replica's role itself.
+/// The periodic work of a group's leader: history compaction, membership changes, placement, lease expiry, fence
+/// removal and reconciliation. It runs on the group's loop, and each task checks the role itself.
 /// </summary>
 internal sealed class LeaderTasks
 {
@@ -25,6 +26,7 @@ internal sealed class LeaderTasks
     private readonly PlacementDuties _placement;
     private readonly LeaseDuties _leases;
     private readonly FenceRemovals _fences;
+    private readonly ReconciliationDuties _reconciliation;
 
     public LeaderTasks(GroupReplica replica, RaftNode raft, GroupClock clock, ProposalQueue proposals,
         FollowerProgress followers, DriverServices services)
@@ -36,6 +38,7 @@ internal sealed class LeaderTasks
         _placement = new PlacementDuties(replica, services, followers);
         _leases = new LeaseDuties(replica, services.Calls);
         _fences = new FenceRemovals(replica, services.Calls);
+        _reconciliation = new ReconciliationDuties(replica, services.Calls, services.Map);
     }
 
     public void Run(MonotonicTime now)
@@ -45,6 +48,7 @@ internal sealed class LeaderTasks
         _placement.Run(_raft, _proposals, now);
         _leases.Run(_raft, _proposals, _clock, now);
         if (_raft.Role == RaftRole.Leader && _replica.Machine is { } machine) _fences.Run(machine.Locks.Removals, now);
+        _reconciliation.Run(_raft, now);
     }
 
     /// <summary>Records the newest cluster version that a node supports, as reported in a heartbeat response.</summary>

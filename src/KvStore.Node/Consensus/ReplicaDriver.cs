@@ -154,7 +154,7 @@ internal sealed class ReplicaDriver
         _raft.Tick(now);
         LeadFirst(now);
         NoticeRemoval();
-        CatchUp();
+        CatchUp(now);
         _proposals.FailUndecided(now);
         Replica.Completeness.Tick(Replica, now);
         if (Replica.View.Leader == NodeId.None) _services.Leaders.Leaderless(Replica, now);
@@ -162,11 +162,12 @@ internal sealed class ReplicaDriver
 
     /// <summary>
     /// A read of nothing, after the start, until one succeeds: then all that the group had committed has been applied
-    /// here (<see cref="GroupReplica.HasCaughtUp"/>).
+    /// here (<see cref="GroupReplica.HasCaughtUp"/>). It is repeated to keep the recovery point recent.
     /// </summary>
-    private void CatchUp()
+    private void CatchUp(MonotonicTime now)
     {
-        if (Replica.HasCaughtUp || _raft.Leader == ReplicaId.None || _catchingUp is { IsDone: false }) return;
+        var isRecent = Replica.HasCaughtUp && !(now - Replica.FreshSince >= _services.Options.RecoveryPointInterval);
+        if (isRecent || _raft.Leader == ReplicaId.None || _catchingUp is { IsDone: false }) return;
         _catchingUp = new ReadWaiter();
         _reads.Add(_catchingUp);
     }
@@ -222,7 +223,7 @@ internal sealed class ReplicaDriver
     public void TakeOver(TakeOver order, MonotonicTime now)
     {
         if (_stopped) order.Refuse(Replica.StoppedError().Message);
-        else order.Run(_raft, NodeOf, _clock.At(now), now);
+        else order.Run(_raft, NodeOf, _services.Map(), _clock.At(now), now);
     }
 
     /// <summary>

@@ -19,6 +19,13 @@ internal static class LockErrors
             {
                 RetryAfter = TimeSpan.FromMilliseconds(50),
             },
+        CommandStatus.Reconciling =>
+            new NodeError(NodeErrorCode.Unavailable,
+                $"lock '{Shown(name)}': its group was recovered and grants no locks until all other groups have "
+                + "answered; nothing changed")
+            {
+                RetryAfter = TimeSpan.FromMilliseconds(100),
+            },
         CommandStatus.SessionExpired =>
             new NodeError(NodeErrorCode.SessionExpired,
                 "the client session has ended or the result was already acknowledged")

@@ -22,7 +22,7 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery)
 
     public void Refuse(string reason) => _refusal.SetResult(reason);
 
-    public void Run(RaftNode raft, Func<ReplicaId, NodeId> nodeOf, ulong groupTime, MonotonicTime now)
+    public void Run(RaftNode raft, Func<ReplicaId, NodeId> nodeOf, ClusterMap? map, ulong groupTime, MonotonicTime now)
     {
         var current = raft.Configuration;
         if (HasQuorum(current.Voters) && (!current.IsJoint || HasQuorum(current.Outgoing)))
@@ -32,7 +32,8 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery)
         }
         List<ReplicaId> voters = [.. current.Voters.Union(current.Outgoing).Where(Survives)];
         var isTaken = voters.Count > 0 && raft.TakeOver(
-            new Configuration(voters, learners: [.. current.Learners.Where(Survives)]), FirstEntry(groupTime), now);
+            new Configuration(voters, learners: [.. current.Learners.Where(Survives)]), FirstEntry(map, groupTime),
+            now);
         _refusal.SetResult(isTaken ? null : "it has a leader, or this replica does not vote");
 
         bool Survives(ReplicaId member) => !recovery.LostNodes.Contains(nodeOf(member));
@@ -43,12 +44,18 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery)
     /// No revision, fencing token, lease or client session that lost entries gave out is given out again: a watch would
     /// miss events in silence, and two holders of a lock would have one token.
     /// </summary>
-    private byte[] FirstEntry(ulong groupTime)
+    private byte[] FirstEntry(ClusterMap? map, ulong groupTime)
     {
         var entry = new EntryPayloadWriter();
         entry.Begin(groupTime);
         var microseconds = (ulong)recovery.UnixTimeMilliseconds * 1000;
         entry.Add(new GroupCommand { StartAbove = new() { Number = microseconds, LeaseGap = LeaseGap } });
+        if (map is { ClusterVersion: >= ClusterVersions.Reconciling })
+        {
+            var others = map.Groups.Where(other => other.Id != group).Select(other => other.Id.Value);
+            var begin = new BeginReconciliation { RecoveryId = microseconds, OtherGroups = { others } };
+            entry.Add(new GroupCommand { Reconcile = new() { Begin = begin } });
+        }
         if (group != GroupId.Meta) return entry.Finish();
         entry.Add(new GroupCommand { ChangeClusterMap = new() { RaiseClusterVersion = ClusterVersions.ChangingMap } });
         entry.Add(MarkOf(recovery));

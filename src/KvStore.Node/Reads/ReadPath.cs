@@ -238,6 +238,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     /// <summary>Ownership, checked in the very state that is read.</summary>
     private OwnedRange Owned(GroupReplica replica, RangeRoute route)
     {
+        if (replica.Machine is { Reconciliation.BlocksRequests: true })
+            throw new NodeException(replica.ReconcilingError());
         var owned = Owned(replica).Find(route.Range);
         if (owned is not null && owned.Descriptor.Epoch == route.Epoch) return owned;
         throw new NodeException(Ownership.Refusal(replica, owned, route, replicas.View.Map));

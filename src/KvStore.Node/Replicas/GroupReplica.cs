@@ -147,6 +147,12 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
             LeaderNode = View.Leader, RetryAfter = TimeSpan.FromMilliseconds(10),
         };
 
+    public NodeError ReconcilingError() =>
+        new(NodeErrorCode.Unavailable, $"group {Group} is verifying its leases after a recovery; try again")
+        {
+            RetryAfter = TimeSpan.FromMilliseconds(50),
+        };
+
     public NodeError StoppedError() =>
         new(NodeErrorCode.Unavailable, $"the replica of group {Group} on this node has stopped: {StoppedReason}");
 }

@@ -23,6 +23,7 @@ internal static class Readiness
             if (!local.HasCaughtUp && local.Receiving is { } progress)
                 return $"the replica of group {group.Id} is receiving a snapshot: {progress}";
             if (!local.HasCaughtUp) return $"the replica of group {group.Id} is catching up";
+            if (machine.Reconciliation.BlocksRequests) return $"group {group.Id} is verifying leases after a recovery";
             if (map.Ranges.FirstOrDefault(
                 range => range.Group == group.Id && machine.Owned.Find(range.Id) is null) is { } missing)
                 return $"group {group.Id} does not hold range {missing.Id} yet";

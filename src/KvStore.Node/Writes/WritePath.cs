@@ -102,6 +102,7 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
                 $"the cluster version is {map.ClusterVersion}: puts give versions from {ClusterVersions.Restoring} on");
         if (Refuse(range.Group, out replica) is { } refusal) return refusal;
         if (replica!.Machine is not { } machine) return replica.NotLeaderError();
+        if (machine.Reconciliation.BlocksRequests) return replica.ReconcilingError();
         var owned = machine.Owned.Find(route.Range);
         if (owned is null || owned.Descriptor.Epoch != route.Epoch)
             return Ownership.Refusal(replica, owned, route, map);

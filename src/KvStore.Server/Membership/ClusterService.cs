@@ -115,7 +115,10 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 StoppedReason = r.StoppedReason ?? "",
                 Sessions = (ulong)r.Sessions,
                 WritesPerSecondMax = (ulong)r.WritesPerSecondMax,
+                Reconciliation = r.Reconciliation ?? "",
             });
+            if (r.CompleteAt is { } complete)
+                answer.Replicas[^1].CompleteAgoMs = (ulong)Math.Ceiling((time.Now - complete).TotalMilliseconds);
             if (r.WholeAt is { } whole) answer.Replicas[^1].WholeAgoMs = (ulong)(time.Now - whole).TotalMilliseconds;
         }
 

@@ -42,6 +42,10 @@ public enum CommandStatus : byte
     /// may be tried again after registering.
     /// </summary>
     FenceUnregistered = 22,
+    /// <summary>
+    /// The lock's group grants no lock until it has been reconciled after a recovery: not applied and not kept.
+    /// </summary>
+    Reconciling = 23,
 }
 
 /// <summary>

@@ -63,11 +63,14 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
         count = 0;
     }
 
+    /// <summary>A recovered group applies no writes while it may still hold keys of leases that have expired.</summary>
+    public bool IsBlocked { get; set; }
+
     public void Apply(ReadOnlySpan<byte> bytes, ulong groupTime, List<CommandResult>? results)
     {
         var batch = RangeCommandsView.Read(bytes);
         Invariant.That(!batch.Malformed, "the RangeCommands can be read");
-        var range = ranges.Find(batch.Route);
+        var range = IsBlocked ? null : ranges.Find(batch.Route);
         if (range is null)
         {
             // Certainly not applied and not kept: the same sequence is tried again at the range's owner.

@@ -106,6 +106,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
     public bool TryRenew(LeaseId id)
     {
         if (Find(id) is not { IsOwn: true } lease || !IsLive(lease)) return false;
+        if (!lease.IsRenewable) return false;
         // Group time never goes back, so that a renewal never shortens.
         lease.Deadline = DeadlineOf(lease.TimeToLive);
         _agendaIsOld = true;
@@ -135,6 +136,9 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
     }
 
     // ---- leases of other groups ----
+
+    /// <summary>Skips the tickets that lost entries may have issued.</summary>
+    public void SkipTickets(ulong count) => _lastTicket += count;
 
     /// <summary>
     /// Announces another group's lease, or finds it announced or confirmed. Null: the table is full, or this group has
@@ -249,7 +253,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
         {
             Lease = lease.Id.Value, TimeToLiveUs = lease.TimeToLive, DeadlineUs = lease.Deadline,
             Phase = (uint)lease.Phase, Foreign = !lease.IsOwn, Ticket = lease.Ticket, Granter = lease.Granter,
-            Users = { lease.Users.Select(user => user.Value) },
+            Users = { lease.Users.Select(user => user.Value) }, NotRenewable = !lease.IsRenewable,
         }));
     }
 
@@ -267,6 +271,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
                 Phase = (LeasePhase)record.Phase, Deadline = record.DeadlineUs, Ticket = record.Ticket,
                 Granter = record.Granter,
             };
+            lease.IsRenewable = !record.NotRenewable;
             foreach (var user in record.Users) lease.AddUser(new GroupId(user));
             Insert(lease);
         }

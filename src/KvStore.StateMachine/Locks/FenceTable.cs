@@ -65,6 +65,18 @@ internal sealed class FenceTable(EffectHash hash)
         Publish(next);
     }
 
+    /// <summary>
+    /// After a recovery: every token has to be registered with its home again. Admissions that began before this entry
+    /// are refused, because the registration behind them may have been lost.
+    /// </summary>
+    public void ForgetAdmissions(LogIndex index)
+    {
+        var next = _admitted.Keys.Aggregate(_view, (view, name) => view.WithoutAdmitted(name));
+        _admitted.Clear();
+        _forgotten = index;
+        Publish(next);
+    }
+
     /// <summary>Ok, Fenced, or FenceUnregistered: only the home knows.</summary>
     public CommandStatus Check(string name, ulong token)
     {
@@ -108,7 +120,7 @@ internal sealed class FenceTable(EffectHash hash)
         var oldest = _removals.First!.Value;
         _removals.RemoveFirst();
         _removed.Remove(oldest.Lock);
-        _forgotten = oldest.Index;
+        _forgotten = LogIndex.Max(_forgotten, oldest.Index);
         return next.WithoutRemoved(oldest.Lock);
     }
 

@@ -81,7 +81,7 @@ internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, Lea
             default:
                 var result = Acquire(command);
                 // There may be room later: the same sequence is tried again.
-                if (result.Status == CommandStatus.ResourceExhausted) return result;
+                if (result.Status is CommandStatus.ResourceExhausted or CommandStatus.Reconciling) return result;
                 sessions.Keep(session, new StoredAnswer(command.Sequence, range.Descriptor.Id, result));
                 return result;
         }
@@ -94,8 +94,10 @@ internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, Lea
 
     private CommandResult Acquire(AcquireLock command)
     {
-        if (leases.Find(new LeaseId(command.Lease)) is not { IsOwn: true } lease || !leases.IsLive(lease.Id))
+        if (leases.Find(new LeaseId(command.Lease)) is not { IsOwn: true, IsRenewable: true } lease
+            || !leases.IsLive(lease.Id))
             return new CommandResult(CommandStatus.LeaseNotFound, default);
+        if (locks.AreGrantsSuspended) return new CommandResult(CommandStatus.Reconciling, default);
         return locks.Acquire(command.Lock, command.Lease, command.Value.Memory, command.Waiting, _index);
     }
 }

@@ -53,6 +53,25 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
     /// <summary>The next token is greater, and this one and older ones count as given out.</summary>
     public void StartAbove(ulong token) => LastToken = Math.Max(LastToken, token);
 
+    /// <summary>
+    /// Tokens up to this one are refused even if they hold their lock: a lost entry may have granted a newer one.
+    /// </summary>
+    public ulong VoidToken { get; set; }
+
+    /// <summary>Other groups may still accept tokens that lost entries granted, so no lock is granted.</summary>
+    public bool AreGrantsSuspended { get; private set; }
+
+    /// <summary>Whether the lease holds a lock or waits for one.</summary>
+    public bool HasClaim(ulong lease) => _claims.ContainsKey(lease);
+
+    public void SuspendGrants() => AreGrantsSuspended = true;
+
+    public void ResumeGrants(LogIndex index)
+    {
+        AreGrantsSuspended = false;
+        foreach (var record in All.ToList()) Settle(record, index);
+    }
+
     public void ForgetEvents() => _events.Clear();
 
     /// <param name="index">Of the entry. A token is made of it where it is greater than the last one, so that it tells
@@ -92,7 +111,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
     /// <summary>Ok with Flag: released. Ok without: the token held it no longer.</summary>
     public CommandResult Release(string name, ulong token, LogIndex index)
     {
-        if (HeldBy(name, token) is not { } record)
+        if (Find(name) is not { Holder: not null } record || record.Token != token)
             return WasGiven(token) ? Unchanged : new CommandResult(CommandStatus.LockNotFound, default);
         Release(record, index);
         return Changed;
@@ -209,7 +228,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
     }
 
     private LockRecord? HeldBy(string name, ulong token) =>
-        Find(name) is { Holder: not null } record && record.Token == token ? record : null;
+        Find(name) is { Holder: not null } record && record.Token == token && token > VoidToken ? record : null;
 
     private bool WasGiven(ulong token) => token != 0 && token <= LastToken;
 
@@ -251,7 +270,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
     {
         if (record.Groups.Count == 0) _closing.Remove(record.Name);
         while (record.MayGrant && !isLive(record.First.Lease)) Drop(record, record.First.Lease);
-        if (record.MayGrant)
+        if (record.MayGrant && !AreGrantsSuspended)
         {
             LastToken = Math.Max(LastToken + 1, index.Value);
             var before = record.Bytes;

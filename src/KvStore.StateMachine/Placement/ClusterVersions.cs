@@ -21,6 +21,9 @@ public static class ClusterVersions
     /// <summary>A running backup holds history, and entries name their second for it.</summary>
     public const uint HoldingHistory = 2;
 
+    /// <summary>Groups reconcile their fences and leases after a recovery from quorum loss.</summary>
+    public const uint Reconciling = 3;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 3;
 

@@ -111,6 +111,25 @@ public class TakeOverTests
             (node.Clock.Now - cluster.StatusOf(node, group).WholeAt!.Value).TotalSeconds;
     }
 
+    [Fact]
+    public void A_paused_survivor_does_not_claim_writes_that_it_missed()
+    {
+        var interval = TimeSpan.FromSeconds(2);
+        using var cluster = VirtualCluster.Started(seed: 6,
+            configure: options => options with { RecoveryPointInterval = interval });
+        var (survivor, group) = (cluster.Nodes[0], cluster.RangeOf("k").Group);
+        cluster.RunFor(TimeSpan.FromSeconds(10));
+        var pausedAt = survivor.Clock.Now;
+        survivor.Freeze(TimeSpan.FromSeconds(10));
+        cluster.RunFor(TimeSpan.FromSeconds(3));
+        cluster.PutUntilAcknowledged("k", "lost");
+        foreach (var node in cluster.Nodes.Skip(1)) node.Crash();
+        cluster.RunFor(TimeSpan.FromSeconds(15));
+
+        var completeAt = cluster.StatusOf(survivor, group).CompleteAt!.Value;
+        Assert.InRange(pausedAt - completeAt, TimeSpan.Zero, interval * 1.5);
+    }
+
     private static void Recover(VirtualCluster cluster)
     {
         var survivor = cluster.Nodes[0].Node;

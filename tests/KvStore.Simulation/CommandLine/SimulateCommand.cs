@@ -1,6 +1,7 @@
 using KvStore.Simulation.Consensus;
 using KvStore.Simulation.Membership;
 using KvStore.Simulation.Planting;
+using KvStore.Simulation.QuorumLoss;
 using KvStore.Simulation.Running;
 using KvStore.Simulation.Workloads;
 
@@ -36,7 +37,8 @@ internal static class SimulateCommand
         exit codes: 0 passed, 1 wrong, 2 stuck, 64 wrong usage
         """;
 
-    private static IReadOnlyList<string> WorkloadNames => [.. WorkloadList.Names, MembershipRun.Name];
+    private static IReadOnlyList<string> WorkloadNames =>
+        [.. WorkloadList.Names, MembershipRun.Name, QuorumLossRun.Name];
 
     public static int Run(IReadOnlyList<string> args, TextWriter output, TextWriter errors)
     {
@@ -120,8 +122,9 @@ internal static class SimulateCommand
         foreach (var name in options.Workload?.Split(',') ?? [])
             if (!WorkloadNames.Contains(name))
                 throw new UsageException($"--workload {name}: unknown; known are {string.Join(", ", WorkloadNames)}");
-        if (options.Workload?.Split(',') is { Length: > 1 } several && several.Contains(MembershipRun.Name))
-            throw new UsageException($"--workload {options.Workload}: {MembershipRun.Name} goes alone");
+        if (options.Workload?.Split(',') is { Length: > 1 } several
+            && several.FirstOrDefault(name => name is MembershipRun.Name or QuorumLossRun.Name) is { } alone)
+            throw new UsageException($"--workload {options.Workload}: {alone} goes alone");
         if (arguments.Number("seconds", 1, 1_000_000) is { } seconds)
             options = options with { Duration = TimeSpan.FromSeconds(seconds) };
         if (arguments.Text("without") is { } without)

@@ -1,0 +1,85 @@
+using System.Globalization;
+using KvStore.Jepsen.Disks;
+using KvStore.Jepsen.Network;
+using KvStore.Jepsen.Processes;
+
+namespace KvStore.Jepsen.Nemeses;
+
+/// <summary>
+/// Cuts off one replica of a data group so that it falls behind, destroys the nodes of the other two, and recovers with
+/// kvctl as an operator would. Acknowledged writes are lost on purpose.
+/// </summary>
+internal sealed class RecoveryNemesis : INemesis
+{
+    private static readonly TimeSpan CommandTimeMax = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    public string Name => "recovery";
+
+    public string Summary => "lose a group's quorum for good while its survivor is behind, then recover and replace";
+
+    public string? Unavailable => File.Exists(Kvctl) ? null : "KVSTORE_KVCTL does not name the kvctl program";
+
+    public Wiring Wiring => Wiring.Proxies;
+
+    public bool MovesReplicas => true;
+
+    private static string Kvctl => Environment.GetEnvironmentVariable("KVSTORE_KVCTL") ?? "";
+
+    public async Task StrikeAsync(Battlefield field)
+    {
+        using var claim = await field.ClaimAsync([.. Enumerable.Range(0, field.Nodes)]).ConfigureAwait(false);
+        var map = await field.Client.Cluster.MapAsync().ConfigureAwait(false);
+        // Each group must keep a replica, so the previous strike has to be repaired completely.
+        if (field.IsOver || map.Groups.Any(group => group.Wanted.Count > 0 || group.Replicas.Count < 3)) return;
+        var groups = map.Groups.Where(group => group.Id != 0).ToList();
+        var nodes = groups[field.Random.Next(groups.Count)].Replicas.Select(replica => (int)replica.Node - 1)
+            .OrderBy(_ => field.Random.Next()).ToArray();
+        var (behind, lost) = (nodes[0], nodes[1..3]);
+        var fault = field.Log.Begin(Name, $"lose {Battlefield.Names(lost)} while node {behind + 1} is behind");
+        SetLinks(field, behind, LinkCondition.Cut);
+        await field.HoldAsync(3, 6).ConfigureAwait(false);
+        foreach (var node in lost) field.Cluster.Nodes[node].Kill();
+        SetLinks(field, behind, LinkCondition.Good);
+        var endpoint = field.Cluster.Endpoints[behind];
+        await RunAsync(endpoint, "cluster", "recover", "--lost", string.Join(',', lost.Select(IdOf)), "--yes")
+            .ConfigureAwait(false);
+        foreach (var node in lost)
+        {
+            Wipe(field.Cluster.Disks[node].DataDirectory);
+            field.Cluster.Nodes[node].Start();
+        }
+        foreach (var node in lost) await RunAsync(endpoint, "node", "replace", IdOf(node)).ConfigureAwait(false);
+        field.Log.End(fault);
+    }
+
+    private static string IdOf(int node) => (node + 1).ToString(CultureInfo.InvariantCulture);
+
+    private static void SetLinks(Battlefield field, int node, LinkCondition condition)
+    {
+        foreach (var (from, to) in field.Network.Directions)
+            if (from == node || to == node) field.Network.Between(from, to).Condition = condition;
+    }
+
+    private static void Wipe(string directory)
+    {
+        foreach (var folder in Directory.GetDirectories(directory)) Directory.Delete(folder, recursive: true);
+        foreach (var file in Directory.GetFiles(directory)) File.Delete(file);
+    }
+
+    /// <summary>Repeats a command that fails, for example because a node is still starting.</summary>
+    private static async Task RunAsync(string endpoint, params string[] command)
+    {
+        var began = TimeProvider.System.GetTimestamp();
+        var seconds = CommandTimeMax.TotalSeconds.ToString(CultureInfo.InvariantCulture);
+        while (true)
+        {
+            var (code, _, error) = await Shell.TryAsync("timeout",
+                [seconds, Kvctl, .. command, "--endpoints", endpoint]).ConfigureAwait(false);
+            if (code == 0) return;
+            if (TimeProvider.System.GetElapsedTime(began) > CommandTimeMax)
+                throw new TimeoutException($"kvctl {string.Join(' ', command)}: exit code {code}: {error.Trim()}");
+            await Task.Delay(Pause).ConfigureAwait(false);
+        }
+    }
+}

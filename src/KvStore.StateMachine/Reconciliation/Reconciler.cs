@@ -1,0 +1,160 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Locks;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Protos.State;
+
+namespace KvStore.StateMachine.Reconciliation;
+
+/// <summary>
+/// Applies the steps that make fences and leases consistent between groups after one of them has lost committed entries
+/// (docs/internals/membership.md). Progress is replicated state, and every step may be applied more than once.
+/// </summary>
+internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands, LockTable locks, FenceTable fences,
+    RangeCommandsApplier writes, EffectHash hash)
+{
+    /// <summary>More tickets than lost entries can have issued. Part of the replicated behaviour.</summary>
+    private const ulong TicketGap = 1UL << 32;
+
+    private static readonly CommandResult Done = new(CommandStatus.Ok, default);
+
+    private readonly SortedSet<GroupId> _awaited = [];
+    /// <summary>Foreign leases by owner. No set is empty.</summary>
+    private readonly SortedDictionary<GroupId, SortedSet<ulong>> _unverified = [];
+    private ulong _recoveryId;
+    private ulong _round;
+    private uint _recoveries;
+    private ReconciliationAgenda _agenda = ReconciliationAgenda.Empty;
+
+    /// <summary>Safe to read from any thread.</summary>
+    public ReconciliationAgenda Agenda => Volatile.Read(ref _agenda);
+
+    public CommandResult Apply(Reconcile command, LogIndex index)
+    {
+        switch (command.StepCase)
+        {
+            case Reconcile.StepOneofCase.RegisterLeases:
+                return Register(command.RegisterLeases);
+            case Reconcile.StepOneofCase.Begin:
+                Begin(command.Begin, index);
+                break;
+            case Reconcile.StepOneofCase.Recheck:
+                _recoveries = Math.Max(_recoveries, command.Recheck.Recoveries);
+                Recheck(index);
+                break;
+            case Reconcile.StepOneofCase.ConfirmRecheck:
+                if (command.ConfirmRecheck.RecoveryId == _recoveryId
+                    && _awaited.Remove(new GroupId(command.ConfirmRecheck.Group)) && _awaited.Count == 0)
+                    locks.ResumeGrants(index);
+                break;
+            case Reconcile.StepOneofCase.SettleLeases:
+                Settle(command.SettleLeases);
+                break;
+            case Reconcile.StepOneofCase.ResumeRequests:
+                if (command.ResumeRequests.RecoveryId == _recoveryId) writes.IsBlocked = false;
+                break;
+            default:
+                throw new InvariantViolationException(
+                    "an entry holds a reconciliation step that this release does not know");
+        }
+        hash.Change(EffectKind.Reconciled, (ulong)command.StepCase, (ulong)_awaited.Count, (ulong)_unverified.Count);
+        Publish();
+        return Done;
+    }
+
+    /// <summary>Null if the group has never been reconciled, so that its state has the earlier format.</summary>
+    public ReconciliationState? Capture() => _round == 0 ? null : new ReconciliationState
+    {
+        RecoveryId = _recoveryId, Round = _round, Recoveries = _recoveries, BlocksRequests = writes.IsBlocked,
+        VoidFencingToken = locks.VoidToken, AwaitedGroups = { _awaited.Select(group => group.Value) },
+        UnverifiedLeases = { _unverified.Values.SelectMany(ids => ids) },
+    };
+
+    public void Restore(ReconciliationState? state)
+    {
+        if (state is null) return;
+        (_recoveryId, _round, _recoveries) = (state.RecoveryId, state.Round, state.Recoveries);
+        (writes.IsBlocked, locks.VoidToken) = (state.BlocksRequests, state.VoidFencingToken);
+        AwaitGroups(state.AwaitedGroups);
+        foreach (var lease in state.UnverifiedLeases) MarkUnverified(new LeaseId(lease));
+        Publish();
+    }
+
+    /// <summary>
+    /// Lost entries may have passed any lock on, so no existing token is valid. The holder still keeps its lock until
+    /// its lease expires, because it may be running; it learns of the loss when its next renewal is refused.
+    /// </summary>
+    private void Begin(BeginReconciliation command, LogIndex index)
+    {
+        _recoveryId = command.RecoveryId;
+        locks.VoidToken = locks.LastToken;
+        foreach (var lease in leases.All.Where(lease => locks.HasClaim(lease.Id.Value))) lease.IsRenewable = false;
+        AwaitGroups(command.OtherGroups);
+        leases.SkipTickets(TicketGap);
+        Recheck(index);
+        writes.IsBlocked = _unverified.Count > 0;
+    }
+
+    private void AwaitGroups(IEnumerable<ulong> groups)
+    {
+        _awaited.UnionWith(groups.Select(group => new GroupId(group)));
+        if (_awaited.Count > 0) locks.SuspendGrants();
+    }
+
+    /// <summary>Announced leases are verified too: their confirmation may be on its way.</summary>
+    private void Recheck(LogIndex index)
+    {
+        _round = index.Value;
+        fences.ForgetAdmissions(index);
+        _unverified.Clear();
+        foreach (var lease in leases.All.Where(lease => !lease.IsOwn && lease.Phase != LeasePhase.Ending))
+            MarkUnverified(lease.Id);
+    }
+
+    private void MarkUnverified(LeaseId lease)
+    {
+        if (!_unverified.TryGetValue(lease.Owner, out var ids)) _unverified.Add(lease.Owner, ids = []);
+        ids.Add(lease.Value);
+    }
+
+    private CommandResult Register(RegisterLeases command)
+    {
+        var ended = new EndLeases();
+        foreach (var lease in command.Leases)
+        {
+            var register = new GroupCommand { RegisterLeaseUser = new() { Lease = lease, Group = command.Group } };
+            if (leaseCommands.Apply(register) is { Status: CommandStatus.LeaseNotFound }) ended.Leases.Add(lease);
+        }
+        return Done with { Response = ended.ToByteArray() };
+    }
+
+    private void Settle(SettleLeases command)
+    {
+        // An answer from an earlier round may have come from an owner that has lost the registration since.
+        if (command.Round != _round) return;
+        leaseCommands.Apply(new GroupCommand { EndLeases = new() { Leases = { command.Ended } } });
+        foreach (var lease in command.Leases)
+        {
+            var owner = new LeaseId(lease).Owner;
+            if (_unverified.TryGetValue(owner, out var ids) && ids.Remove(lease) && ids.Count == 0)
+                _unverified.Remove(owner);
+        }
+    }
+
+    private void Publish()
+    {
+        // The leader must see the keys that remain to be deleted no later than it sees that all leases are verified.
+        leases.EndEntry();
+        Volatile.Write(ref _agenda, new ReconciliationAgenda
+        {
+            RecoveryId = _recoveryId, Round = _round, Recoveries = _recoveries, BlocksRequests = writes.IsBlocked,
+            AwaitedGroups = [.. _awaited],
+            Unverified =
+            [
+                .. _unverified.Select(pair => (pair.Key, pair.Value.Take(LeaseLimits.LeasesPerCommandMax).ToArray())),
+            ],
+        });
+    }
+}

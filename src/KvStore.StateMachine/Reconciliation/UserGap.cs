@@ -1,0 +1,20 @@
+using KvStore.StateMachine.Protos.State;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.StateMachine.Reconciliation;
+
+/// <summary>
+/// Other groups record user ids in leases and client sessions. A recovered meta group skips the ids and revisions that
+/// lost entries may have issued, so that a new user does not inherit the leases of a lost one.
+/// </summary>
+internal static class UserGap
+{
+    /// <summary>Part of the replicated behaviour: do not change.</summary>
+    private const uint Size = 100_000;
+
+    public static UserTable After(UserTable users) => users.IsEmpty ? users
+        : new UserTable(new UsersState(users.State)
+        {
+            Revision = users.State.Revision + Size, LastUserId = users.State.LastUserId + Size,
+        });
+}

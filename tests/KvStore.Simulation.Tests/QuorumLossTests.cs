@@ -1,0 +1,15 @@
+namespace KvStore.Simulation.Tests;
+
+public sealed class QuorumLossTests
+{
+    public static TheoryData<ulong> Seeds => [1, 2, 3, 4, 5, 6, 7, 8];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void After_a_recovery_no_older_token_is_accepted_and_no_leased_key_is_orphaned(ulong seed)
+    {
+        var outcome = Simulator.Run(seed, new SimulationOptions { Workload = "recovery" });
+        Assert.True(outcome.Verdict == SimulationVerdict.Passed, outcome.ToString());
+        Assert.True(outcome.Counts["groups recovered"] > 0);
+    }
+}
