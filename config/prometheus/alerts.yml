@@ -54,6 +54,19 @@ groups:
         annotations:
           summary: "The replica of group {{ $labels.group }} on {{ $labels.instance }} is damaged and has stopped."
           runbook: docs/operating/monitoring.md#kvstorereplicastopped
+      - alert: KvStoreCorruptionFound
+        expr: kvstore_scrub_unrepaired > 0 or increase(kvstore_scrub_corruptions_total[1d]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has found a corrupt file on its disk."
+          runbook: docs/operating/monitoring.md#kvstorecorruptionfound
+      - alert: KvStoreScrubOverdue
+        expr: kvstore_scrub_age_seconds > 2 * (kvstore_scrub_interval_seconds > 0)
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has not verified its data for {{ $value | humanizeDuration }}."
+          runbook: docs/operating/monitoring.md#kvstorescruboverdue
       - alert: KvStoreReplicaBehind
         expr: max by (group, node) (kvstore_follower_behind) == 1
         for: 5m

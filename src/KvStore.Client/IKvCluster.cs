@@ -45,6 +45,10 @@ public interface IKvCluster
     Task<ulong> ReseedReplicaAsync(ulong node, ulong group, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException();
 
+    /// <inheritdoc cref="KvCluster.VerifyAsync"/>
+    Task<KvVerification> VerifyAsync(string endpoint, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException();
+
     /// <inheritdoc cref="KvCluster.TakeOverAsync"/>
     Task TakeOverAsync(string endpoint, ulong group, IEnumerable<ulong> lostNodes,
         CancellationToken cancellationToken = default) => throw new NotSupportedException();

@@ -260,6 +260,43 @@ public sealed class KvCluster : IKvCluster
         }
     }
 
+    /// <summary>
+    /// Verifies the checksums of all data on one node's disk, and returns when that is complete. The node starts the
+    /// repair of corrupt files by itself. The client's timeout applies to each poll, not to the whole verification.
+    /// </summary>
+    /// <param name="endpoint">The node's client address.</param>
+    /// <param name="cancellationToken">Cancels the waiting. The node continues, and another call joins it.</param>
+    /// <exception cref="KvPreconditionFailedException">The node runs a release without this feature.</exception>
+    /// <exception cref="KvUnavailableException">The node does not respond.</exception>
+    public async Task<KvVerification> VerifyAsync(string endpoint, CancellationToken cancellationToken = default)
+    {
+        var address = Endpoint.Parse(endpoint).First().Address;
+        try
+        {
+            for (var (ticket, pause) = (0UL, 50); ; pause = Math.Min(2 * pause, 2000))
+            {
+                var answer = await _dispatcher.Connections.To(address).Cluster.VerifyAsync(
+                    new VerifyRequest { Ticket = ticket }, Options(cancellationToken)).ConfigureAwait(false);
+                if (answer.Done)
+                    return new KvVerification((long)answer.Bytes,
+                        [.. answer.Corruptions.Select(each => new KvCorruption(each.Path, each.Problem, each.Remedy))]);
+                ticket = answer.Ticket;
+                await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            throw new KvPreconditionFailedException(
+                "verify: the node runs an earlier release, which cannot verify its data", KvOutcome.NotApplied, e);
+        }
+        catch (RpcException e)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var failure = FailureReader.Read(e, address);
+            throw FailureTranslation.ToException(failure, $"verify: {failure.Message}", KvOutcome.NotApplied);
+        }
+    }
+
     /// <summary>Each of these may be made again: what is so already stays so.</summary>
     private Task<T> CallAsync<T>(string operation, string what,
         Func<Members.MembersClient, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken) =>

@@ -53,6 +53,7 @@ public sealed class KvNode : IDisposable
             services.Time, () => Volatile.Read(ref _stopping) != 0);
         Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, _reads);
         Users = new KnownUsers(_replicas, _reads, services.Time);
+        Scrubber = Scrubbing.Scrubber.Of(options, services, wal.Integrity, _replicas, runtime.Calls, failure);
         failure.Reported += _ => runtime.WakeAll();
     }
 
@@ -126,7 +127,11 @@ public sealed class KvNode : IDisposable
         }
     }
 
-    public void Start() => _runtime.Start();
+    public void Start()
+    {
+        _runtime.Start();
+        Scrubber?.StartOn(_services.Workers);
+    }
 
     public NodeId Id => _options.Id;
     public ReadOnlyMemory<byte> ClusterId => Identity.ClusterId;
@@ -172,6 +177,8 @@ public sealed class KvNode : IDisposable
     public NodeLocks Locks { get; }
 
     internal KnownUsers Users { get; }
+
+    internal Scrubbing.Scrubber? Scrubber { get; }
 
     /// <summary>
     /// Set once, when the node has stopped by itself (failed disk, broken invariant): the host exits non-zero.

@@ -31,6 +31,8 @@ public sealed record NodeOptions
     public TimeSpan MoveBackAfter { get; init; } = TimeSpan.FromSeconds(20);
     /// <summary>What the node sends of RaftSnapshots, all together; 0: no limit.</summary>
     public long CopyBytesPerSecondMax { get; init; }
+    /// <summary>Null: the node has no scrubber, as in simulations.</summary>
+    public Scrubbing.ScrubOptions? Scrub { get; init; }
     public int ReplicaLoops { get; init; } = 1;
     public int ApplyWorkers { get; init; } = 1;
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);

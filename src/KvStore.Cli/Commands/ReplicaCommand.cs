@@ -12,7 +12,7 @@ internal static class ReplicaCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var command = CommandBuilder.New("replica", "Repairs single replicas.", "kvctl replica reseed 2 1");
+        var command = CommandBuilder.New("replica", "Verifies and repairs replicas.", "kvctl replica reseed 2 1");
         var node = new Argument<ulong>("NODE") { Description = "The node's number, as kvctl node list shows it" };
         var group = new Argument<ulong>("GROUP") { Description = "The group's number, as kvctl group list shows it" };
         var reseed = CommandBuilder.New("reseed", DoesReseed, "kvctl replica reseed 2 1");
@@ -21,6 +21,7 @@ internal static class ReplicaCommand
         command.Add(builder.Runs(reseed,
             (parsed, context, token) =>
                 ReseedAsync(parsed.GetValue(node), parsed.GetValue(group), context, token)));
+        command.Add(VerifyReplicasCommand.Build(builder));
         return command;
     }
 

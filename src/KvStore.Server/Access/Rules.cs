@@ -20,6 +20,7 @@ internal static class Rules
             ("Cluster", "GetMap") => new(Scope.User, WhenCutOff.ByLastUsers),
             ("Cluster", "Status") => new(Scope.Metrics, WhenCutOff.ByLastUsers),
             ("Cluster", "TransferLeadership") or ("Members", _) or ("Backup", "StartAbove") => new(Scope.Cluster),
+            ("Cluster", "Verify") => new(Scope.Cluster),
             ("Recovery", _) => new(Scope.Cluster, WhenCutOff.OwnersOnly),
             ("Backup", _) or ("Users", "Export") => new(Scope.Backups),
             ("Users", "SignIn") => new(Scope.Anybody, WhenCutOff.ByLastUsers),

@@ -125,6 +125,12 @@ public sealed record KvStoreServerOptions
     [Setting("what this node sends in a second to replicas that are copied from it; 0: no limit", Min = 0)]
     public int CopyRateMebibytesMax { get; init; }
 
+    [Setting("the interval at which the node verifies all its stored data; 0: only on request", Min = 0)]
+    public int ScrubIntervalSeconds { get; init; } = 43_200;
+
+    [Setting("the most that the verification of stored data reads per second")]
+    public int ScrubRateMebibytesMax { get; init; } = 32;
+
     [Setting("how often a leader is heard of", Max = 60_000)]
     public int HeartbeatMilliseconds { get; init; } = 100;
 
@@ -289,6 +295,7 @@ public sealed record KvStoreServerOptions
         ReplicasPerGroup = ReplicasPerGroup,
         ReplaceSilentAfter = TimeSpan.FromSeconds(SilentNodeSecondsMax),
         CopyBytesPerSecondMax = (long)CopyRateMebibytesMax << 20,
+        Scrub = new(TimeSpan.FromSeconds(ScrubIntervalSeconds), (long)ScrubRateMebibytesMax << 20),
         ReplicaLoops = ReplicaLoops,
         ApplyWorkers = ApplyWorkers,
         HeartbeatInterval = TimeSpan.FromMilliseconds(HeartbeatMilliseconds),

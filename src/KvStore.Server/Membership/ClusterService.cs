@@ -20,6 +20,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
     private static readonly TimeSpan AskOthersFor = TimeSpan.FromSeconds(1);
 
     private readonly MonotonicTime _started = time.Now;
+    private readonly ulong _process = (ulong)Random.Shared.Next(1, int.MaxValue);
 
     /// <summary>
     /// Who knows only the address of a node that has left finds the cluster by it, as long as that still runs.
@@ -122,6 +123,25 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             if (r.WholeAt is { } whole) answer.Replicas[^1].WholeAgoMs = (ulong)(time.Now - whole).TotalMilliseconds;
         }
 
+        return Task.FromResult(answer);
+    }
+
+    public override Task<VerifyResponse> Verify(VerifyRequest request, ServerCallContext context)
+    {
+        var scrubber = node.Scrubber!;
+        // A ticket from before a restart starts the verification again.
+        var number = request.Ticket >> 32 == _process ? (long)(request.Ticket & uint.MaxValue) : scrubber.Request();
+        var answer = new VerifyResponse { Ticket = (_process << 32) | (ulong)number, Done = scrubber.IsServed(number) };
+        var status = scrubber.Status;
+        answer.Bytes = (ulong)status.PassBytes;
+        answer.Corruptions.AddRange(status.PassFindings.Select(
+            each => new Corruption { Path = each.Path, Problem = each.Problem, Remedy = each.Remedy }));
+        answer.Corruptions.AddRange(node.Status().Replicas.Where(each => each.StoppedReason is not null).Select(
+            each => new Corruption
+            {
+                Path = $"groups/{each.Group}", Problem = $"the replica has stopped: {each.StoppedReason}",
+                Remedy = "The cluster rebuilds it if the group has a quorum.",
+            }));
         return Task.FromResult(answer);
     }
 

@@ -60,13 +60,19 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
             if (node.Map?.Find(id) is not { } lost)
                 throw new NodeException(new NodeError(NodeErrorCode.NotFound, $"there is no node {id}"));
             if (request.RequestId != 0 && lost.ReplaceRequest == request.RequestId) return new ReplaceNodeResponse();
-            await RefuseAliveAsync(request.NodeId, context).ConfigureAwait(false);
-            var newcomer =
-                await _places.FindAsync(id, lost.Incarnation, context.CancellationToken).ConfigureAwait(false)
-                ?? throw new NodeException(
+            var wasReplaced = lost is { LostReplica.Value: > 0, IsGivenUp: false };
+            if (!wasReplaced) await RefuseAliveAsync(request.NodeId, context).ConfigureAwait(false);
+            if (await _places.FindAsync(id, lost.Incarnation, context.CancellationToken).ConfigureAwait(false)
+                is not { } newcomer)
+            {
+                // No other process is waiting, so this repeats the request that admitted the present one.
+                return wasReplaced ? new ReplaceNodeResponse() : throw new NodeException(
                     new NodeError(NodeErrorCode.FailedPrecondition,
                         $"nobody asks for the place of node {id}: start it with an empty data directory, then repeat "
                         + "this"));
+            }
+
+            if (wasReplaced) await RefuseAliveAsync(request.NodeId, context).ConfigureAwait(false);
             var change = new ReplaceNode
             {
                 NodeId = request.NodeId, Incarnation = newcomer.Incarnation, ClientAddress = newcomer.ClientAddress,
@@ -120,6 +126,8 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
         ServeAsync(context, async () =>
         {
             var id = new NodeId(request.NodeId);
+            if (node.Map is { } known && id > NodeId.None && id <= known.LastNode && known.Find(id) is null)
+                return new RemoveNodeResponse();
             if (node.Map is { } map && GroupsOn(map, id) is { Count: > 0 } held)
             {
                 throw new NodeException(
@@ -135,6 +143,9 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
         ServerCallContext context) => ServeAsync(context, async () =>
     {
         var (group, on) = (new GroupId(request.GroupId), new NodeId(request.NodeId));
+        if (node.Map?.Find(group) is { } changing && changing.Wanted.FirstOrDefault(wanted => wanted.Node == on
+            && !changing.Replicas.Any(held => held.Id == wanted.Id && held.Kind == wanted.Kind)) is { } coming)
+            return new ReseedReplicaResponse { ReplicaId = coming.Id.Value };
         // The older one, while another one takes its place.
         var replica = node.Map?.Find(group)?.Replicas.Where(each => each.Node == on).MinBy(each => each.Id)
             ?? throw new NodeException(

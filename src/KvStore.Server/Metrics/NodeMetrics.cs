@@ -62,6 +62,7 @@ internal sealed class NodeMetrics : IDisposable
         DescribeReplicas();
         DescribeProcess();
         BackupMetrics.Describe(_meter, node);
+        if (node.Scrubber is { } scrubber) ScrubMetrics.Describe(_meter, scrubber);
         Counters("kvstore_operation_errors_total",
             () => operations.Failures.Select(
                 failed => Of(failed.Count, ("operation", failed.Operation), ("code", NameOf(failed.Code)))),

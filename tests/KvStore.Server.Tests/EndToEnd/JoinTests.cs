@@ -76,7 +76,8 @@ public sealed class JoinTests : IAsyncLifetime
         await Patiently.UntilAsync(() => another.NotReadyReason is null, "the node has its place");
         // As after an answer that was lost.
         await members.ReplaceNodeAsync(request);
-        await Assert.ThrowsAsync<KvPreconditionFailedException>(() => client.Cluster.ReplaceNodeAsync(3));
+        // As when an interrupted command is repeated.
+        await client.Cluster.ReplaceNodeAsync(3);
     }
 
     [Fact]

@@ -33,6 +33,8 @@ public sealed class SomeNodes : IAsyncDisposable
         return nodes;
     }
 
+    public string DataDirectory(ulong id) => _homes[id - 1].Options.DataDirectory;
+
     public KvStoreServer Server(ulong id) => _servers[id];
 
     /// <summary>Without a word to the others.</summary>

@@ -1,0 +1,94 @@
+using KvStore.Node.Calls;
+using KvStore.Node.Replicas;
+using KvStore.Node.Time;
+using KvStore.Node.Workers;
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.FileSystem;
+using KvStore.Storage.Wal;
+
+namespace KvStore.Node.Scrubbing;
+
+/// <summary>Lists everything that a node stores, each part with its repair. Used by the scrubber's thread.</summary>
+internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIntegrity wal, IWakeup walWriter,
+    Func<NodeView> view, GroupCalls calls, ITimeSource time)
+{
+    private static readonly TimeSpan RequestTime = TimeSpan.FromSeconds(10);
+
+    private readonly Dictionary<string, ScrubItem> _textFiles = [];
+
+    /// <summary>In order of their names. An item keeps its target for as long as its data exists.</summary>
+    public List<ScrubItem> All()
+    {
+        List<ScrubItem> items =
+        [
+            TextFile("IDENTITY"), TextFile("PEERS"), TextFile("REMOVED"),
+            new("votes", wal.Votes, RewriteVotes), new("wal", wal.Segments, RetireSegments),
+        ];
+        var known = view();
+        foreach (var replica in known.Replicas.Where(replica => replica.StoppedReason is null))
+        {
+            if (known.FindApplier(replica.Group) is not { } applier) continue;
+            var (name, store) = ($"groups/{replica.Group}", applier.Store);
+            items.Add(new($"{name}/current", store.CurrentScrub, () => Reseed(replica)));
+            if (store.CheckpointScrub is { } checkpoint)
+                items.Add(new($"{name}/checkpoint", checkpoint, () => Checkpoint(applier)));
+            if (store.RecordScrub is { } records) items.Add(new($"{name}/records", records, () => Reseed(replica)));
+        }
+
+        items.Sort((one, other) => string.CompareOrdinal(one.Name, other.Name));
+        return items;
+    }
+
+    private ScrubItem TextFile(string name)
+    {
+        if (_textFiles.TryGetValue(name, out var known)) return known;
+        var target = new TextFileScrub(fileSystem, $"{directory}/{name}", () => name == "IDENTITY");
+        return _textFiles[name] = new ScrubItem(name, target,
+            static () => "The node will not start again. Wipe its data directory and run `kvctl node replace`.");
+    }
+
+    private string RewriteVotes()
+    {
+        try
+        {
+            wal.RewriteVotes();
+            return "The node has rewritten the file from memory.";
+        }
+        catch (DiskFullException)
+        {
+            return "The node rewrites the file when its disk has free space.";
+        }
+    }
+
+    private string RetireSegments()
+    {
+        wal.RetireSegments();
+        walWriter.Wake();
+        return "The node checkpoints its groups and discards the segment. Do not restart it before that.";
+    }
+
+    private static string Checkpoint(ReplicaApplier applier)
+    {
+        applier.Replica.ApplyWorker.Post(ApplyJob.Inspect(applier, static own => own.WantCheckpoint()));
+        return "The node replaces the file by writing a new checkpoint.";
+    }
+
+    /// <summary>
+    /// The replica keeps running: stopping it could cost the group its quorum, and every read checks its record anyway.
+    /// The group's leader removes it only while all other voters respond.
+    /// </summary>
+    private string Reseed(GroupReplica replica)
+    {
+        if (replica.View.Configuration.Voters.All(voter => voter == replica.Id))
+            return "The group has no other replica. Do not restart the node. Take a backup, or restore an earlier one.";
+        if (view().Map is not { ClusterVersion: >= ClusterVersions.ChangingMap })
+            return "Run `kvctl cluster upgrade`, after which the cluster rebuilds the replica.";
+        var reseed = new ReseedReplica { GroupId = replica.Group.Value, ReplicaId = replica.Id.Value };
+        calls.Call(
+            GroupId.Meta, new GroupCommand { ChangeClusterMap = new ChangeClusterMap { ReseedReplica = reseed } },
+            time.Now + RequestTime, CallRetry.UntilAnswered, static (_, _, _) => { }, NodeId.None);
+        return "The cluster rebuilds the replica as soon as all other replicas of the group respond.";
+    }
+}

@@ -1,0 +1,215 @@
+using KvStore.Node.Replicas;
+using KvStore.Node.Workers;
+using KvStore.Raft;
+using KvStore.Storage.Scrubbing;
+using KvStore.Storage.Wal;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Node.Scrubbing;
+
+/// <summary>
+/// Verifies all stored data of a node in passes, one small step per turn, and repeats the repair of each corrupt file
+/// until it verifies or is gone (docs/operating/corruption.md).
+/// </summary>
+internal sealed class Scrubber : NodeWorker
+{
+    private static readonly TimeSpan StartDelay = TimeSpan.FromSeconds(5), SaveInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10), StepPause = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan ScheduleCheckInterval = TimeSpan.FromMinutes(1);
+
+    private readonly string _directory;
+    private readonly NodeServices _services;
+    private readonly ScrubItems _items;
+    private readonly ILogger _logger;
+    private readonly List<(ScrubItem Item, long Position, string Path)> _unrepaired = [];
+    private volatile ScrubStatus _status;
+    /// <summary>Requests are numbered from 1. One is open while it is above <see cref="_served"/>.</summary>
+    private long _requested;
+    private long _served;
+    /// <summary>The request that the current pass started for.</summary>
+    private long _serving;
+    /// <summary>Where the current item ended when the pass reached it, so that writes cannot prolong a pass.</summary>
+    private (IScrubTarget? Target, long End) _limit;
+    private MonotonicTime _nextStep;
+    private MonotonicTime _nextSave;
+    private MonotonicTime _nextRepair;
+
+    private Scrubber(ScrubOptions options, string directory, NodeServices services, ScrubItems items,
+        NodeFailure failure) : base("scrub", failure)
+    {
+        (Options, _directory, _services, _items) = (options, directory, services, items);
+        _logger = services.Loggers.CreateLogger<Scrubber>();
+        _status = new ScrubStatus(ScrubProgress.Read(services.FileSystem, directory) ?? new(0, UnixTime, null, 0));
+        _nextStep = services.Time.Now + StartDelay;
+    }
+
+    /// <summary>Null if the options ask for no scrubber.</summary>
+    public static Scrubber? Of(NodeOptions options, NodeServices services, WalIntegrity wal, ReplicaSet replicas,
+        NodeFailure failure) => options.Scrub is not { } scrub ? null : new Scrubber(scrub, options.DataDirectory,
+            services, new ScrubItems(services.FileSystem, options.DataDirectory, wal, replicas.WalWriter,
+                () => replicas.View, replicas.Calls, services.Time), failure);
+
+    public ScrubOptions Options { get; }
+
+    public ScrubStatus Status => _status;
+
+    public override bool GivesWay => true;
+
+    private long UnixTime => _services.WallClock().ToUnixTimeSeconds();
+
+    private ScrubProgress Progress { get => _status.Progress; set => _status = _status with { Progress = value }; }
+
+    /// <summary>From any thread: starts a complete pass, or joins a requested one that is still running.</summary>
+    /// <returns>The number to pass to <see cref="IsServed"/>.</returns>
+    public long Request()
+    {
+        var request = Volatile.Read(ref _served) + 1;
+        Interlocked.CompareExchange(ref _requested, request, request - 1);
+        Wake();
+        return request;
+    }
+
+    public bool IsServed(long request) => Volatile.Read(ref _served) >= request;
+
+    protected override MonotonicTime? Turn()
+    {
+        var now = _services.Time.Now;
+        if (_unrepaired.Count > 0 && now >= _nextRepair) ContinueRepairs(now);
+        if (Volatile.Read(ref _requested) is var requested && requested > _serving)
+        {
+            (_serving, _nextStep) = (requested, now);
+            BeginPass();
+        }
+
+        if (now < _nextStep) return _nextStep;
+        if (Progress.Item is null && IsDue) BeginPass();
+        if (Progress.Item is null) return now + (_unrepaired.Count > 0 ? RetryDelay : ScheduleCheckInterval);
+        return _nextStep = now + Step(Progress.Item, now);
+    }
+
+    /// <summary>Callers poll, and find the node stopped.</summary>
+    protected override void Abandon(NodeError error)
+    {
+    }
+
+    /// <summary>A start in the future means that the clock was set back.</summary>
+    private bool IsDue => Options.Interval > TimeSpan.Zero
+        && UnixTime - Progress.Started is var age && (age < 0 || age >= Options.Interval.TotalSeconds);
+
+    private void BeginPass()
+    {
+        _limit = default;
+        _status = _status with
+        {
+            Progress = Progress with { Started = UnixTime, Item = ScrubProgress.FirstItem, Position = 0 },
+            PassBytes = 0, PassFindings = [],
+        };
+    }
+
+    /// <returns>The time until the next step may start.</returns>
+    private TimeSpan Step(string name, MonotonicTime now)
+    {
+        if (_items.All().Find(each => string.CompareOrdinal(each.Name, name) >= 0) is not { } item)
+        {
+            CompletePass();
+            return StepPause;
+        }
+
+        var position = item.Name == name ? Progress.Position : 0;
+        if (_limit.Target != item.Target) _limit = (item.Target, item.Target.End);
+        ScrubStep step;
+        try
+        {
+            step = item.Target.Verify(position);
+        }
+        catch (CorruptFileException corruption)
+        {
+            Report(item, position, corruption, now);
+            step = ScrubStep.Last(0);
+        }
+        catch (IOException failure)
+        {
+            ScrubLog.Postponed(_logger, item.Name, failure.Message);
+            return RetryDelay;
+        }
+
+        // A name with a character appended sorts directly after that name.
+        var (next, at) = step.Next >= _limit.End ? (item.Name + "!", 0) : (item.Name, step.Next);
+        _status = _status with
+        {
+            Progress = Progress with { Item = next, Position = at },
+            PassBytes = _status.PassBytes + step.Bytes, BytesTotal = _status.BytesTotal + step.Bytes,
+        };
+        if (now >= _nextSave) Save(Progress with { Position = item.Target.ResumePoint(at) });
+        var pause = TimeSpan.FromSeconds((double)step.Bytes / Options.BytesPerSecondMax);
+        return pause > StepPause ? pause : StepPause;
+    }
+
+    private void CompletePass()
+    {
+        _limit = default;
+        Progress = Progress with { Completed = UnixTime, Item = null, Position = 0 };
+        Save(Progress);
+        ScrubLog.Completed(_logger, _status.PassBytes, _status.PassFindings.Count);
+        Volatile.Write(ref _served, _serving);
+    }
+
+    private void Report(ScrubItem item, long position, CorruptFileException corruption, MonotonicTime now)
+    {
+        var finding = new ScrubFinding(corruption.Path, corruption.Problem, item.Repair());
+        ScrubLog.Found(_logger, finding.Path, finding.Problem, finding.Remedy);
+        var isNew = _unrepaired.RemoveAll(known => known.Item.Target == item.Target) == 0;
+        _unrepaired.Add((item, position, corruption.Path));
+        _nextRepair = now + RetryDelay;
+        _status = _status with
+        {
+            PassFindings = [.. _status.PassFindings, finding], Unrepaired = _unrepaired.Count,
+            FindingsTotal = _status.FindingsTotal + (isNew ? 1 : 0),
+        };
+    }
+
+    private void ContinueRepairs(MonotonicTime now)
+    {
+        _nextRepair = now + RetryDelay;
+        var present = _items.All();
+        foreach (var known in _unrepaired.ToArray())
+        {
+            if (present.Exists(item => item.Target == known.Item.Target) && !Verifies(known.Item, known.Position))
+            {
+                known.Item.Repair();
+                continue;
+            }
+
+            _unrepaired.Remove(known);
+            ScrubLog.Repaired(_logger, known.Path);
+        }
+
+        _status = _status with { Unrepaired = _unrepaired.Count };
+    }
+
+    private static bool Verifies(ScrubItem item, long position)
+    {
+        try
+        {
+            return item.Target.Verify(position).Next != position;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Nothing depends on the file being durable: without it, a restart only repeats some work.</summary>
+    private void Save(ScrubProgress progress)
+    {
+        _nextSave = _services.Time.Now + SaveInterval;
+        try
+        {
+            progress.Write(_services.FileSystem, _directory);
+        }
+        catch (IOException failure)
+        {
+            ScrubLog.Postponed(_logger, "its progress file", failure.Message);
+        }
+    }
+}
