@@ -50,7 +50,7 @@ spec:
             - { name: clients, containerPort: 7101 }
             - { name: nodes, containerPort: 7201 }
             - { name: http, containerPort: 7301 }
-          # A node has ten minutes to load its data.
+          # /healthz answers while the node loads its data. The ten minutes are for releases up to 0.2.0, which do not.
           startupProbe: { httpGet: { path: /healthz, port: http, scheme: HTTPS }, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 300 }
           readinessProbe: { httpGet: { path: /readyz, port: http, scheme: HTTPS }, periodSeconds: 2, failureThreshold: 2 }
           livenessProbe: { httpGet: { path: /healthz, port: http, scheme: HTTPS }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }

@@ -53,7 +53,7 @@ public sealed class KvNode : IDisposable
             services.Time, () => Volatile.Read(ref _stopping) != 0);
         Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, _reads);
         Users = new KnownUsers(_replicas, _reads, services.Time);
-        Scrubber = Scrubbing.Scrubber.Of(options, services, wal.Integrity, _replicas, runtime.Calls, failure);
+        Scrubber = Scrubbing.Scrubber.Of(options, services, wal.Integrity, runtime, failure);
         failure.Reported += _ => runtime.WakeAll();
     }
 

@@ -23,6 +23,9 @@ public sealed record NodeServices(IFileSystem FileSystem, IRecordStoreFactory Re
     /// </summary>
     internal Measures.NodeMeasures? Measures { get; init; }
 
+    /// <summary>Receives a description of each stage of opening the node, on any thread.</summary>
+    internal Action<string>? ReportStartupStage { get; init; }
+
     /// <summary>The meta group holds a few records.</summary>
     internal IRecordStoreFactory RecordStoresOf(GroupId group) =>
         group == GroupId.Meta ? RecordStores.ForFewRecords : RecordStores;

@@ -44,6 +44,11 @@ using var starting = new CancellationTokenSource();
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
 await using var server = new KvStoreServer(settings.Options, loggers);
+var logger = new PacedLoggerFactory(loggers).CreateLogger<KvStoreServer>();
+// The node is not ready for systemd before its ports serve.
+var started = new TaskCompletionSource();
+_ = SystemdNotifier.ReportStartupAsync(() => server.NotReadyReason ?? (started.Task.IsCompleted ? null : "starting"),
+    logger, starting.Token);
 try
 {
     await server.StartAsync(starting.Token);
@@ -58,7 +63,7 @@ catch (Exception e) when (e is NodeStartException or ConfigurationException)
     return e is ConfigurationException ? 2 : 1;
 }
 
-var logger = new PacedLoggerFactory(loggers).CreateLogger<KvStoreServer>();
+started.SetResult();
 using var look = new PeriodicTimer(TimeSpan.FromSeconds(2));
 var ended = Task.WhenAny(stop.Task, server.Ended);
 while (await Task.WhenAny(ended, look.WaitForNextTickAsync().AsTask()) != ended)

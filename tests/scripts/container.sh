@@ -91,6 +91,8 @@ at() { local endpoint=$1; shift; KVCTL_ENDPOINTS=http://$endpoint "$kvctl" "$@";
 # inside COMMAND...: as `docker exec`.
 inside() { ip netns exec node env -i HOME=/tmp "${environment[@]}" chroot --userspec="$user:$user" "$image" "$@"; }
 
+# The volume is the root of an ext4 file system.
+mkdir -m 700 "$image/data/lost+found"
 run
 ready
 same "$(at 127.0.0.1:8101 put a 1)" "revision 1"

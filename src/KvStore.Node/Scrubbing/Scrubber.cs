@@ -44,10 +44,10 @@ internal sealed class Scrubber : NodeWorker
     }
 
     /// <summary>Null if the options ask for no scrubber.</summary>
-    public static Scrubber? Of(NodeOptions options, NodeServices services, WalIntegrity wal, ReplicaSet replicas,
+    public static Scrubber? Of(NodeOptions options, NodeServices services, WalIntegrity wal, NodeRuntime runtime,
         NodeFailure failure) => options.Scrub is not { } scrub ? null : new Scrubber(scrub, options.DataDirectory,
-            services, new ScrubItems(services.FileSystem, options.DataDirectory, wal, replicas.WalWriter,
-                () => replicas.View, replicas.Calls, services.Time), failure);
+            services, new ScrubItems(services.FileSystem, options.DataDirectory, wal, runtime.WalWriter,
+                () => runtime.Registry.View, runtime.Calls, services.Time), failure);
 
     public ScrubOptions Options { get; }
 

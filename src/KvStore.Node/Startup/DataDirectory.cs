@@ -92,10 +92,13 @@ internal sealed class DataDirectory : IDisposable
     /// <exception cref="NodeStartException">There is data in it, though nothing says whose.</exception>
     public static void RefuseLeftovers(string path, IFileSystem fileSystem)
     {
-        if (fileSystem.List(path).FirstOrDefault(name => name is "wal" or "groups") is { } left)
+        if (fileSystem.List(path).FirstOrDefault(name => name is "wal" or "groups" && !IsNewVolume($"{path}/{name}"))
+            is { } left)
             throw new NodeStartException(
                 $"the data directory {path} holds '{left}' but no IDENTITY: put that file back if it is "
                 + "this node's, else give the node a directory of its own");
+
+        bool IsNewVolume(string child) => fileSystem.DirectoryExists(child) && fileSystem.List(child) is ["lost+found"];
     }
 
     /// <summary>Durable when it returns.</summary>
@@ -113,7 +116,7 @@ internal sealed class DataDirectory : IDisposable
     {
         var path = $"{Path}/groups";
         if (!_fileSystem.DirectoryExists(path)) return [];
-        return [.. _fileSystem.List(path).Select(Parse).Order()];
+        return [.. _fileSystem.List(path).Where(name => name != "lost+found").Select(Parse).Order()];
 
         GroupId Parse(string name) => ulong.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
             ? new GroupId(id)

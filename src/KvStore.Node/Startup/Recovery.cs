@@ -27,6 +27,8 @@ internal static class Recovery
             directory.Groups()
                 .Select(group => logs.Remove(group, out var log)
                     ? log : WalGroupRecovery.Empty(group, wal.LogOf(group))).ToList();
+        var loaded = 0;
+        ReportProgress(loaded);
         // First the meta group, whose map says among how many the others divide the memory for records.
         var recovered = RecoverAll(found.Where(log => log.Group == GroupId.Meta));
         var map = FirstStart.FindMap(recovered);
@@ -57,8 +59,15 @@ internal static class Recovery
             services.Workers.DoAll([.. Enumerable.Range(0, parts.Length).Select(One)]);
             return [.. replicas.OfType<RecoveredReplica>()];
 
-            Action One(int i) => () => replicas[i] = Recover(directory, parts[i], services, logger);
+            Action One(int i) => () =>
+            {
+                replicas[i] = Recover(directory, parts[i], services, logger);
+                ReportProgress(Interlocked.Increment(ref loaded));
+            };
         }
+
+        void ReportProgress(int done) =>
+            services.ReportStartupStage?.Invoke($"loading records, {done} of {found.Count} replicas done");
     }
 
     /// <summary>A damaged replica that does not say who it is was there from the first start on.</summary>

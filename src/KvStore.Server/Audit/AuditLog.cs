@@ -2,6 +2,7 @@ using KvStore.Node;
 using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
+using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Audit;
@@ -52,7 +53,7 @@ internal sealed class AuditLog : IDisposable
         var log = new AuditLog(directory, options, node, logger);
         try
         {
-            Directory.CreateDirectory(directory);
+            FileSystems.ForThisPlatform().CreateDirectory(directory);
             foreach (var file in log._files) file.Prepare();
             return log;
         }

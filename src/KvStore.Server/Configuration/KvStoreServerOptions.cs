@@ -224,9 +224,13 @@ public sealed record KvStoreServerOptions
 
     internal const string TextLog = "text", JsonLog = "json";
 
-    [Setting("where metrics are sent by OpenTelemetry's protocol, HTTP with JSON, such as `http://127.0.0.1:4318`; "
+    [Setting("where metrics are sent by OpenTelemetry's protocol, HTTP/protobuf, such as `http://127.0.0.1:4318`; "
         + "empty: nowhere", DefaultText = "")]
     public string OtlpEndpoint { get; init; } = "";
+
+    [Setting("HTTP headers for `OtlpEndpoint`, as `NAME=VALUE,NAME=VALUE` with URL-encoded values; if empty, "
+        + "`OTEL_EXPORTER_OTLP_HEADERS` applies", DefaultText = "")]
+    public string OtlpHeaders { get; init; } = "";
 
     [Setting("`text` or `json`: one line a message in either")]
     public string LogFormat { get; init; } = TextLog;

@@ -139,6 +139,11 @@ public static class KvStoreServerOptionsReader
         if (options.OtlpEndpoint.Length > 0 && !(Uri.TryCreate(options.OtlpEndpoint, UriKind.Absolute, out var receiver)
             && receiver.Scheme is "http" or "https"))
             throw reader.Bad(nameof(options.OtlpEndpoint), "expected http://host:port or https://host:port");
+        // The message omits the value, which usually contains a secret.
+        if (options.OtlpHeaders.Length > 0 && Uri.UnescapeDataString(options.OtlpHeaders).Split(',')
+            .Any(header => header.Trim().IndexOf('=', StringComparison.Ordinal) <= 0))
+            throw new ConfigurationException("configuration", nameof(options.OtlpHeaders), null,
+                "expected NAME=VALUE pairs separated by commas");
         if (options.LogFormat is not (KvStoreServerOptions.TextLog or KvStoreServerOptions.JsonLog))
             throw reader.Bad(nameof(options.LogFormat),
                 $"expected {KvStoreServerOptions.TextLog} or {KvStoreServerOptions.JsonLog}");

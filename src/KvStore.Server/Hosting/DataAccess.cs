@@ -28,6 +28,8 @@ internal static class DataAccess
     {
         foreach (var name in files.List(directory))
         {
+            // The root of an ext4 volume contains this directory, which belongs to root.
+            if (name == "lost+found") continue;
             var path = $"{directory}/{name}";
             if (files.DirectoryExists(path)) CheckAll(files, path);
             else files.Open(path, FileOpen.OpenExisting).Dispose();

@@ -1,4 +1,3 @@
-using System.Net;
 using KvStore.Node;
 using KvStore.Server.Configuration;
 using KvStore.Server.Grpc;
@@ -14,11 +13,12 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Hosting;
 
-/// <summary>Builds the node's own Kestrel host, which listens on the client port and the HTTP port.</summary>
+/// <summary>Builds the Kestrel host of the client port, and configures the HTTP port.</summary>
 internal sealed class WebHostFactory(
-    KvStoreServerOptions options, KvNode node, ConnectionLimits limits, NodeTls? tls, PlainConnections plain)
+    KvStoreServerOptions options, ConnectionLimits limits, NodeTls? tls, PlainConnections plain)
 {
-    public WebApplication Build(BoundPorts ports, ILoggerFactory loggers, TimeSpan shutdownTimeout)
+    public WebApplication BuildForClients(KvNode node, BoundPorts ports, ILoggerFactory loggers,
+        TimeSpan shutdownTimeout)
     {
         // The empty builder reads and watches no configuration files.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -28,11 +28,11 @@ internal sealed class WebHostFactory(
         // Streams close when the host stops, so the timeout applies only to callers that do not read their response.
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = shutdownTimeout);
         builder.Services.Configure<SocketTransportOptions>(sockets => sockets.CreateBoundListenSocket = ports.Take);
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(ConfigurePorts);
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => ConfigureClientPort(kestrel, node));
         return builder.Build();
     }
 
-    private void ConfigurePorts(KestrelServerOptions kestrel)
+    private void ConfigureClientPort(KestrelServerOptions kestrel, KvNode node)
     {
         kestrel.AddServerHeader = false;
         kestrel.UseGrpcLimits();
@@ -40,21 +40,23 @@ internal sealed class WebHostFactory(
         // the connection's window for its other streams.
         kestrel.Limits.Http2.InitialConnectionWindowSize = 16 << 20;
         kestrel.Limits.Http2.InitialStreamWindowSize = 1 << 20;
-        var users = node.Users;
-        Listen(options.ClientEndPoint, HttpProtocols.Http2,
-            limits.ForClientPort(PlainConnections.Clients, options.ClientListenSetting),
-            PlainConnections.Clients, () => users.MayExist ? CallerCertificate.Optional : CallerCertificate.Needed);
-        // Probes have no certificate, but a metrics scraper may authenticate with one.
-        Listen(options.HttpEndPoint, HttpProtocols.Http1,
-            limits.ForSmallPort(PlainConnections.Http, nameof(options.HttpAddress)),
-            PlainConnections.Http, () => users.MayExist ? CallerCertificate.Optional : CallerCertificate.NotAsked);
+        kestrel.Listen(options.ClientEndPoint, listen => Configure(listen, HttpProtocols.Http2,
+            limits.ForClientPort(PlainConnections.Clients, options.ClientListenSetting), PlainConnections.Clients,
+            () => node.Users.MayExist ? CallerCertificate.Optional : CallerCertificate.Needed));
+    }
 
-        void Listen(IPEndPoint endPoint, HttpProtocols protocols, ConnectionLimit limit, string name,
-            Func<CallerCertificate> callers) => kestrel.Listen(endPoint, listen =>
-        {
-            listen.Protocols = protocols;
-            listen.Use(limit.Guard);
-            if (tls is not null) new TlsPort(tls, name, callers, plain).Guard(listen);
-        });
+    /// <summary>Probes have no certificate, but a metrics scraper may authenticate with one.</summary>
+    /// <param name="listen">The options of the HTTP port.</param>
+    /// <param name="node">Returns null until the node has opened its data directory.</param>
+    public void ConfigureHttpPort(ListenOptions listen, Func<KvNode?> node) => Configure(listen, HttpProtocols.Http1,
+        limits.ForSmallPort(PlainConnections.Http, nameof(options.HttpAddress)), PlainConnections.Http,
+        () => node() is { Users.MayExist: true } ? CallerCertificate.Optional : CallerCertificate.NotAsked);
+
+    private void Configure(ListenOptions listen, HttpProtocols protocols, ConnectionLimit limit, string name,
+        Func<CallerCertificate> callers)
+    {
+        listen.Protocols = protocols;
+        listen.Use(limit.Guard);
+        if (tls is not null) new TlsPort(tls, name, callers, plain).Guard(listen);
     }
 }

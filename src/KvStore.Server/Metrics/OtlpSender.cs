@@ -1,70 +1,96 @@
-using System.Net.Http.Headers;
+using System.Diagnostics.Metrics;
+using KvStore.Node.Measures;
+using KvStore.Server.Configuration;
 using Microsoft.Extensions.Logging;
+using OpenTelemetry;
+using OpenTelemetry.Exporter;
+using OpenTelemetry.Metrics;
+using OpenTelemetry.Resources;
 
 namespace KvStore.Server.Metrics;
 
-/// <summary>Sends the node's metrics to a receiver of OpenTelemetry's protocol, over HTTP as JSON.</summary>
+/// <summary>Exports the metrics that /metrics serves to an OTLP receiver, over HTTP with protobuf.</summary>
 internal sealed class OtlpSender : IAsyncDisposable
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(15);
-    private readonly CancellationTokenSource _end = new();
-    private readonly Task _sending;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Func<IReadOnlyList<MetricFamily>> _read;
+    private readonly Meter _meter;
+    private readonly MeterProvider _provider;
+    private readonly Task _exporting;
+    private readonly Dictionary<string, Histogram<double>> _histograms = [];
+    private readonly Dictionary<DurationCounts, HistogramReplay> _replays = [];
+    private Dictionary<string, MetricFamily> _latest = [];
 
-    /// <param name="endpoint">The receiver, as OpenTelemetry's other senders have it: without /v1/metrics.</param>
-    /// <param name="node">This node's id.</param>
-    /// <param name="metrics">What it tells.</param>
-    /// <param name="logger">Hears when nothing can be sent.</param>
-    public OtlpSender(string endpoint, ulong node, MetricReader metrics, ILogger logger) =>
-        _sending = SendAsync(new Uri($"{endpoint.TrimEnd('/')}/v1/metrics"), node, metrics, logger, _end.Token);
+    /// <param name="options">Supplies the endpoint and the headers.</param>
+    /// <param name="instance">The value of service.instance.id, which no other node of any cluster has.</param>
+    /// <param name="read">Reads the node's metrics.</param>
+    /// <param name="interval">The pause between exports.</param>
+    /// <param name="logger">Receives a warning when an export fails.</param>
+    public OtlpSender(KvStoreServerOptions options, string instance, Func<IReadOnlyList<MetricFamily>> read,
+        TimeSpan interval, ILogger logger)
+    {
+        _read = read;
+        // The SDK selects meters by name, and one process can host several nodes.
+        _meter = new Meter($"otlp.kvstore.{instance}");
+        var export = new OtlpExporterOptions
+        {
+            Endpoint = new Uri($"{options.OtlpEndpoint.TrimEnd('/')}/v1/metrics"),
+            Protocol = OtlpExportProtocol.HttpProtobuf,
+            HttpClientFactory = () =>
+                new HttpClient(new OtlpHttpHandler(logger, _stopping.Token)) { Timeout = TimeSpan.FromSeconds(10) },
+        };
+        if (options.OtlpHeaders.Length > 0) export.Headers = options.OtlpHeaders;
+        _provider = Sdk.CreateMeterProviderBuilder()
+            .SetResourceBuilder(ResourceBuilder.CreateEmpty().AddService("kvstore", serviceInstanceId: instance))
+            .AddMeter(_meter.Name)
+            .AddView(instrument => instrument is Histogram<double>
+                ? new ExplicitBucketHistogramConfiguration { Boundaries = DurationCounts.Bounds, RecordMinMax = false }
+                : null)
+            .AddReader(new BaseExportingMetricReader(new OtlpMetricExporter(export)))
+            .Build();
+        foreach (var family in read()) CreateInstrument(family);
+        // An export blocks its thread.
+        _exporting = Task.Factory.StartNew(() =>
+        {
+            do Export();
+            while (!_stopping.Token.WaitHandle.WaitOne(interval));
+        }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    }
 
     public async ValueTask DisposeAsync()
     {
-        await _end.CancelAsync().ConfigureAwait(false);
-        await _sending.ConfigureAwait(false);
-        _end.Dispose();
+        await _stopping.CancelAsync().ConfigureAwait(false);
+        await _exporting.ConfigureAwait(false);
+        _provider.Dispose();
+        _meter.Dispose();
+        _stopping.Dispose();
     }
 
-    private static async Task SendAsync(Uri receiver, ulong node, MetricReader metrics, ILogger logger,
-        CancellationToken end)
+    private void CreateInstrument(MetricFamily family)
     {
-        // To the receiver that was named, and to nobody whom it names.
-        using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = Interval };
-        using var timer = new PeriodicTimer(Interval);
-        var start = DateTimeOffset.UtcNow;
-        try
+        var (name, description) = (family.Name, family.Description);
+        if (family.Kind == MetricKind.Gauge) _meter.CreateObservableGauge(name, Observe, description: description);
+        else if (family.Kind == MetricKind.Counter)
+            _meter.CreateObservableCounter(name, Observe, description: description);
+        else _histograms.Add(name, _meter.CreateHistogram<double>(name, description: description));
+
+        IEnumerable<Measurement<double>> Observe() => (_latest.GetValueOrDefault(name)?.Series ?? [])
+            .Select(series => new Measurement<double>(series.Value, series.Labels));
+    }
+
+    private void Export()
+    {
+        _latest = _read().ToDictionary(family => family.Name);
+        foreach (var (name, histogram) in _histograms)
         {
-            do
+            foreach (var series in _latest[name].Series)
             {
-                using var content =
-                    new ByteArrayContent(OtlpJson.Of(metrics.Read(), node, start, DateTimeOffset.UtcNow));
-                content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
-                if (await ProblemAsync(http, receiver, content, end).ConfigureAwait(false) is { } problem)
-                    ServerLog.MetricsNotSent(logger, receiver, problem);
+                var durations = series.Durations!;
+                if (!_replays.TryGetValue(durations, out var replay))
+                    _replays.Add(durations, replay = new HistogramReplay(histogram, series.Labels));
+                replay.CatchUp(durations);
             }
-            while (await timer.WaitForNextTickAsync(end).ConfigureAwait(false));
         }
-        catch (OperationCanceledException) when (end.IsCancellationRequested)
-        {
-            return; // the node ends
-        }
-    }
-
-    /// <summary>Why the receiver did not take it; null: it did.</summary>
-    private static async Task<string?> ProblemAsync(HttpClient http, Uri receiver, HttpContent content,
-        CancellationToken end)
-    {
-        try
-        {
-            using var answer = await http.PostAsync(receiver, content, end).ConfigureAwait(false);
-            return answer.IsSuccessStatusCode ? null : $"it answers {(int)answer.StatusCode}";
-        }
-        catch (HttpRequestException e)
-        {
-            return e.Message;
-        }
-        catch (OperationCanceledException) when (!end.IsCancellationRequested)
-        {
-            return "it does not answer";
-        }
+        _provider.ForceFlush();
     }
 }
