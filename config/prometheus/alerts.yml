@@ -67,6 +67,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not verified its data for {{ $value | humanizeDuration }}."
           runbook: docs/operating/monitoring.md#kvstorescruboverdue
+      - alert: KvStoreDuplicateNode
+        expr: increase(kvstore_duplicate_nodes_refused_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refused a second process with the identity of a running node."
+          runbook: docs/operating/monitoring.md#kvstoreduplicatenode
+      - alert: KvStoreDirectoryRolledBack
+        expr: increase(kvstore_rollbacks_detected_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} was started on an older copy of its data directory."
+          runbook: docs/operating/monitoring.md#kvstoredirectoryrolledback
       - alert: KvStoreReplicaBehind
         expr: max by (group, node) (kvstore_follower_behind) == 1
         for: 5m

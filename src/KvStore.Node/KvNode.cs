@@ -83,7 +83,6 @@ public sealed class KvNode : IDisposable
         {
             options = options.Of(directory.Identity.Node);
             options = options with { Own = options.Founders.FirstOrDefault(founder => founder.Id == options.Id) };
-            if (directory.Identity.JoinedAfter is not null) options = options with { Founders = [] };
             return Open(options, services, directory, random, logger);
         }
         catch
@@ -99,7 +98,6 @@ public sealed class KvNode : IDisposable
         Wal? wal = null;
         try
         {
-            var peers = new PeerIdentities(services.FileSystem, options.DataDirectory, directory.Identity, logger);
             var walOptions = new WalOptions
             {
                 Directory = directory.Wal, SegmentBytes = options.WalSegmentBytes, TargetBytes = options.WalTargetBytes,
@@ -107,7 +105,8 @@ public sealed class KvNode : IDisposable
             };
             wal = Wal.Open(services.FileSystem, walOptions, directory.Identity.WalId, logger);
             var recovered = Recovery.Recover(directory, wal, services, options, logger);
-            options = FirstStart.Reconcile(options, directory.Identity, recovered, logger);
+            options = FirstStart.Check(options, directory, recovered, services.FileSystem, logger);
+            var peers = new PeerIdentities(services.FileSystem, options.DataDirectory, directory.Identity, logger);
             var failure = new NodeFailure(logger);
             var runtime = new NodeRuntime(options, services, directory, peers, wal, failure, random, logger);
             foreach (var replica in recovered) runtime.Factory.AddRecovered(replica);
@@ -156,7 +155,8 @@ public sealed class KvNode : IDisposable
             ? (node.Id == Id ? _options.Own : null)
             : _options.Founders.FirstOrDefault(founder => founder.Id == node.Id);
         return configured is { } known
-            ? node with { ClientAddress = known.ClientAddress, PeerAddress = known.PeerAddress } : node;
+            ? node with { ClientAddress = known.ClientAddress, PeerAddress = known.PeerAddress }
+            : Relocation.Apply(_options.Relocations, node);
     }
 
     /// <summary>
@@ -177,6 +177,10 @@ public sealed class KvNode : IDisposable
     public NodeLocks Locks { get; }
 
     internal KnownUsers Users { get; }
+
+    internal OutdatedReplicas Outdated => _runtime.Outdated;
+
+    internal (ulong Recovered, ulong Synced) WalBatches => (_wal.RecoveredBatch, _wal.SyncedBatch);
 
     internal Scrubbing.Scrubber? Scrubber { get; }
 

@@ -13,6 +13,10 @@ public sealed record NodeOptions
     public required IReadOnlyList<Founder> Founders { get; init; }
     /// <summary>The same secret word on each founder; with the founders it names the cluster.</summary>
     public required string Token { get; init; }
+    /// <summary>The id of the cluster that this directory was copied from and is to leave, or empty.</summary>
+    public string SeparateFromCluster { get; init; } = "";
+    /// <summary>In a separated copy, the addresses that replace those of the original cluster.</summary>
+    internal IReadOnlyList<Startup.Relocation> Relocations { get; init; } = [];
     public int DataGroups { get; init; } = 4;
     public int ReplicasPerGroup { get; init; } = 3;
     /// <summary>This node as its configuration has it; null when that does not say where it is.</summary>

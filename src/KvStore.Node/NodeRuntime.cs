@@ -70,13 +70,14 @@ internal sealed class NodeRuntime
         var damaged = new DamagedReplicas(directory, () => View, Calls, removal);
         _background.AddTimer(damaged.Look);
 
+        Outdated = new OutdatedReplicas(services.FileSystem, directory.Path, () => View, logger);
         var led = new LedGroups(() => View);
         var leaders = new LeaderLog(options, logger);
         Workers = new ReplicaWorkers(
             [.. Enumerable.Range(0, options.ReplicaLoops).Select(NewLoop)],
             [.. Enumerable.Range(0, options.ApplyWorkers).Select(NewApplyWorker)]);
         Factory = new ReplicaFactory(options, services, directory, wal, Registry, Workers, Membership, removal,
-            _background, room, random, logger);
+            Outdated, _background, room, random, logger);
         _frames = new FrameRouter(
             peers, Membership, Registry, Workers, damaged, Calls, sender, receiver, _background, time);
 
@@ -88,7 +89,7 @@ internal sealed class NodeRuntime
             new DriverServices(options, WalWriter, Registry.Addresses, sender, new EntryPayloadWriter(), random, logger)
             {
                 IndexToForget = wal.IndexToForget, Map = () => View.Map, Observer = services.Observer, Calls = Calls,
-                LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led,
+                LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
                 WallClock = services.WallClock, FoundersVersion = () => Membership.InitialMembersVersion,
             });
 
@@ -106,6 +107,7 @@ internal sealed class NodeRuntime
     public ReplicaFactory Factory { get; }
     public ReplicaWorkers Workers { get; }
     public NodeMembership Membership { get; }
+    public OutdatedReplicas Outdated { get; }
     public WalWriter WalWriter { get; }
     public LeaseTrust LeaseTrust { get; }
     public GroupCalls Calls { get; }
@@ -156,7 +158,7 @@ internal sealed class NodeRuntime
     {
         Registry.Publish(map);
         _services.Transport.SetPeers(map.Nodes.Where(node => node.Id != _options.Id)
-            .ToDictionary(node => node.Id, node => PeerAddressesOf(node, map)));
+            .ToDictionary(node => node.Id, node => PeerAddressesOf(Relocation.Apply(_options.Relocations, node), map)));
         Factory.IdentifyCorrupt(map);
         Factory.CreateMissing(map.Groups);
         _background.Wake();

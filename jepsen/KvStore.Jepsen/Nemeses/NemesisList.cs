@@ -13,6 +13,8 @@ internal static class NemesisList
         new DiskNemesis(),
         new ClockNemesis(),
         new TransferNemesis(),
+        new CloneNemesis(),
+        new RollbackNemesis(),
         new MembershipNemesis(),
         new RecoveryNemesis(),
     ];

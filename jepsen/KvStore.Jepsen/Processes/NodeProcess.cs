@@ -41,6 +41,10 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
     /// <summary>What a command line begins with to run on the node's machine; nothing: on this one.</summary>
     public IReadOnlyList<string> Machine { get; init; } = [];
 
+    /// <summary>Another process of the same program on the same machine.</summary>
+    public NodeProcess WithFiles(string otherConfiguration, string otherLog) =>
+        new(id, server, otherConfiguration, otherLog, ports, guard) { Environment = Environment, Machine = Machine };
+
     public void Start()
     {
         if (IsRunning) throw new InvalidOperationException($"node {id} runs already");

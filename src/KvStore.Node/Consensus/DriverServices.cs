@@ -41,4 +41,7 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
 
     /// <inheritdoc cref="Membership.FounderGreetings.CommonVersion"/>
     public Func<uint?> FoundersVersion { get; init; } = static () => null;
+
+    /// <summary>Receives evidence that the data directory was rolled back.</summary>
+    public required OutdatedReplicas Outdated { get; init; }
 }

@@ -84,6 +84,10 @@ internal readonly struct LoopInput
     /// <summary>A reader found damage; the apply worker decides the order in which the replica stops.</summary>
     public static LoopInput StoreDamaged(GroupReplica replica, string what) =>
         new(LoopInputKind.StoreDamaged, replica, what);
+
+    /// <summary>The replica may have lost votes or entries, and must not handle another message.</summary>
+    public static LoopInput Outdated(GroupReplica replica, string reason) =>
+        new(LoopInputKind.Outdated, replica, reason);
     public string Damage => (string)_subject!;
 
     /// <summary>The apply worker has stopped the replica.</summary>
@@ -100,6 +104,6 @@ internal readonly struct LoopInput
 internal enum LoopInputKind
 {
     Add, ProposeBatch, ProposeCommand, Read, Frame, Unreachable, Transfer, TakeOver, Durable, Applied, Checkpointed,
-    SnapshotInstalled, SnapshotSent, SnapshotContinued, StoreDamaged, StopReplica, ForgetReplica,
+    SnapshotInstalled, SnapshotSent, SnapshotContinued, StoreDamaged, Outdated, StopReplica, ForgetReplica,
     Drain,
 }

@@ -129,6 +129,14 @@ internal sealed class ReplicaDriver
         // A snapshot is announced by this node itself, once it has been installed.
         if (decoded.Kind == MessageKind.InstallSnapshot) return;
         _services.Addresses.Learn(Replica.Group, decoded.From, from);
+        // A heartbeat commits only entries that this replica has acknowledged, so they must be in its log.
+        if (decoded.Kind == MessageKind.Heartbeat && decoded.Term >= _raft.Term && decoded.Commit > _raft.LastIndex)
+        {
+            var evidence = $"node {from} has an acknowledgement of entry {decoded.Commit} of group {Replica.Group}, "
+                + $"but the log ends at entry {_raft.LastIndex}";
+            _services.Outdated.ReportLostEntries(Replica, evidence);
+            return;
+        }
         _followers.Observe(decoded, _raft.Term);
         _followers.ObserveHeartbeat(decoded, _raft.Term, message.GroupsLed, now);
         _returning.Observe(decoded, _raft.Term, _raft.Commit, now);

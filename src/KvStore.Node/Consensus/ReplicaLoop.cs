@@ -119,6 +119,10 @@ internal sealed class ReplicaLoop : NodeWorker
             case LoopInputKind.TakeOver: driver.TakeOver(input.Order, _turn.Now); break;
             case LoopInputKind.StoreDamaged:
                 driver.Replica.ApplyWorker.Post(ApplyJob.Stop(driver.Applier, input.Damage)); break;
+            case LoopInputKind.Outdated:
+                driver.Stop(new NodeError(NodeErrorCode.Unavailable, input.Damage));
+                driver.Replica.ApplyWorker.Post(ApplyJob.Stop(driver.Applier, input.Damage));
+                break;
             case LoopInputKind.ForgetReplica: driver.Forget(); break;
             case LoopInputKind.StopReplica: driver.Stop(driver.Replica.StoppedError()); break;
             default: throw new InvalidOperationException($"loop input {input.Kind} is not known");

@@ -39,7 +39,7 @@ internal sealed class FollowerReports(GroupReplica replica, DriverServices servi
         // Of what the log no longer holds, nobody lacks entries: a snapshot takes their place.
         var held = LogIndex.Max(followers.Of(member), raft.FirstIndex.Previous);
         var isBehind = !followers.IsHeard(member, now, services.Options.ElectionTimeoutMax)
-            || !_marks.IsCloseBehind(held, new LogIndex(1), now);
+            || !_marks.IsCloseBehind(followers.Of(member), new LogIndex(1), now);
         return new FollowerStatus(services.Addresses.NodeOf(replica.Group, member),
             (long)(raft.LastIndex.Value - Math.Min(held.Value, raft.LastIndex.Value)), isBehind);
     }

@@ -22,8 +22,8 @@ namespace KvStore.Node.Replicas;
 /// </summary>
 internal sealed class ReplicaFactory(
     NodeOptions options, NodeServices services, DataDirectory directory, Wal wal, ReplicaRegistry registry,
-    ReplicaWorkers workers, NodeMembership membership, ReplicaRemoval removal, BackgroundWorker background,
-    DiskRoom room, SeededRandom random, ILogger logger)
+    ReplicaWorkers workers, NodeMembership membership, ReplicaRemoval removal, OutdatedReplicas outdated,
+    BackgroundWorker background, DiskRoom room, SeededRandom random, ILogger logger)
 {
     /// <summary>Registers a replica that was found on disk. Call it before the workers start.</summary>
     public void AddRecovered(RecoveredReplica recovered)
@@ -135,6 +135,7 @@ internal sealed class ReplicaFactory(
         registry.Publish(replica, applier);
         if (group == GroupId.Meta) membership.MetaReplicaStarted();
         replica.Loop.Post(LoopInput.Add(driver));
+        outdated.StopIfOutdated(replica);
     }
 
     private RaftOptions RaftOptionsOf(GroupId group, ReplicaId id) => new()

@@ -1,3 +1,4 @@
+using KvStore.Node.Apply;
 using KvStore.Node.Calls;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;

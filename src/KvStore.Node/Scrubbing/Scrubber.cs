@@ -1,4 +1,3 @@
-using KvStore.Node.Replicas;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.Storage.Scrubbing;

@@ -109,6 +109,14 @@ internal sealed class DataDirectory : IDisposable
         Identity = identity;
     }
 
+    /// <summary>Makes the directory a member of another cluster. Durable when it returns.</summary>
+    public void ChangeCluster(ReadOnlyMemory<byte> clusterId)
+    {
+        var identity = Identity with { ClusterId = clusterId };
+        identity.Write(_fileSystem, Path);
+        Identity = identity;
+    }
+
     public string Group(GroupId group) => $"{Path}/groups/{group}";
 
     /// <summary>The groups that have a directory, in order.</summary>

@@ -2,6 +2,7 @@ using KvStore.Raft;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node.Startup;
@@ -12,6 +13,20 @@ namespace KvStore.Node.Startup;
 /// </summary>
 internal static class FirstStart
 {
+    /// <summary>Checks that the directory and the settings belong to the same cluster.</summary>
+    /// <returns>The options with the values that the first start fixed.</returns>
+    /// <exception cref="NodeStartException">The directory belongs to another cluster.</exception>
+    public static NodeOptions Check(NodeOptions options, DataDirectory directory,
+        IReadOnlyList<RecoveredReplica> recovered, IFileSystem fileSystem, ILogger logger)
+    {
+        var map = FindMap(recovered);
+        options = options with { Relocations = ClusterSeparation.Run(options, directory, map, fileSystem, logger) };
+        if (directory.Identity.JoinedAfter is not null) options = options with { Founders = [] };
+        options = Reconcile(options, directory.Identity, recovered, logger);
+        new TokenCheck(options, directory, map, fileSystem).Run(logger);
+        return options;
+    }
+
     /// <summary>The options with what is fixed put right.</summary>
     /// <exception cref="NodeStartException">The directory is of another cluster, or the configuration wants to grow or
     /// shrink this one.</exception>
@@ -31,7 +46,7 @@ internal static class FirstStart
             return options with { DataGroups = map.Groups.Count(group => group.Id != GroupId.Meta) };
         var first =
             map.Nodes.Select(node => new Founder(node.Id, node.ClientAddress, node.PeerAddress, node.Zone)).ToList();
-        CheckCluster(options, identity, first, logger);
+        CheckFounders(options, first);
         var dataGroups = map.Groups.Where(group => group.Id != GroupId.Meta).ToList();
         Compare("DataGroups", dataGroups.Count, options.DataGroups);
         Compare("ReplicasPerGroup", dataGroups[0].Replicas.Count, Math.Min(options.ReplicasPerGroup, first.Count));
@@ -51,8 +66,7 @@ internal static class FirstStart
         }
     }
 
-    private static void CheckCluster(NodeOptions options, NodeIdentity identity, IReadOnlyList<Founder> first,
-        ILogger logger)
+    private static void CheckFounders(NodeOptions options, IReadOnlyList<Founder> first)
     {
         // Nodes that are added here would found a cluster of their own beside this one.
         var (then, now) = (string.Join(", ", first.Select(founder => founder.Id).Order()),
@@ -64,17 +78,6 @@ internal static class FirstStart
                 + $"'founders' names {now}: it is another cluster's, or 'founders' was changed, "
                 + "by which a cluster neither grows nor shrinks");
         }
-
-        if (Names(options.Token, first, identity)) return;
-        if (first.Any(
-            founder => options.Founders.First(each => each.Id == founder.Id).PeerAddress != founder.PeerAddress))
-            throw new NodeStartException(
-                $"the data directory {options.DataDirectory} belongs to another cluster: neither 'token' nor "
-                + "'founders' is what it was when the directory was made");
-        // The word itself is stored nowhere.
-        NodeLog.SettingIsFixed(logger, "Token",
-            $"the one of cluster {Convert.ToHexStringLower(identity.ClusterId.Span)}",
-            $"that of {Convert.ToHexStringLower(ClusterId.Compute(options.Token, first).Span)}");
     }
 
     private static bool Names(string token, IReadOnlyList<Founder> founders, NodeIdentity identity) =>

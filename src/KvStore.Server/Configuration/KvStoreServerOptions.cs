@@ -54,6 +54,11 @@ public sealed record KvStoreServerOptions
     [Setting("the same word on every founder; with the founders it names the cluster. Fixed at the first start")]
     public string Token { get; init; } = "kvstore";
 
+    /// <summary>Turns a copy of a cluster's data directories into a separate cluster.</summary>
+    [Setting("the id of the cluster that the data directory was copied from. With a new `Token` and `Founders`, it "
+        + "turns the copy into a separate cluster")]
+    public string SeparateFromCluster { get; init; } = "";
+
     /// <summary>Every founder of the cluster, the same list on each. Empty: this node alone.</summary>
     public IReadOnlyList<FounderOptions> Founders { get; init; } = [];
 
@@ -292,6 +297,7 @@ public sealed record KvStoreServerOptions
         Id = new Raft.NodeId(Founders.Count > 0 ? NodeId : _nodeId.GetValueOrDefault()),
         DataDirectory = DataDirectory,
         Token = Token,
+        SeparateFromCluster = SeparateFromCluster,
         Founders = Founders.Count == 0
             ? [new Founder(new Raft.NodeId(_nodeId.GetValueOrDefault()), ClientAddress, PeerAddress)]
             : [.. Founders.Select(f => new Founder(new Raft.NodeId(f.NodeId), f.ClientAddress, f.PeerAddress, f.Zone))],

@@ -1,7 +1,8 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol;
-using KvStore.Server.Services;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
 
 namespace KvStore.Server.Grpc;
 

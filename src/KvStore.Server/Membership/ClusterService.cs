@@ -54,7 +54,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 new NodeError(NodeErrorCode.Unavailable, "the cluster has not finished its first start"));
         var answer = new V1.ClusterMap
         {
-            ClusterId = Convert.ToHexStringLower(map.ClusterId.Span), Revision = map.Revision,
+            ClusterId = Convert.ToHexStringLower(node.ClusterId.Span), Revision = map.Revision,
             ClusterVersion = map.ClusterVersion, Recoveries = { map.Recoveries.Select(ToProto) },
             ReplicasPerGroup = (uint)map.ReplicasPerGroup,
         };

@@ -9,6 +9,7 @@ using KvStore.Server.Audit;
 using KvStore.Server.Hosting;
 using KvStore.Server.Shares;
 using KvStore.Server.Tls;
+using KvStore.Server.Transport;
 using ReplicaStatus = KvStore.Node.ReplicaStatus;
 
 namespace KvStore.Server.Metrics;
@@ -86,6 +87,15 @@ internal sealed class NodeMetrics : IDisposable
     {
         Reader.Dispose();
         _meter.Dispose();
+    }
+
+    /// <summary>Adds the metrics of cloned and rolled-back data directories.</summary>
+    public void DescribeCopies(PeerProcesses processes)
+    {
+        Counters("kvstore_duplicate_nodes_refused_total", () => [new(processes.Duplicates)],
+            "Connections refused because another process was already running as the same node. Bad: any.");
+        Counters("kvstore_rollbacks_detected_total", () => [new(_node.Outdated.Rollbacks)],
+            "Times this node found that its data directory was rolled back to an older copy. Bad: any.");
     }
 
     private void DescribeReplicas()

@@ -41,6 +41,8 @@ internal sealed class PeerLink
     private volatile TlsSupport _otherTls;
     // Of the link's thread. TLS failed where it is optional: the next connection does without.
     private bool _avoidsTls;
+    // Of the link's thread. The process that answered the newest handshake.
+    private ulong _process;
     private volatile bool _stopping;
 
     public PeerLink(NodeId node, IReadOnlyList<string> addresses, TcpTransport transport, ILogger logger)
@@ -88,6 +90,7 @@ internal sealed class PeerLink
     public void Send(PeerFrame frame)
     {
         var dropped = false;
+        _transport.Copies?.Stamp(frame);
         lock (_lock)
         {
             if (_socket is null) return;
@@ -149,8 +152,16 @@ internal sealed class PeerLink
     {
         try
         {
-            while (!_stopping)
+            ulong? announced = null;
+            while (!_stopping && !_transport.Processes.HasOther(_node, _process))
             {
+                // Followers have nothing else to send to each other, but each needs evidence of the other's progress.
+                if (_transport.Copies?.WalBatch is { } batch && batch != announced)
+                {
+                    announced = batch;
+                    Send(new PeerFrame());
+                }
+
                 bool empty;
                 lock (_lock)
                 {
@@ -274,6 +285,9 @@ internal sealed class PeerLink
         }
 
         if (_transport.Refusal(answer, _node) is { } refusal) throw new IOException(refusal);
+        _process = answer.ProcessId;
+        if (_transport.Processes.HasOther(_node, _process))
+            throw new IOException($"another process is connected as node {_node}");
     }
 
     private void Disconnect()

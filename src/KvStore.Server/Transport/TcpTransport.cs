@@ -7,6 +7,7 @@ using KvStore.Protocol;
 using KvStore.Raft;
 using KvStore.Server.Hosting;
 using KvStore.Server.Hosting.Turns;
+using KvStore.Server.Identity;
 using KvStore.Server.Tls;
 using KvStore.StateMachine.Placement;
 using Microsoft.Extensions.Logging;
@@ -80,6 +81,12 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     /// <summary>Told of connections without TLS from nodes that could have it.</summary>
     internal PlainConnections? Plain { get; init; }
 
+    /// <summary>Set before the start. Without it, all processes of a node look the same.</summary>
+    internal CopyDetection? Copies { get; set; }
+
+    /// <summary>The process that is admitted for each other node.</summary>
+    internal PeerProcesses Processes { get; } = new();
+
     /// <summary>Where it listens, once started.</summary>
     public IPEndPoint? LocalEndPoint => _listener?.LocalEndPoint as IPEndPoint;
 
@@ -151,6 +158,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     {
         var hello = FixedHelloTo(node);
         _tell?.Invoke(hello);
+        Copies?.Describe(hello);
         return hello;
     }
 
@@ -184,8 +192,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             return $"expected node {expected} at that address, found node {hello.NodeId}";
         if (hello.ToNodeId != _self.Node.Value)
             return $"node {hello.NodeId} looked for node {hello.ToNodeId}, this is node {_self.Node}";
-        return _refuseIncarnation!(new NodeId(hello.NodeId), hello)
-            ?? (hello.Refusal.Length > 0 ? hello.Refusal : null);
+        if (_refuseIncarnation!(new NodeId(hello.NodeId), hello) is { } refusal) return refusal;
+        Copies?.Examine(hello);
+        return hello.Refusal.Length > 0 ? hello.Refusal : null;
     }
 
     private bool IsTooOld(Hello hello) => Math.Max(hello.ClusterVersion, ClusterVersions.First) < ClusterVersion();
@@ -294,14 +303,17 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             }
 
             var hello = Hello.Parser.ParseFrom(body);
-            if ((tls?.Refusal(Tls!, new NodeId(hello.NodeId)) ?? Refusal(hello, NodeId.None)) is { } refusal)
+            var refusal = tls?.Refusal(Tls!, new NodeId(hello.NodeId)) ?? Refusal(hello, NodeId.None);
+            var duplicate = refusal is null ? Processes.Admit(hello, socket, SilenceMax, Send) : null;
+            refusal ??= duplicate;
+            if (refusal is not null)
             {
                 PeerLog.Refused(logger, (socket.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "?", refusal);
                 var other = HelloTo(new NodeId(hello.NodeId));
-                other.Refusal = refusal;
+                (other.Refusal, other.IsDuplicate) = (refusal, duplicate is not null);
                 // All that earlier releases read of an answer is whether it fits: then the reason is in their log, too.
                 if (IsTooOld(hello)) other.FormatVersion = ClusterVersion();
-                if (IsTooOld(hello) || other.LostReplicaId > 0) SendHello(socket, tls, other);
+                if (IsTooOld(hello) || other.LostReplicaId > 0 || other.IsDuplicate) SendHello(socket, tls, other);
                 return;
             }
 
@@ -317,12 +329,17 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             socket.ReceiveTimeout = 0;
             LinkTo(from)?.Hurry();
             var isCounted = tls is not null || Tls is null;
+            SeenRun? run = null;
             while (frames.TryRead(out body))
             {
                 // One that only greets asks whether there is TLS.
                 if (!isCounted) Plain?.Count(PlainConnections.Nodes);
                 isCounted = true;
-                using (BorrowedTurns.Collect()) _receiver?.Received(from, PeerFrame.Parser.ParseFrom(body));
+                var frame = PeerFrame.Parser.ParseFrom(body);
+                Copies?.Observe(hello, frame, ref run);
+                if (frame.Probe != 0) Send(from, new PeerFrame { ProbeAnswer = frame.Probe });
+                if (frame.ProbeAnswer != 0) Processes.Answered(hello, frame.ProbeAnswer);
+                using (BorrowedTurns.Collect()) _receiver?.Received(from, frame);
             }
         }
         catch (Exception e) when (e is SocketException or IOException or ObjectDisposedException
@@ -343,6 +360,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
                 }
             }
 
+            Processes.Closed(from, socket);
             // Whoever sees its connection end may dial again at once, and needs the place.
             Limit?.Leave();
             socket.Dispose();

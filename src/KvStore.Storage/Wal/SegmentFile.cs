@@ -1,3 +1,4 @@
+using KvStore.Raft;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Wal;
@@ -14,6 +15,19 @@ internal sealed class SegmentFile(int number, IFile file, long length) : IDispos
     public long SyncedBytes { get; set; }
     /// <summary>Readers that are inside; the file is recycled only at 0. Guarded by the WAL's lock.</summary>
     public int Readers { get; set; }
+
+    /// <summary>
+    /// Writes a batch again, unchanged. If the sync before a crash failed, its bytes may exist only in the page cache,
+    /// marked clean, and a plain sync would not write them.
+    /// </summary>
+    public void Rewrite(BatchDescriptor batch)
+    {
+        byte[] bytes = new byte[batch.Header.TotalBytes];
+        int count = File.ReadAt(bytes, batch.Offset);
+        Invariant.That(count == bytes.Length);
+        File.WriteAt(bytes, batch.Offset);
+        File.Sync();
+    }
 
     public void Dispose() => file.Dispose();
 

@@ -111,6 +111,12 @@ public sealed class Wal : IDisposable
         }
     }
 
+    /// <summary>The number of the newest batch that was found when the WAL was opened; 0 for a new WAL.</summary>
+    public ulong RecoveredBatch { get; private set; }
+
+    /// <summary>The number of the newest synced batch. It never decreases, even across a crash. Thread-safe.</summary>
+    public ulong SyncedBatch => Volatile.Read(ref _sequence);
+
     /// <summary>The groups found at start, in order of their ids. Callable once, before the first write.</summary>
     public IReadOnlyList<WalGroupRecovery> TakeRecovered()
     {
@@ -314,28 +320,14 @@ public sealed class Wal : IDisposable
         }
         else
         {
-            _sequence = chain.LastSequence;
+            RecoveredBatch = _sequence = chain.LastSequence;
             _end = chain.Newest.End;
-            RewriteNewest(chain.Newest);
+            _segments.Current.Rewrite(chain.Newest.Batches[^1]);
             lock (_gate) _floor = FloorOf();
             _isSealed = chain.Newest.Batches.Count == 1 || chain.Newest.Batches[^1].Header.IsSeal;
             Seal();
         }
         CheckRoom();
-    }
-
-    /// <summary>
-    /// Writes the newest batch again, as it is: if the sync before the crash had failed, its bytes may be in the page
-    /// cache alone, marked clean, and a plain sync would not write them.
-    /// </summary>
-    private void RewriteNewest(SegmentScan newest)
-    {
-        BatchDescriptor batch = newest.Batches[^1];
-        byte[] bytes = new byte[batch.Header.TotalBytes];
-        int count = _segments.Current.File.ReadAt(bytes, batch.Offset);
-        Invariant.That(count == bytes.Length);
-        _segments.Current.File.WriteAt(bytes, batch.Offset);
-        _segments.Current.File.Sync();
     }
 
     private void WriteBatch(WalBatch batch)

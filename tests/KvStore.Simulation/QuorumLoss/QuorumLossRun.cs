@@ -1,4 +1,5 @@
 using KvStore.Node;
+using KvStore.Node.Membership;
 using KvStore.Raft;
 using KvStore.Simulation.Checks;
 using KvStore.Simulation.Running;

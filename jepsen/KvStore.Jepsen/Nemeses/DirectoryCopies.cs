@@ -1,0 +1,49 @@
+namespace KvStore.Jepsen.Nemeses;
+
+/// <summary>The steps that the nemeses for cloned and rolled-back data directories share.</summary>
+internal static class DirectoryCopies
+{
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Copies the directory of a running node at one instant, like a disk snapshot.</summary>
+    public static async Task SnapshotAsync(Battlefield field, int node, string target)
+    {
+        await field.Cluster.Nodes[node].HaltAsync().ConfigureAwait(false);
+        try
+        {
+            Replace(field.Cluster.Disks[node].DataDirectory, target);
+        }
+        finally
+        {
+            field.Cluster.Nodes[node].Resume();
+        }
+    }
+
+    /// <summary>Replaces the contents of a directory, which may be a mount point.</summary>
+    public static void Replace(string source, string target)
+    {
+        foreach (var entry in Directory.CreateDirectory(target).GetFileSystemInfos())
+        {
+            if (entry is DirectoryInfo directory) directory.Delete(recursive: true);
+            else entry.Delete();
+        }
+        foreach (var file in Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories))
+        {
+            var copy = Path.Combine(target, Path.GetRelativePath(source, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy);
+        }
+    }
+
+    /// <summary>Waits until a node is ready, so that it has been rebuilt. Returns false if the run is over.</summary>
+    public static async Task<bool> AwaitReadyAsync(Battlefield field, int node)
+    {
+        while (!field.IsOver)
+        {
+            if (await field.Leaders.StatusAsync(node, AskTimeout).ConfigureAwait(false) is { Ready: true }) return true;
+            await Task.Delay(Pause).ConfigureAwait(false);
+        }
+        return false;
+    }
+}

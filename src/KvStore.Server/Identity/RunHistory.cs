@@ -1,0 +1,89 @@
+using System.Globalization;
+using KvStore.Node.Membership;
+using KvStore.Node.Peer;
+using KvStore.Node.Startup;
+using KvStore.Storage.FileSystem;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Server.Identity;
+
+/// <summary>
+/// The runs of a data directory, kept in the file RUNS. A run lasts from one start of the node to the next. An older
+/// copy of the directory lacks a run that another node has seen, or its write-ahead log (WAL) ends before the batch
+/// that the other node has seen. A crash causes neither, because only durable runs and batches are announced.
+/// </summary>
+internal sealed class RunHistory
+{
+    private const string FileName = "RUNS";
+    private const string FirstLine = "kvstore-runs 1";
+    private const int RunsKept = 1000;
+
+    /// <summary>Consecutive runs. The last one is the current run.</summary>
+    private readonly List<Run> _runs;
+
+    private RunHistory(List<Run> runs, ulong number) => (_runs, Number) = (runs, number);
+
+    /// <summary>The number of the current run, or 0 if the disk was too full to record it.</summary>
+    public ulong Number { get; }
+
+    /// <summary>Records a new run, and returns when it is durable.</summary>
+    /// <param name="fileSystem">The file system of the directory.</param>
+    /// <param name="directory">The data directory.</param>
+    /// <param name="process">The random id of the new run.</param>
+    /// <param name="recoveredBatch">The newest batch that the start found in the WAL.</param>
+    /// <param name="logger">Receives problems that do not prevent the start.</param>
+    /// <exception cref="IOException">The disk has failed.</exception>
+    public static RunHistory Begin(
+        IFileSystem fileSystem, string directory, ulong process, ulong recoveredBatch, ILogger logger)
+    {
+        List<Run> runs = [.. Read(fileSystem, directory, logger).TakeLast(RunsKept - 1)];
+        runs.Add(new Run(runs.Count == 0 ? 1 : runs[^1].Number + 1, process, recoveredBatch));
+        try
+        {
+            DurableFile.Write(fileSystem, directory, FileName,
+                ChecksummedText.Encode(FirstLine, runs.Select(run => $"{run.Number} {run.Process} {run.StartBatch}")));
+            return new RunHistory(runs, runs[^1].Number);
+        }
+        catch (DiskFullException full)
+        {
+            // A node with a full disk still serves reads. The other nodes keep what they saw of the previous run.
+            IdentityLog.NotStored(logger, FileName, full.Message);
+            return new RunHistory(runs, 0);
+        }
+    }
+
+    /// <summary>Describes what another node has seen and this directory lacks, or returns null.</summary>
+    /// <param name="seen">The newest state of this node that the other node has seen.</param>
+    /// <param name="syncedBatch">The newest batch in the WAL now.</param>
+    public string? FindMissing(RunProgress seen, ulong syncedBatch)
+    {
+        if (seen.Run < _runs[0].Number) return null;
+        var index = _runs.FindIndex(run => run.Number == seen.Run && run.Process == seen.ProcessId);
+        if (index < 0) return $"a start of this node (number {seen.Run}) that the directory has no record of";
+        var reached = index + 1 < _runs.Count ? _runs[index + 1].StartBatch : syncedBatch;
+        return seen.WalBatch > reached
+            ? $"batch {seen.WalBatch} of this node's write-ahead log, which ended at batch {reached}" : null;
+    }
+
+    /// <summary>A corrupted history counts as empty, so the node is rebuilt if another node remembers a run.</summary>
+    private static List<Run> Read(IFileSystem fileSystem, string directory, ILogger logger)
+    {
+        if (DurableFile.Read(fileSystem, $"{directory}/{FileName}") is not { } content) return [];
+        try
+        {
+            return [.. ChecksummedText.Decode(FirstLine, content).Select(Parse)];
+        }
+        catch (Exception damage) when (damage is InvalidDataException or FormatException or OverflowException)
+        {
+            IdentityLog.Ignored(logger, FileName, damage.Message);
+            return [];
+        }
+    }
+
+    private static Run Parse(string[] line) =>
+        Array.ConvertAll(line, word => ulong.Parse(word, CultureInfo.InvariantCulture))
+            is [var number, var process, var batch]
+            ? new Run(number, process, batch) : throw new InvalidDataException("expected three numbers per line");
+
+    private readonly record struct Run(ulong Number, ulong Process, ulong StartBatch);
+}
