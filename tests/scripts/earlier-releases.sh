@@ -52,8 +52,9 @@ run() {
   echo "= $release: $name: $(tail -n 1 "$directory/log")"
 }
 
-for folder in "$root"/tests/releases/*/; do
-  release=$(basename "$folder")
+# previous-release.sh checks b5cf28b, which brings its own script for its data.
+for release in d5f1329; do
+  folder=$root/tests/releases/$release
   start
   compare_data
   export KVCOMPAT_PORT=$((base_port + 5))
