@@ -53,6 +53,10 @@ publish() {
     output=$root/artifacts/$(basename "$project")
     for variant in ${linker:+"--use-current-runtime -p:PublishAot=true -p:CppCompilerAndLinker=$linker${KV_CPU:+ -p:IlcInstructionSet=$KV_CPU}"} "--use-current-runtime --no-self-contained -p:PublishReadyToRun=true" ""; do
       rm -rf "$output"
+      case $variant in
+        *PublishAot*) echo "  $project: restoring packages and compiling a native program …" >&2 ;;
+        *) echo "  $project: restoring packages and compiling for the .NET runtime …" >&2 ;;
+      esac
       # In folders of its own: else it and the ordinary build would compile everything anew after each other.
       # shellcheck disable=SC2086
       if dotnet publish "$root/$project" -c $configuration $variant --artifacts-path "$root/artifacts/publishing" -o "$output" -v q -nologo >"$log" 2>&1; then
@@ -76,7 +80,7 @@ for_other_cpu() { [ "$(cat "$(dirname "$1")/instruction-set" 2>/dev/null)" != "$
 
 build_product() {
   if stale "$server" "$root/src" || stale "$kvctl" "$root/src" || for_other_cpu "$server" || for_other_cpu "$kvctl"; then
-    echo "Building (one to two minutes the first time) …" >&2
+    echo "Building the server and kvctl. The first build downloads packages and takes several minutes." >&2
     publish src/KvStore.Server src/KvStore.Cli
     touch "$server" "$kvctl"
   fi
