@@ -1,4 +1,3 @@
-using KvStore.Backup.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Backup;

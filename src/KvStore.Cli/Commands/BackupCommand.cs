@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using KvStore.Backup;
-using KvStore.Backup.Storage;
 using KvStore.Cli.Output;
 
 namespace KvStore.Cli.Commands;

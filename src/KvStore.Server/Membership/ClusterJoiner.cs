@@ -7,7 +7,6 @@ using KvStore.Protocol;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
-using KvStore.Server.Requests;
 using KvStore.Server.Tls;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.FileSystem;

@@ -1,5 +1,4 @@
 using System.Text;
-using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Node.Tests.StateMachine;
 using KvStore.Node.Time;

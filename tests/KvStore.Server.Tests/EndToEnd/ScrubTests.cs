@@ -1,5 +1,3 @@
-using KvStore.Client;
-
 namespace KvStore.Server.Tests.EndToEnd;
 
 public sealed class ScrubTests

@@ -1,5 +1,4 @@
 using KvStore.Node;
-using KvStore.Node.Membership;
 using KvStore.Raft;
 using KvStore.Simulation.Checks;
 using KvStore.Simulation.Running;
