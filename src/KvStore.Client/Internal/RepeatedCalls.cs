@@ -72,7 +72,7 @@ internal sealed class RepeatedCalls(KvClient client)
                 && await refresh.WaitAsync(cancellationToken)
                     .ConfigureAwait(false) is { IsFinal: true } wrong)
                 throw FailureTranslation.ToException(wrong, $"{what}: {wrong.Message}",
-                    wrong.IsClusterReplaced ? outcome : KvOutcome.NotApplied);
+                    failure.IsOtherCluster || wrong.IsClusterReplaced ? outcome : KvOutcome.NotApplied);
             await Task.Delay(pause, _time, cancellationToken).ConfigureAwait(false);
         }
     }
