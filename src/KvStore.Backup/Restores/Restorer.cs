@@ -140,10 +140,12 @@ internal sealed class Restorer
     private async Task PutAsync(BackupEntry entry, CancellationToken cancellationToken)
     {
         var lease = entry.Lease is null ? KvLeaseId.None : _granted[entry.Lease];
+        // A put cannot set a higher version, but the source cluster may have stored one.
+        var version = Math.Min(entry.Version, (ulong)long.MaxValue);
         try
         {
             await _cluster.PutAsync(entry.Keyspace, entry.Key, entry.Value,
-                new KvWriteOptions { Version = entry.Version, Lease = lease }, cancellationToken).ConfigureAwait(false);
+                new KvWriteOptions { Version = version, Lease = lease }, cancellationToken).ConfigureAwait(false);
         }
         catch (KvLeaseNotFoundException)
         {

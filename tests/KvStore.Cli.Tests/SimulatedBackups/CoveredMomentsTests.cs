@@ -222,6 +222,19 @@ public sealed class CoveredMomentsTests
         Assert.Null(Done(target.GetAsync("default", "later", default)));
     }
 
+    [Fact]
+    public void A_version_above_the_limit_of_a_put_is_restored_as_that_limit()
+    {
+        using var scene = new BackupScene(1);
+        Done(scene.Cluster.PutAsync("default", "old", "1", new KvWriteOptions { Version = long.MaxValue }, default));
+        Put(scene, "old", "2");
+        scene.Save(3);
+        using var world = scene.NewCluster();
+        var target = new SimulatedCluster(world, scene.Life);
+        Done(scene.RestoreAsync(target, null));
+        Assert.Equal((ulong)long.MaxValue, target.Entries("default").Single(entry => entry.KeyText == "old").Version);
+    }
+
     private static void Put(BackupScene scene, string key, string value, KvLeaseId lease = default) =>
         Done(scene.Cluster.PutAsync("default", key, value, new KvWriteOptions { Lease = lease }, default));
 
