@@ -19,6 +19,7 @@ internal static class RetentionHoldName
         var location = storage.PathOf("");
         if (storage is DirectoryStorage) location = $"{Environment.MachineName}:{Path.GetFullPath(location)}";
         var word = string.Concat(Path.GetFileName(location.TrimEnd('/')).Where(char.IsAsciiLetterOrDigit).Take(32));
+        if (storage is S3Storage { Endpoint: { } endpoint }) location = $"{endpoint.AbsoluteUri} {location}";
         var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(location)), 0, 4);
         return word == "" ? hash : $"{word}-{hash}";
     }

@@ -1,4 +1,5 @@
 using KvStore.Backup;
+using KvStore.Backup.Continuous;
 using KvStore.Backup.Storage;
 using KvStore.Client.Tests.Fakes;
 
@@ -103,6 +104,18 @@ public sealed class ObjectStoreTests : IAsyncLifetime
         var error = await Assert.ThrowsAsync<KvBackupException>(() => storage.ReadAsync("first", default));
         Assert.Equal(KvBackupError.PermissionDenied, error.Error);
         Assert.StartsWith("STS rejected", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Two_endpoints_with_the_same_bucket_and_path_have_separate_retention_holds()
+    {
+        await using var otherBucket = new FakeBucket();
+        await otherBucket.StartAsync();
+        using var storage = _bucket.Open(_time);
+        using var same = _bucket.Open(_time);
+        using var other = otherBucket.Open(_time);
+        Assert.Equal(RetentionHoldName.Derive(storage), RetentionHoldName.Derive(same));
+        Assert.NotEqual(RetentionHoldName.Derive(storage), RetentionHoldName.Derive(other));
     }
 
     private S3Storage Open(Dictionary<string, string> environment) =>
