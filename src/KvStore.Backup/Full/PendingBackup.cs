@@ -54,7 +54,19 @@ internal sealed class PendingBackup : IAsyncDisposable
                 || progress.Key is null != userKey is null
                 || await folder.FindMissingFileAsync(progress, cancellationToken).ConfigureAwait(false) is not null)
                 continue;
-            return await LockAsync(stopped, folder.UnwrapKey(progress, userKey)).ConfigureAwait(false);
+            var resumed = await LockAsync(stopped, folder.UnwrapKey(progress, userKey)).ConfigureAwait(false);
+            var isUnfinished = false;
+            try
+            {
+                // The previous holder of the lock may have finished the backup. Its files must not be overwritten.
+                isUnfinished =
+                    !await folder.HasAsync(BackupFolder.ManifestName, cancellationToken).ConfigureAwait(false);
+            }
+            finally
+            {
+                if (!isUnfinished) await resumed.DisposeAsync().ConfigureAwait(false);
+            }
+            if (isUnfinished) return resumed;
         }
         var key = userKey is null ? null : BackupKey.Generate(userKey);
         var manifest = new BackupManifest(BackupFormat.Current, clusterId, now, null, key?.Wrapped, 0,

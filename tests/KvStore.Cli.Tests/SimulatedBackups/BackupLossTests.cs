@@ -1,5 +1,6 @@
 using KvStore.Backup;
 using KvStore.Backup.Continuous;
+using KvStore.Backup.Full;
 using KvStore.Node.Backups;
 using KvStore.Simulation.World;
 using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
@@ -117,6 +118,19 @@ public sealed class BackupLossTests
         scene.Save(3);
         scene.Check(scene.Covered.Single().Until);
         Assert.Contains("the backup is partial", Assert.Single(scene.Told), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_backup_that_finished_before_its_lock_was_taken_is_not_resumed()
+    {
+        using var scene = new BackupScene(1);
+        var finished = Done(scene.CreateAsync(scene.Cluster));
+        scene.Pass(1);
+        var stale = finished with { Manifest = finished.Manifest with { Finished = null } };
+        var pending = Done(PendingBackup.OpenAsync(scene.Storage, [stale], stale.Manifest.ClusterId,
+            scene.Cluster.Ranges, null, scene, default));
+        Assert.NotEqual(finished.Folder.Name, pending.Folder.Name);
+        Done(pending.DisposeAsync().AsTask());
     }
 
     private static List<HoldStatus> Holds(BackupScene scene)
