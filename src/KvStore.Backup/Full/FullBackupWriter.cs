@@ -55,8 +55,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         var resumable = unfinished.Where(stopped => stopped.Manifest.Ranges.TrueForAll(range =>
             range.Revision <= survey.Ranges.GetValueOrDefault(range.Range)?.Revision));
         await using var backup =
-            await PendingBackup.OpenAsync(storage, resumable, map.ClusterId, ranges, userKey, time, cancellationToken)
-                .ConfigureAwait(false);
+            await PendingBackup.OpenAsync(storage, resumable, map.ClusterId, ranges, userKey, time, notices,
+                cancellationToken).ConfigureAwait(false);
         if (backup.Manifest.Files.Count > 0) notices.Inform($"resuming {backup.Folder.Path}");
         try
         {

@@ -2,6 +2,7 @@ using System.Globalization;
 using KvStore.Backup.Catalog;
 using KvStore.Backup.Encryption;
 using KvStore.Backup.Files;
+using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 using KvStore.Client;
 
@@ -16,14 +17,24 @@ internal sealed class PendingBackup : IAsyncDisposable
     /// <summary>After a longer interruption, the snapshots of the ranges would be too far apart in time.</summary>
     private static readonly TimeSpan ResumableFor = TimeSpan.FromHours(1);
 
+    /// <summary>Object stores charge for each write, and some accept only one write per second to an object.</summary>
+    private static readonly TimeSpan ObjectStoreSaveInterval = TimeSpan.FromSeconds(5);
+
     private readonly IAsyncDisposable _lock;
+    private readonly TimeSpan _saveInterval;
     private readonly TimeProvider _time;
+    private readonly Notices _notices;
     private readonly SemaphoreSlim _updating = new(1);
     private volatile BackupManifest _manifest;
     private int _lastFileNumber;
 
-    private PendingBackup(StoredBackup backup, BackupKey? key, IAsyncDisposable folderLock, TimeProvider time)
+    /// <summary>The timestamp of the last attempt to save the progress, or null before the first one.</summary>
+    private long? _lastSave;
+
+    private PendingBackup(StoredBackup backup, BackupKey? key, IAsyncDisposable folderLock, TimeSpan saveInterval,
+        TimeProvider time, Notices notices)
     {
+        (_saveInterval, _notices) = (saveInterval, notices);
         (Folder, _manifest, Key, _lock, _time) = (backup.Folder, backup.Manifest, key, folderLock, time);
         _lastFileNumber = _manifest.Files.Select(file => NumberOf(file.Name)).DefaultIfEmpty().Max();
     }
@@ -42,7 +53,7 @@ internal sealed class PendingBackup : IAsyncDisposable
     /// <summary>Resumes one of the candidates if it matches the request, and otherwise starts a new backup.</summary>
     /// <exception cref="KvBackupException">The key is wrong, or another process is writing the backup.</exception>
     public static async Task<PendingBackup> OpenAsync(IBackupStorage storage, IEnumerable<StoredBackup> candidates,
-        string clusterId, List<KvRangePlace> ranges, byte[]? userKey, TimeProvider time,
+        string clusterId, List<KvRangePlace> ranges, byte[]? userKey, TimeProvider time, Notices notices,
         CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
@@ -75,7 +86,8 @@ internal sealed class PendingBackup : IAsyncDisposable
             .ConfigureAwait(false);
 
         async Task<PendingBackup> LockAsync(StoredBackup backup, BackupKey? dataKey) =>
-            new(backup, dataKey, await backup.Folder.LockAsync(cancellationToken).ConfigureAwait(false), time);
+            new(backup, dataKey, await backup.Folder.LockAsync(cancellationToken).ConfigureAwait(false),
+                storage is S3Storage ? ObjectStoreSaveInterval : TimeSpan.Zero, time, notices);
     }
 
     public string NextFileName() => $"{Interlocked.Increment(ref _lastFileNumber):D6}{BackupFormat.LinesExtension}";
@@ -137,11 +149,30 @@ internal sealed class PendingBackup : IAsyncDisposable
                 Ranges = _manifest.Ranges.ConvertAll(other => other.Range == range.Range ? range : other),
                 Files = changeFiles(_manifest.Files), Updated = _time.GetUtcNow(),
             };
-            await Folder.WriteProgressAsync(_manifest, Key, cancellationToken).ConfigureAwait(false);
+            if (_lastSave is not { } last || _time.GetElapsedTime(last) >= _saveInterval)
+                await SaveProgressAsync(cancellationToken).ConfigureAwait(false);
         }
         finally
         {
             _updating.Release();
         }
+    }
+
+    /// <summary>
+    /// An outdated progress file is safe. A resumed backup replaces or deletes the files that it does not list, and a
+    /// backup is not resumed if a listed file was discarded.
+    /// </summary>
+    private async Task SaveProgressAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await Folder.WriteProgressAsync(_manifest, Key, cancellationToken).ConfigureAwait(false);
+        }
+        catch (IOException e)
+        {
+            _notices.Warn($"the progress could not be saved: {e.Message}. The backup continues, but it would repeat "
+                + "more work after an interruption.");
+        }
+        _lastSave = _time.GetTimestamp();
     }
 }

@@ -1,6 +1,9 @@
 using KvStore.Backup;
 using KvStore.Backup.Continuous;
+using KvStore.Backup.Full;
+using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
+using KvStore.Client;
 using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Cli.Tests.Storages;
@@ -116,6 +119,26 @@ public sealed class ObjectStoreTests : IAsyncLifetime
         using var other = otherBucket.Open(_time);
         Assert.Equal(RetentionHoldName.Derive(storage), RetentionHoldName.Derive(same));
         Assert.NotEqual(RetentionHoldName.Derive(storage), RetentionHoldName.Derive(other));
+    }
+
+    [Fact]
+    public async Task Progress_is_saved_every_few_seconds_and_a_failure_to_save_it_is_only_reported()
+    {
+        using var storage = _bucket.Open(_time);
+        var clock = new ManualTimeProvider();
+        var warnings = new List<string>();
+        var place = new KvRangePlace(1, 1, 1, "default", KvRange.Prefix("a"));
+        await using var backup = await PendingBackup.OpenAsync(storage, [], "cluster", [place], null, clock,
+            new Notices(static _ => { }, warnings.Add), default);
+        var range = backup.Manifest.Ranges[0];
+        for (var i = 0; i < 3; i++) await backup.RecordAsync(range, null, default);
+        Assert.Single(_bucket.Writes, key => key.EndsWith("/unfinished.json", StringComparison.Ordinal));
+
+        _bucket.RejectsWritesTo = key => key.EndsWith("/unfinished.json", StringComparison.Ordinal);
+        clock.AdvanceTo(TimeSpan.FromSeconds(10));
+        await backup.RecordAsync(range with { Complete = true }, null, default);
+        Assert.Contains("the progress could not be saved", Assert.Single(warnings), StringComparison.Ordinal);
+        Assert.True(backup.Manifest.Ranges[0].Complete);
     }
 
     private S3Storage Open(Dictionary<string, string> environment) =>
