@@ -193,7 +193,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         if (hello.ToNodeId != _self.Node.Value)
             return $"node {hello.NodeId} looked for node {hello.ToNodeId}, this is node {_self.Node}";
         if (_refuseIncarnation!(new NodeId(hello.NodeId), hello) is { } refusal) return refusal;
-        Copies?.Examine(hello);
+        // The handshake of an incoming connection is examined only after its process has been admitted.
+        if (expected != NodeId.None) Copies?.Examine(hello);
         return hello.Refusal.Length > 0 ? hello.Refusal : null;
     }
 
@@ -318,6 +319,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             }
 
             from = new NodeId(hello.NodeId);
+            // A refused duplicate may have seen a copy of this node, so its evidence must not stop this node.
+            Copies?.Examine(hello);
             lock (_lock)
             {
                 _strangers.Remove(socket);
