@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Google.Protobuf;
 using KvStore.Node.Peer;
 using KvStore.Raft;
 
@@ -36,7 +37,9 @@ internal sealed class PeerProcesses
             Process? first;
             lock (_lock)
             {
-                if (!_admitted.TryGetValue(node, out first) || first.Id == hello.ProcessId || probesLeft <= 0)
+                // Another incarnation gets this far only if it has replaced the node, so it is not a duplicate.
+                if (!_admitted.TryGetValue(node, out first) || first.Id == hello.ProcessId || probesLeft <= 0
+                    || first.Incarnation != hello.Incarnation)
                 {
                     Register(node, hello, connection);
                     return null;
@@ -97,14 +100,15 @@ internal sealed class PeerProcesses
         if (!_admitted.TryGetValue(node, out var process) || process.Id != hello.ProcessId)
         {
             foreach (var replaced in process?.Connections ?? []) replaced.Dispose();
-            _admitted[node] = process = new Process(hello.ProcessId, hello.PeerAddress);
+            _admitted[node] = process = new Process(hello.ProcessId, hello.Incarnation, hello.PeerAddress);
         }
         process.Connections.Add(connection);
     }
 
-    private sealed class Process(ulong id, string address)
+    private sealed class Process(ulong id, ByteString incarnation, string address)
     {
         public ulong Id => id;
+        public ByteString Incarnation => incarnation;
         public string Address => address;
         public HashSet<Socket> Connections { get; } = [];
         /// <summary>The probes that were sent to this process and are unanswered.</summary>
