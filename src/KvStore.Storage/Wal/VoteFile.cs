@@ -206,8 +206,16 @@ internal sealed class VoteFile : IDisposable
             fresh.Sync();
         }
         fileSystem.Rename(temporary, path);
-        fileSystem.SyncDirectory(directory);
-        return fileSystem.Open(path, FileOpen.OpenExisting);
+        try
+        {
+            fileSystem.SyncDirectory(directory);
+            return fileSystem.Open(path, FileOpen.OpenExisting);
+        }
+        catch (DiskFullException full)
+        {
+            // A caller may continue after a full disk, but later votes would go to the file that has lost its name.
+            throw new IOException($"{path} was replaced, but cannot be made durable: {full.Message}", full);
+        }
     }
 
     private static long OffsetOf(int slot, VoteCopy copy, int slots) =>
