@@ -16,6 +16,7 @@ internal sealed class LiveSettings
     private readonly string? _file;
     private readonly Func<KvStoreServerOptions> _read;
     private string _text = "";
+    private string? _lastRefusal;
     private volatile LogLevels? _logLevels;
 
     /// <param name="file">The configuration file; null: there is none, and nothing changes.</param>
@@ -24,7 +25,7 @@ internal sealed class LiveSettings
     public LiveSettings(string? file, Func<KvStoreServerOptions> read)
     {
         (_file, _read, Options) = (file, read, read());
-        if (file is not null) _text = File.ReadAllText(file);
+        if (file is not null) _text = SettingSource.ReadFile(file);
     }
 
     /// <summary>As they were read last.</summary>
@@ -40,14 +41,17 @@ internal sealed class LiveSettings
         KvStoreServerOptions next;
         try
         {
-            var text = File.ReadAllText(_file);
+            var text = SettingSource.ReadFile(_file);
+            _lastRefusal = null;
             if (text == _text) return false;
             _text = text;
             next = _read();
         }
-        catch (Exception e) when (e is ConfigurationException or IOException or UnauthorizedAccessException)
+        catch (ConfigurationException e)
         {
-            ServerLog.SettingsRefused(logger, e.Message);
+            // An unreadable file fails on every call, but is logged once.
+            if (e.Message != _lastRefusal) ServerLog.SettingsRefused(logger, e.Message);
+            _lastRefusal = e.Message;
             return false;
         }
 

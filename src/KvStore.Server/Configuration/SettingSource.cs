@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Text.Json;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Server.Configuration;
 
@@ -33,26 +34,29 @@ public sealed class SettingSource
 
     public void AddJsonFile(string path)
     {
-        string text;
-        try { text = File.ReadAllText(path); }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            throw new ConfigurationException(path, "(file)", null,
-                $"cannot be read: {(Directory.Exists(path) ? "it is a directory" : e.Message)}");
-        }
-
         try
         {
-            using var document =
-                JsonDocument.Parse(text,
-                    new JsonDocumentOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
-            if (document.RootElement.ValueKind != JsonValueKind.Object)
-                throw new ConfigurationException(path, "(file)", null, "expected a JSON object");
-            Flatten(document.RootElement, "", path);
+            Flatten(SettingsJson.Parse(ReadFile(path)), "", path);
         }
         catch (JsonException e)
         {
-            throw new ConfigurationException(path, "(file)", null, $"is not valid JSON: {e.Message}");
+            // Only syntax errors have a position.
+            throw new ConfigurationException(path, "(file)", null,
+                e.LineNumber is null ? e.Message : $"is not valid JSON: {e.Message}");
+        }
+    }
+
+    /// <summary>Returns the text of a configuration file.</summary>
+    /// <exception cref="ConfigurationException">The file is unreadable, too large or not valid text.</exception>
+    internal static string ReadFile(string path)
+    {
+        try
+        {
+            return TextFile.Read(path, InputLimits.SettingsBytesMax);
+        }
+        catch (TextInputException e)
+        {
+            throw new ConfigurationException(path, "(file)", null, $"cannot be read: {e.Message}");
         }
     }
 

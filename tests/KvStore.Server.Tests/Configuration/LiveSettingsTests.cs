@@ -38,6 +38,17 @@ public sealed class LiveSettingsTests : IDisposable
         Assert.Contains("SlowCallMilliseconds", Assert.Single(_log), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_file_that_becomes_invalid_text_changes_nothing_and_is_logged_once()
+    {
+        var settings = Started("""{ "LogLevels": "warn" }""");
+        File.WriteAllBytes(_file, [.. "{ \"Zone\": \""u8, 0xE9, .. "\" }"u8]);
+        Assert.False(settings.Look(_log));
+        Assert.False(settings.Look(_log));
+        Assert.Equal("warn", settings.Options.LogLevels);
+        Assert.Contains("line 1 is not valid UTF-8", Assert.Single(_log), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("LogLevels", "loud")]
     [InlineData("LogLevels", "info,warn")]
