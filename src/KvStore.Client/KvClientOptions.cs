@@ -113,6 +113,8 @@ public sealed class KvClientOptions
         Check(BackoffMin, nameof(BackoffMin));
         Check(BackoffMax, nameof(BackoffMax));
         Check(AttemptTimeout, nameof(AttemptTimeout));
+        CheckDefined(Transport, nameof(Transport));
+        CheckDefined(TraceContent, nameof(TraceContent));
         if (BackoffMax < BackoffMin)
             throw new KvInvalidArgumentException(
                 $"{nameof(BackoffMax)} ({BackoffMax}) is less than {nameof(BackoffMin)} ({BackoffMin}).");
@@ -126,4 +128,11 @@ public sealed class KvClientOptions
     internal static TimeSpan Check(TimeSpan value, string name) => value > TimeSpan.Zero && value <= TimeoutMax
         ? value
         : throw new KvInvalidArgumentException($"{name} is {value}; it must be above 0 and at most 24 hours.");
+
+    private static void CheckDefined<T>(T value, string name) where T : struct, Enum
+    {
+        if (!Enum.IsDefined(value))
+            throw new KvInvalidArgumentException(
+                $"{name} is '{value}'; it must be one of {string.Join(", ", Enum.GetNames<T>())}.");
+    }
 }

@@ -18,7 +18,8 @@ public static class KvStoreNodeExtensions
     public static IHostApplicationBuilder AddKvStoreNode(this IHostApplicationBuilder builder,
         KvStoreServerOptions? options = null)
     {
-        options ??= FromSection(builder);
+        if (options is null) options = FromSection(builder);
+        else OptionsValidator.Validate(options);
         builder.Services.AddSingleton(
             services => new KvStoreServer(options, services.GetRequiredService<ILoggerFactory>()));
         builder.Services.AddHostedService<NodeHostedService>();

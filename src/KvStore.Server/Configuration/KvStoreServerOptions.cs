@@ -275,6 +275,9 @@ public sealed record KvStoreServerOptions
     /// </summary>
     internal IReadOnlyList<string> Warnings { get; init; } = [];
 
+    /// <summary>The name of a setting that is not validated, so that a test can use an out-of-range value.</summary>
+    internal string? UncheckedSetting { get; init; }
+
     /// <summary>The port that clients dial.</summary>
     internal int ClientPort =>
         int.Parse(ClientAddress.AsSpan(ClientAddress.LastIndexOf(':') + 1),

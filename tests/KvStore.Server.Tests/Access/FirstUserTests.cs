@@ -66,7 +66,10 @@ public sealed class FirstUserTests : IAsyncLifetime
         await root.Users.InitializeAsync("root");
         await root.Users.AddAsync("idle");
         await _other.StopAsync();
-        _other.Options = _other.Options with { DiskReserveMebibytes = int.MaxValue };
+        _other.Options = _other.Options with
+        {
+            DiskReserveMebibytes = int.MaxValue, UncheckedSetting = nameof(_other.Options.DiskReserveMebibytes),
+        };
         await _other.InitializeAsync();
         await using var idle = ClientOf("idle");
         Assert.Null(await root.GetAsync("a"));

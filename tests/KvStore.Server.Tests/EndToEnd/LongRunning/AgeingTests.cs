@@ -14,7 +14,10 @@ public sealed class AgeingTests : IAsyncLifetime
 
     public Task InitializeAsync()
     {
-        _node.Options = _node.Options with { SessionTimeToLiveSeconds = 1 };
+        _node.Options = _node.Options with
+        {
+            SessionTimeToLiveSeconds = 1, UncheckedSetting = nameof(_node.Options.SessionTimeToLiveSeconds),
+        };
         return _node.InitializeAsync();
     }
 

@@ -1,0 +1,33 @@
+using System.Globalization;
+
+namespace KvStore.Server.Configuration;
+
+/// <summary>
+/// Validates options that were built in code. Their values go through <see cref="KvStoreServerOptionsReader"/>, so
+/// the same rules apply to objects and to configuration.
+/// </summary>
+internal static class OptionsValidator
+{
+    /// <exception cref="ConfigurationException">A setting is invalid.</exception>
+    public static void Validate(KvStoreServerOptions options)
+    {
+        var source = new SettingSource();
+        foreach (var setting in SettingDefinition.OfNode)
+        {
+            // A default counts as not set, and so does the NodeId 0 of a node that gets its id from the cluster.
+            var value = setting.Get(options) ?? "";
+            if (value.Equals(setting.Default) || value is 0UL || setting.Key == options.UncheckedSetting) continue;
+            Add(setting, value);
+        }
+
+        foreach (var (index, founder) in options.Founders.Index())
+            foreach (var setting in SettingDefinition.OfFounder($"{index}"))
+                Add(setting, setting.Get(founder));
+
+        // The result is discarded: the reader derives omitted addresses, but an object is used exactly as given.
+        _ = KvStoreServerOptionsReader.Read(source);
+
+        void Add(SettingDefinition setting, object? value) => source.Set(
+            setting.Key, Convert.ToString(value, CultureInfo.InvariantCulture) ?? "", nameof(KvStoreServerOptions));
+    }
+}
