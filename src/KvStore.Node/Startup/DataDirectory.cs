@@ -159,8 +159,9 @@ internal sealed class DataDirectory : IDisposable
         try
         {
             return DurableFile.Read(_fileSystem, $"{directory}/{file}") is { } content
-                ? new ReplicaId(ulong.Parse(ChecksummedText.Decode(ReplicaLine, content)[0][0],
-                    CultureInfo.InvariantCulture)) : ReplicaId.None;
+                && ChecksummedText.Decode(ReplicaLine, content) is [[var word, ..], ..]
+                && ulong.TryParse(word, CultureInfo.InvariantCulture, out var id)
+                ? new ReplicaId(id) : ReplicaId.None;
         }
         catch (Exception damage) when (damage is InvalidDataException or IOException)
         {

@@ -45,16 +45,18 @@ public sealed record NodeIdentity(ReadOnlyMemory<byte> ClusterId, NodeId Node, R
         try
         {
             var words = ChecksummedText.Decode(FirstLine, content).ToDictionary(line => line[0], line => line[1]);
+            var incarnation = Convert.FromHexString(words["incarnation"]);
+            if (incarnation.Length != IncarnationBytes)
+                throw new InvalidDataException($"the incarnation is not {IncarnationBytes} bytes long");
             return new NodeIdentity(Convert.FromHexString(words["cluster"]),
-                new NodeId(ulong.Parse(words["node"], CultureInfo.InvariantCulture)),
-                Convert.FromHexString(words["incarnation"]))
+                new NodeId(ulong.Parse(words["node"], CultureInfo.InvariantCulture)), incarnation)
             {
                 JoinedAfter = words.TryGetValue("joined-after", out var replica)
                     ? new ReplicaId(ulong.Parse(replica, CultureInfo.InvariantCulture)) : null,
             };
         }
         catch (Exception damage) when (damage is InvalidDataException or FormatException or KeyNotFoundException
-            or IndexOutOfRangeException)
+            or IndexOutOfRangeException or OverflowException or ArgumentException)
         {
             throw new NodeStartException(
                 $"{path} is damaged ({damage.Message}): replace this node by a fresh one (kvctl node replace)", damage);

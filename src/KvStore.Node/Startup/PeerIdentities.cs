@@ -40,7 +40,8 @@ public sealed class PeerIdentities
                 _known.Add(new NodeId(Number(line[0])),
                     new Peer(Convert.FromHexString(line[1]), new ReplicaId(line.Length > 2 ? Number(line[2]) : 0)));
         }
-        catch (Exception damage) when (damage is InvalidDataException or FormatException or IndexOutOfRangeException)
+        catch (Exception damage) when (damage is InvalidDataException or FormatException or IndexOutOfRangeException
+            or OverflowException or ArgumentException)
         {
             throw new NodeStartException(
                 $"{path} is damaged ({damage.Message}): delete it only if no node of this cluster was ever wiped",

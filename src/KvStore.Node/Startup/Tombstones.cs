@@ -29,7 +29,8 @@ internal sealed class Tombstones
             foreach (var line in ChecksummedText.Decode(FirstLine, content))
                 _removed.Add(new ReplicaId(Number(line[0])), new GroupId(Number(line[1])));
         }
-        catch (Exception damage) when (damage is InvalidDataException or FormatException or IndexOutOfRangeException)
+        catch (Exception damage) when (damage is InvalidDataException or FormatException or IndexOutOfRangeException
+            or OverflowException or ArgumentException)
         {
             throw new NodeStartException(
                 $"{path} is damaged ({damage.Message}): replace this node by a fresh one (kvctl node replace)", damage);

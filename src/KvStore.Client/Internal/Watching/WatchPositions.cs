@@ -98,7 +98,7 @@ internal sealed class WatchPositions
                 new BinaryReader(new MemoryStream(bytes, 0, bytes.Length - ChecksumBytes), Encoding.UTF8);
             if (reader.ReadByte() != Format) return null;
             var keyspace = reader.ReadString();
-            var entries = new WatchPosition[reader.Read7BitEncodedInt()];
+            var entries = new WatchPosition[ReadCount(reader)];
             for (var i = 0; i < entries.Length; i++)
                 entries[i] =
                     new WatchPosition(new KvRange(Read(reader), Read(reader)), (ulong)reader.Read7BitEncodedInt64(),
@@ -117,11 +117,14 @@ internal sealed class WatchPositions
         writer.Write(key.Memory.Span);
     }
 
-    private static KvBytes Read(BinaryReader reader)
+    private static KvBytes Read(BinaryReader reader) => new(reader.ReadBytes(ReadCount(reader)));
+
+    /// <summary>Reads a number of bytes or entries. The remaining input bounds it, and so the allocation.</summary>
+    private static int ReadCount(BinaryReader reader)
     {
-        var length = reader.Read7BitEncodedInt();
-        var key = length < 0 ? [] : reader.ReadBytes(length);
-        return key.Length == length ? new KvBytes(key) : throw new FormatException("a key is cut off");
+        var count = reader.Read7BitEncodedInt();
+        return count >= 0 && count <= reader.BaseStream.Length - reader.BaseStream.Position
+            ? count : throw new FormatException("the token is truncated");
     }
 
     /// <summary>FNV-1a: against typing errors, not against anybody.</summary>
