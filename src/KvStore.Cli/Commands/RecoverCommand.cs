@@ -99,9 +99,9 @@ internal static class RecoverCommand
     private static async Task TakeOverAsync(KvClient client, string address, ulong group,
         IReadOnlyCollection<ulong> lost, CancellationToken cancellationToken)
     {
-        // A replica keeps following a lost leader until its election timeout expires.
-        await UntilAsync(client, address, group, replica => !lost.Contains(replica.Leader), Patience,
-            cancellationToken).ConfigureAwait(false);
+        // A replica follows a lost leader, or keeps leading without a quorum, until its election timeout expires.
+        await UntilAsync(client, address, group, replica => replica.Leader == 0, Patience, cancellationToken)
+            .ConfigureAwait(false);
         try
         {
             await client.Cluster.TakeOverAsync(address, group, lost, cancellationToken).ConfigureAwait(false);
