@@ -30,6 +30,8 @@ internal static class DirectoryCopies
         }
         foreach (var file in Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories))
         {
+            // The running node holds this file locked, and a start creates it again.
+            if (Path.GetFileName(file) == "LOCK") continue;
             var copy = Path.Combine(target, Path.GetRelativePath(source, file));
             Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
             File.Copy(file, copy);
