@@ -38,6 +38,23 @@ tests:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: [] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: [{ labels: '{alertname="KvStoreDirectoryRolledBack"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [] }
+  - name: a corrupt file waits for its repair
+    interval: 1m
+    input_series:
+      - { series: 'kvstore_scrub_unrepaired{instance="1"}', values: '0x2 1x2 0x5' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 4m, exp_samples: [{ labels: '{alertname="KvStoreCorruptionFound"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: [] }
+  - name: a scrub is overdue
+    interval: 1m
+    input_series:
+      - { series: 'kvstore_scrub_age_seconds{instance="1"}', values: '90000x33 60x5' }
+      - { series: 'kvstore_scrub_interval_seconds{instance="1"}', values: '43200x40' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 32m, exp_samples: [{ labels: '{alertname="KvStoreScrubOverdue"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 36m, exp_samples: [] }
   - name: a node runs and does not serve
     interval: 15s
     input_series:
