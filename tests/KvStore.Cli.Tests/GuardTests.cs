@@ -19,7 +19,7 @@ public sealed class GuardTests(UserTests.Cluster cluster) : IClassFixture<UserTe
         {
             var run = await cluster.RunAsync($"{command} --cert {certificate}");
             Assert.Equal(8, run.ExitCode);
-            Assert.Contains("admin on metrics", run.Error, StringComparison.Ordinal);
+            Assert.Contains("admin permission on metrics", run.Error, StringComparison.Ordinal);
         }
         await cluster.DoAsync($"cluster map --cert {certificate}");
     }

@@ -14,14 +14,16 @@ internal sealed class AccessGate(KnownUsers users, TlsMode tls, FairShares? shar
 {
     private static readonly NodeError
         CutOff = new(NodeErrorCode.Unavailable,
-            "this node does not hear from the meta group, so it cannot tell who may do what")
+            "this node has lost contact with the meta group and cannot check permissions; try another node or retry "
+            + "later")
         {
             RetryAfter = TimeSpan.FromMilliseconds(50),
         },
         OwnersOnly = new(NodeErrorCode.PermissionDenied,
-            "without a quorum of the meta group nobody can tell who is an administrator: show a node's certificate "
+            "administrators cannot be verified while the meta group has no quorum; present a node certificate instead "
             + "(--cert node-1.crt)"),
-        NoCertificate = new(NodeErrorCode.Unauthenticated, "the cluster has no users: show a client's certificate");
+        NoCertificate = new(NodeErrorCode.Unauthenticated,
+            "a client certificate is required because the cluster has no users");
 
     /// <summary>False: nothing has to be asked.</summary>
     public bool IsOn => IsGuarding || audit is { IsAskedFor: true };

@@ -2,9 +2,11 @@ using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Access;
 
-/// <summary>All that a call, a batch or a watch would read, write or administer. It holds no value or secret.</summary>
-/// <param name="method">As gRPC names it, or the path of a request by HTTP.</param>
-/// <param name="scope">What it takes beside rights on keys.</param>
+/// <summary>
+/// Everything that a call, a batch or a watch would read, write or administer. It contains no values or secrets.
+/// </summary>
+/// <param name="method">The full gRPC method name, or the path of an HTTP request.</param>
+/// <param name="scope">The permission that is required in addition to the permissions on keys.</param>
 internal sealed class AccessRequest(string method, Scope scope)
 {
     public string Method => method;
@@ -13,50 +15,54 @@ internal sealed class AccessRequest(string method, Scope scope)
 
     public WhenCutOff WhenCutOff { get; init; }
 
-    /// <summary>What an administrative call is about, in words.</summary>
+    /// <summary>A description of the target of an administrative call, for the audit log.</summary>
     public string Subject { get; set; } = "";
 
     public List<KeyDemand> Keys { get; } = [];
 
-    /// <summary>The id of the user whose client session it names; null: it names none.</summary>
+    /// <summary>The id of the user who owns the request's client session, or null if it has no session.</summary>
     public uint? SessionUser { get; set; }
 
-    /// <summary>The id of the user whose lease it renews or ends; null: it does neither.</summary>
+    /// <summary>The id of the user who owns the lease that is renewed or revoked, or null for other requests.</summary>
     public uint? LeaseUser { get; init; }
 
     public int Operations { get; set; } = 1;
 
-    /// <summary>Of the request.</summary>
+    /// <summary>The size of the request.</summary>
     public int Bytes { get; set; }
 }
 
-/// <summary>The one key without an end; else [Key, End), and an empty end is that of the keyspace.</summary>
+/// <summary>
+/// Access to a single key if End is null, and otherwise to [Key, End). An empty End means the end of the keyspace.
+/// </summary>
 internal readonly record struct KeyDemand(string Operation, KeyRights Rights, string Keyspace, ReadOnlyMemory<byte> Key,
     ReadOnlyMemory<byte>? End = null);
 
-/// <summary>Who may.</summary>
+/// <summary>The callers who may make a call.</summary>
 internal enum Scope
 {
-    /// <summary>There is no rule.</summary>
+    /// <summary>No rule covers the call, so it is always denied.</summary>
     Nobody,
     Anybody,
     User,
-    /// <summary>A user with a right on some key.</summary>
+    /// <summary>A user with a permission on at least one key.</summary>
     Keys,
-    /// <summary>A user with any right of administration.</summary>
+    /// <summary>A user with any admin permission.</summary>
     Metrics,
     Cluster,
     Users,
     Backups,
 }
 
-/// <summary>What becomes of a call on a node that does not hear from the meta group.</summary>
+/// <summary>How a node handles a call when it has lost contact with the meta group.</summary>
 internal enum WhenCutOff
 {
-    /// <summary>The caller is to try another node, or later.</summary>
+    /// <summary>The call fails, and the caller should try another node or retry later.</summary>
     Unavailable,
-    /// <summary>It touches no key, changes nothing, and is needed to see what is wrong.</summary>
+    /// <summary>
+    /// The last known users apply. This is for diagnostic calls that access no keys and change nothing.
+    /// </summary>
     ByLastUsers,
-    /// <summary>It is meant for when the group will not come back.</summary>
+    /// <summary>A node certificate is required. This is for recovery from a permanent loss of the meta group.</summary>
     OwnersOnly,
 }

@@ -5,18 +5,24 @@ using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Access;
 
-/// <summary>Whether a caller may. A refusal depends on nothing that is stored under keys, and names no key.</summary>
+/// <summary>
+/// Decides whether a caller's permissions cover a request. A denial never depends on stored keys and never names one.
+/// </summary>
 internal static class Authorizer
 {
     private static readonly NodeError
-        NoRule = new(NodeErrorCode.PermissionDenied, "no rule allows this call"),
+        NoRule = new(NodeErrorCode.PermissionDenied, "the call is denied because no authorization rule covers it"),
         NotSignedIn = new(NodeErrorCode.Unauthenticated,
-            "the cluster serves its users only: show a user's certificate, or name and password, over TLS"),
-        TokenEnded = new(NodeErrorCode.TokenExpired, "the token has ended, or is none of this cluster: sign in again"),
-        // Its kept results are not this user's to see; the SDK opens another one.
-        ForeignSession = new(NodeErrorCode.SessionExpired, "the client session is not this user's; not applied");
+            "authentication is required: present a user certificate, or sign in with a user name and password over "
+            + "TLS"),
+        TokenEnded = new(NodeErrorCode.TokenExpired,
+            "the token has expired, was invalidated by a change to its user, or was issued by another cluster; sign in "
+            + "again"),
+        // The session's cached results belong to another user. On this error the SDK opens a new session.
+        ForeignSession = new(NodeErrorCode.SessionExpired,
+            "the client session belongs to another user; the write was not applied");
 
-    /// <summary>Null: the caller may.</summary>
+    /// <summary>Returns the reason for denying the request, or null if it is allowed.</summary>
     public static NodeError? Refusal(UserTable users, Caller caller, AccessRequest demand)
     {
         if (demand.Scope == Scope.Nobody) return NoRule;
@@ -28,7 +34,8 @@ internal static class Authorizer
             && (rights?.User.Password is not { } password || Tokens.StampOf(password) != caller.Stamp))
             return TokenEnded;
         return rights is not null ? Refusal(rights, demand)
-            : new NodeError(NodeErrorCode.Unauthenticated, $"the certificate is for '{caller.Name}', who is no user");
+            : new NodeError(NodeErrorCode.Unauthenticated,
+                $"the certificate was issued to '{caller.Name}', which is not a user of this cluster");
     }
 
     private static NodeError? Refusal(UserRights rights, AccessRequest demand)
@@ -38,7 +45,7 @@ internal static class Authorizer
                 return Denied(rights, Lack(key));
         if (Lack(rights, demand.Scope) is { } lack) return Denied(rights, lack);
         if (demand.LeaseUser is { } holder && holder != rights.User.Id && !rights.Admin.HasFlag(AdminRights.Cluster))
-            return Denied(rights, "has not granted this lease");
+            return Denied(rights, "may not use this lease, which was granted by someone else");
         return demand.SessionUser is { } opener && opener != rights.User.Id ? ForeignSession : null;
     }
 
@@ -53,11 +60,11 @@ internal static class Authorizer
     private static string? Lack(UserRights rights, Scope scope) => scope switch
     {
         Scope.User => null,
-        Scope.Keys => rights.HasKeys ? null : "has no right on any key",
-        Scope.Metrics => rights.Admin != AdminRights.None ? null : "lacks admin on metrics",
-        Scope.Cluster => rights.Admin.HasFlag(AdminRights.Cluster) ? null : "lacks admin on cluster",
-        Scope.Users => rights.Admin.HasFlag(AdminRights.Users) ? null : "lacks admin on users",
-        Scope.Backups => rights.Admin.HasFlag(AdminRights.Backups) ? null : "lacks admin on backups",
+        Scope.Keys => rights.HasKeys ? null : "has no permission on any key",
+        Scope.Metrics => rights.Admin != AdminRights.None ? null : "lacks the admin permission on metrics",
+        Scope.Cluster => rights.Admin.HasFlag(AdminRights.Cluster) ? null : "lacks the admin permission on cluster",
+        Scope.Users => rights.Admin.HasFlag(AdminRights.Users) ? null : "lacks the admin permission on users",
+        Scope.Backups => rights.Admin.HasFlag(AdminRights.Backups) ? null : "lacks the admin permission on backups",
         _ => throw new ArgumentOutOfRangeException(nameof(scope)),
     };
 

@@ -60,7 +60,8 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         }
         catch (RpcException e)
         {
-            return new NodeError(NodeErrorCode.Unavailable, $"the lease's group does not answer: {e.Status.Detail}");
+            return new NodeError(NodeErrorCode.Unavailable,
+                $"the group that owns the lease did not respond: {e.Status.Detail}");
         }
     }
 

@@ -36,7 +36,7 @@ internal sealed class Passwords(SemaphoreSlim turns)
     {
         if (password.Length is < LengthMin or > LengthMax)
             throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,
-                $"password: it must have {LengthMin} to {LengthMax} characters"));
+                $"password: must be {LengthMin} to {LengthMax} characters long"));
         var record = Unhashed();
         record.Hash = ByteString.CopyFrom(await DeriveAsync(password, record, cancellationToken).ConfigureAwait(false));
         return record;
@@ -81,7 +81,8 @@ internal sealed class Passwords(SemaphoreSlim turns)
         {
             if (Interlocked.Increment(ref _waiting) > WaitingMax)
                 throw new NodeException(
-                    new NodeError(NodeErrorCode.ResourceExhausted, "too many passwords wait for their check")
+                    new NodeError(NodeErrorCode.ResourceExhausted,
+                        "too many password checks are queued on this node; retry shortly")
                     {
                         RetryAfter = TimeSpan.FromMilliseconds(250),
                     });

@@ -11,9 +11,10 @@ internal sealed class SignIns(AccessGate gate, KnownUsers users, Passwords passw
     private const string Method = "/kvstore.v1.Users/SignIn";
     private static readonly NodeError
         Wrong = new(NodeErrorCode.Unauthenticated, "wrong name or password"),
-        Plain = new(NodeErrorCode.Unauthenticated, "passwords are taken over TLS only"),
+        Plain = new(NodeErrorCode.Unauthenticated, "passwords are accepted only over TLS; use an https:// endpoint"),
         Unknown = new(NodeErrorCode.Unavailable,
-            "wrong name or password, as far as a node can tell that does not hear from the meta group");
+            "the name or password does not match, but this node has lost contact with the meta group and its list of "
+            + "users may be stale; try another node");
 
     /// <summary>Who the caller is from here on.</summary>
     /// <exception cref="NodeException">Nobody.</exception>

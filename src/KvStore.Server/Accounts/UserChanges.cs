@@ -55,7 +55,7 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
 
     private static ulong IdOf(ServerCallContext context) =>
         ulong.TryParse(context.RequestHeaders.GetValue(IdHeader) ?? "0", CultureInfo.InvariantCulture, out var id)
-            ? id : throw UserRules.Invalid($"{IdHeader}: is no decimal number below 2^64");
+            ? id : throw UserRules.Invalid($"{IdHeader}: expected a decimal number below 2^64");
 
     private Task<bool> TryProposeAsync(ChangeUsers change, ServerCallContext context)
     {
@@ -75,7 +75,8 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
     {
         var map = ranges.Map;
         if (map.ClusterVersion < ClusterVersions.Users)
-            throw UserRules.Impossible($"users need cluster version {ClusterVersions.Users}: kvctl cluster upgrade");
+            throw UserRules.Impossible(
+                $"users require cluster version {ClusterVersions.Users}; run kvctl cluster upgrade");
         if (tls != TlsMode.Required) throw TakesPlainText(node.Id);
         await Task.WhenAll(map.Nodes.Where(other => other.Id != node.Id).Select(other => AskAsync(other.Id)))
             .ConfigureAwait(false);
@@ -97,8 +98,9 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
     }
 
     private static NodeException TakesPlainText(NodeId id) =>
-        UserRules.Impossible($"users need Tls = required on all nodes, and node {id} takes plain text");
+        UserRules.Impossible(
+            $"users can be created only when all nodes have Tls = required, but node {id} accepts plain text");
 
     private static NodeException Silent(NodeId id) => new(new NodeError(NodeErrorCode.Unavailable,
-        $"users need Tls = required on all nodes, and node {id} does not answer"));
+        $"users can be created only when all nodes have Tls = required, but node {id} did not respond to the check"));
 }

@@ -13,14 +13,14 @@ internal sealed class UserEdits(UserTable table)
 {
     /// <summary>For all but the first change.</summary>
     private UserTable Users =>
-        table.IsEmpty ? throw Impossible("the cluster has no users: begin with kvctl user init") : table;
+        table.IsEmpty ? throw Impossible("the cluster has no users; create the first one with kvctl user init") : table;
 
     public ChangeUsers Initialize(UserRecord user) => table.IsEmpty
         ? Put(WithRoles(user, user.Roles.Append(UserTable.Admin.Name)))
-        : throw Impossible("the cluster has users already: kvctl user add makes more");
+        : throw Impossible("the cluster already has users; add more with kvctl user add");
 
     public ChangeUsers AddUser(UserRecord user) => Users.FindUser(user.Name) is null
-        ? Put(WithRoles(user, user.Roles)) : throw Impossible($"there is a user {user.Name} already");
+        ? Put(WithRoles(user, user.Roles)) : throw Impossible($"user {user.Name} already exists");
 
     public ChangeUsers DeleteUser(string name) => new() { DeletedUsers = { UserOf(Users, name).Name } };
 
@@ -41,7 +41,7 @@ internal sealed class UserEdits(UserTable table)
     }
 
     public ChangeUsers AddRole(string name) => Users.FindRole(name) is null
-        ? Put(new RoleRecord { Name = name }) : throw Impossible($"there is a role {name} already");
+        ? Put(new RoleRecord { Name = name }) : throw Impossible($"role {name} already exists");
 
     public ChangeUsers DeleteRole(string name) => new()
     {
@@ -75,7 +75,8 @@ internal sealed class UserEdits(UserTable table)
         }
         return Put(role);
 
-        Exception NotGiven() => Impossible($"role {role.Name} was not granted that: kvctl role list shows what it has");
+        Exception NotGiven() => Impossible(
+            $"role {role.Name} does not have that permission; kvctl role list shows its permissions");
     }
 
     /// <summary>Who imports stays as before, and can go on.</summary>

@@ -16,36 +16,38 @@ internal static class UserRules
     public static void Check(UserTable before, ChangeUsers change)
     {
         if (change.Roles.Select(role => role.Name).Concat(change.DeletedRoles).Contains(UserTable.Admin.Name))
-            throw Impossible($"the role {UserTable.Admin.Name} is built in, and cannot be changed");
+            throw Impossible($"the role {UserTable.Admin.Name} is built in and cannot be changed");
         var after = before.After(change);
         foreach (var role in change.Roles) Check(role);
         foreach (var user in change.Users)
         {
             CheckName(user.Name, "user");
             if (user.Password is { } password && !Passwords.IsUsable(password))
-                throw Invalid($"user {user.Name}: the hash of the password cannot be used");
+                throw Invalid($"user {user.Name}: the password hash is malformed or has unsupported parameters");
             foreach (var role in user.Roles) RoleOf(after, role);
         }
         if (!after.State.Users.SelectMany(user => user.Roles)
             .Any(role => ((AdminRights)RoleOf(after, role).Admin).HasFlag(AdminRights.Users)))
-            throw Impossible("that would take away the last administrator: first give another user admin on users");
+            throw Impossible("this change would remove the last administrator; first grant another user the admin "
+                + "permission on users");
         if (after.State.Users.Sum(user => user.CalculateSize()) + after.State.Roles.Sum(role => role.CalculateSize())
             > TableBytesMax)
-            throw Impossible($"users and roles together would take more than {TableBytesMax} bytes");
+            throw Impossible($"users and roles would exceed their combined limit of {TableBytesMax} bytes");
     }
 
     public static void Check(RoleRecord role)
     {
         CheckName(role.Name, "role");
-        if (role.Admin > (uint)AdminRights.All) throw Invalid($"admin: {role.Admin} is no sum of known rights");
+        if (role.Admin > (uint)AdminRights.All)
+            throw Invalid($"admin: {role.Admin} is not a combination of known admin permissions");
         foreach (var permission in role.Permissions)
         {
             if (permission.Rights is 0 or > (uint)KeyRights.ReadWrite)
-                throw Invalid("rights: they must be read, write or both");
+                throw Invalid("rights: must be read, write or both");
             if (Math.Max(permission.Start.Length, permission.End.Length) > CommandLimits.KeyBytesMax + 1)
-                throw Invalid($"start, end: keys have at most {CommandLimits.KeyBytesMax} bytes");
+                throw Invalid($"start, end: a key is limited to {CommandLimits.KeyBytesMax} bytes");
             if (!permission.End.IsEmpty && permission.Start.Span.SequenceCompareTo(permission.End.Span) >= 0)
-                throw Invalid("end: does not lie behind start");
+                throw Invalid("end: must sort after start");
         }
     }
 
@@ -69,6 +71,7 @@ internal static class UserRules
     {
         if (name.Length is 0 or > NameLengthMax
             || !name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-' or '@'))
-            throw Invalid($"a {kind}'s name has 1 to {NameLengthMax} of letters, digits and . _ - @");
+            throw Invalid($"a {kind} name must have 1 to {NameLengthMax} characters, which may be ASCII letters, "
+                + "digits and . _ - @");
     }
 }

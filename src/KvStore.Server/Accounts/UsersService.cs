@@ -126,7 +126,8 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
 
     private RoleRecord RecordOf(Role role)
     {
-        if (role is { Admin: 0, Permissions.Count: 0 }) throw UserRules.Invalid("no right is named");
+        if (role is { Admin: 0, Permissions.Count: 0 })
+            throw UserRules.Invalid("the request must contain at least one permission");
         var record = new RoleRecord { Name = role.Name, Admin = role.Admin };
         foreach (var each in role.Permissions)
         {
@@ -148,7 +149,7 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
         }
         catch (InvalidProtocolBufferException)
         {
-            throw UserRules.Invalid("content: is not from an export of users");
+            throw UserRules.Invalid("content: the data was not produced by Users.Export");
         }
     }
 

@@ -13,15 +13,17 @@ using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Backups;
 
-/// <summary>kvstore.v1.Backup: what backups are made of.</summary>
+/// <summary>Implements kvstore.v1.Backup, which supplies range snapshots and change history to backups.</summary>
 internal sealed class BackupService(KvNode node, RangeResolver ranges, Router router, ITimeSource time)
     : V1.Backup.BackupBase
 {
     private const int PieceBytesMax = 1 << 20;
     private const int PieceKeysMax = 20_000;
 
-    /// <summary>Who takes nothing for so long does not make the node keep old versions any longer.</summary>
-    private static readonly TimeSpan ReaderPatience = TimeSpan.FromSeconds(60);
+    /// <summary>
+    /// A client that reads nothing for this long loses its pinned snapshot, so that old versions can be compacted.
+    /// </summary>
+    private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(60);
 
     private readonly NodeBackups _backups = new(node);
 
@@ -47,7 +49,8 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         catch (TimeoutException)
         {
             throw Errors.ToRpc(
-                new NodeError(NodeErrorCode.Unavailable, $"nothing was taken for {ReaderPatience.TotalSeconds} s"));
+                new NodeError(NodeErrorCode.Unavailable,
+                    $"the client read nothing from the backup stream for {ReaderTimeout.TotalSeconds} s"));
         }
     }
 
@@ -109,7 +112,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     }
 
     private StateMachine.Placement.RangeDescriptor Find(V1.Route? route) => route is null
-        ? throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, "route: is missing"))
+        ? throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument, "route: the field is required"))
         : ranges.Find(route.RangeId, route.Epoch);
 
     private async Task ReadAsync(ReadRangeRequest request, IServerStreamWriter<ReadRangeResponse> responses,
@@ -139,6 +142,6 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         }
 
         Task SendAsync(ReadRangeResponse response) =>
-            responses.WriteAsync(response, cancellationToken).WaitAsync(ReaderPatience, cancellationToken);
+            responses.WriteAsync(response, cancellationToken).WaitAsync(ReaderTimeout, cancellationToken);
     }
 }

@@ -41,8 +41,8 @@ internal sealed class ClusterIdCheck(ServerServiceDefinition.Builder builder, st
             throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable,
                 "the request was forwarded to an address where another cluster answers; nothing was done"));
         var refusal = Errors.ToRpc(new NodeError(NodeErrorCode.FailedPrecondition,
-            "this node belongs to another cluster than the request names; nothing was done. Check the endpoints and "
-            + "the nodes' ClientAddress"));
+            "this node belongs to another cluster, not the one that the request names; nothing was done. Check the "
+            + "endpoints and the nodes' ClientAddress"));
         refusal.Trailers.Add(CallHeaders.OtherCluster, "1");
         throw refusal;
     }

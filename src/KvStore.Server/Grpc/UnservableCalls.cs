@@ -14,7 +14,7 @@ internal sealed class UnservableCalls(ServerServiceDefinition.Builder builder) :
 {
     private const string TimeoutHeader = "grpc-timeout";
     private static readonly NodeError Late =
-        new(NodeErrorCode.DeadlineExceeded, "the call came without any time left; nothing was done");
+        new(NodeErrorCode.DeadlineExceeded, "the deadline had already passed when the call arrived; nothing was done");
 
     public static ServerServiceDefinition Wrap(ServerServiceDefinition service)
     {

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace KvStore.Server.Hosting;
 
 /// <summary>
-/// One thread waits, any thread wakes it: a futex on Linux, because a wake-up is on the path of every write. Setting an
-/// open gate costs one read.
+/// An auto-reset event that one thread waits on and any thread can set. It uses a futex on Linux, because every write
+/// wakes a worker. Setting an event that is already set costs one read.
 /// </summary>
 internal sealed unsafe partial class FutexEvent
 {
@@ -18,8 +18,8 @@ internal sealed unsafe partial class FutexEvent
         _ => 0,
     };
 
-    // A cache line of its own; outside the GC heap so that its address holds. Never freed: a late Set may still come,
-    // and there is one a worker.
+    // The state has its own cache line outside the GC heap, so its address is stable. It is never freed, because a late
+    // Set may still arrive, and there is only one per worker.
     private readonly int* _state = (int*)NativeMemory.AlignedAlloc(64, 64);
     private readonly SemaphoreSlim? _fallback = FutexCall == 0 ? new SemaphoreSlim(0, 1) : null;
 
@@ -34,8 +34,8 @@ internal sealed unsafe partial class FutexEvent
     }
 
     /// <summary>
-    /// Returns once the gate was set since the last return, or after the timeout (null: never), or spuriously; closes
-    /// the gate.
+    /// Waits until the event is set or the timeout (null for none) elapses, and resets the event. It may also return
+    /// spuriously.
     /// </summary>
     public void Wait(TimeSpan? timeout)
     {

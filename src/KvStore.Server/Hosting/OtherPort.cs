@@ -3,24 +3,25 @@ using System.Text;
 
 namespace KvStore.Server.Hosting;
 
-/// <summary>What a node's ports that are not for clients tell those who ask there all the same.</summary>
-/// <param name="Purpose">Goes on after "the port".</param>
-/// <param name="ClientPort">Where clients are served.</param>
+/// <summary>The response to a client that connects to the peer port or the HTTP port by mistake.</summary>
+/// <param name="Purpose">The port's purpose, as a phrase that follows "the port".</param>
+/// <param name="ClientPort">The port that serves clients.</param>
 internal sealed record OtherPort(string Purpose, int ClientPort)
 {
     public const string PurposeHeader = "KvStore-Port";
     public const string ClientPortHeader = "KvStore-Client-Port";
 
-    /// <summary>How requests of HTTP begin, of HTTP/2 with its preface among them.</summary>
+    /// <summary>The first bytes of HTTP requests, including the HTTP/2 connection preface.</summary>
     private static readonly byte[][] HttpBeginnings = [
         .. ((string[])["PRI ", "GET ", "POST", "HEAD", "PUT ", "OPTI"]).Select(Encoding.ASCII.GetBytes)];
 
     public string Text =>
         $"This is the port {Purpose}; clients use {ClientPort.ToString(CultureInfo.InvariantCulture)}.\n";
 
-    /// <summary>What those are told who speak plain text where that is not taken.</summary>
+    /// <summary>The response to a plain-text request on a port that requires TLS.</summary>
     public static byte[] TlsOnly { get; } =
-        Answer("This port takes TLS only.\n", $"{PurposeHeader}: for TLS only, and needs certificates\r\n");
+        Answer("This port accepts only TLS connections.\n",
+            $"{PurposeHeader}: for TLS only, and needs certificates\r\n");
 
     public static bool IsHttp(ReadOnlySpan<byte> received)
     {
@@ -29,7 +30,7 @@ internal sealed record OtherPort(string Purpose, int ClientPort)
         return false;
     }
 
-    /// <summary>A whole answer of HTTP/1.1, for a port that does not speak it.</summary>
+    /// <summary>Returns a complete HTTP/1.1 response, for a port that has no HTTP server.</summary>
     public byte[] ToHttp() =>
         Answer(Text, string.Create(CultureInfo.InvariantCulture,
             $"{PurposeHeader}: {Purpose}\r\n{ClientPortHeader}: {ClientPort}\r\n"));

@@ -5,7 +5,7 @@ using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 
 namespace KvStore.Server.Keys;
 
-/// <summary>The response of a command that was applied.</summary>
+/// <summary>Builds the response for a command that was applied.</summary>
 internal delegate TResponse Respond<out TResponse>(in CommandResult result, ResponseHeader? header);
 
 /// <summary>A unary write and the response that its caller awaits.</summary>
@@ -17,7 +17,7 @@ internal sealed class AwaitedWrite<TResponse>(WriteCompletions completions, Rang
     /// <summary>Faults with <see cref="NodeException"/>.</summary>
     public Task<TResponse> Response => _response.Task;
 
-    /// <summary>The request names a route: see <see cref="CommandResponses.ForThisAttempt"/>.</summary>
+    /// <summary>Whether the request carries a route. See <see cref="CommandResponses.ForThisAttempt"/>.</summary>
     public bool IsRouted { get; init; }
 
     public override void Complete()
@@ -36,7 +36,8 @@ internal sealed class AwaitedWrite<TResponse>(WriteCompletions completions, Rang
         }
         catch (Exception e)
         {
-            _response.SetException(e); // whatever it is, of this call alone: other writes are completed after it
+            // Any exception must fail only this call, because the same work item completes other writes afterwards.
+            _response.SetException(e);
             return;
         }
 

@@ -8,37 +8,37 @@ using KvStore.StateMachine.Commands;
 
 namespace KvStore.Server.Keys;
 
-/// <summary>From what apply said of a command to kvstore.v1.</summary>
+/// <summary>Converts the results of applied commands to kvstore.v1 messages.</summary>
 internal static class CommandResponses
 {
     /// <summary>
-    /// The error that a result stands for; null when the command was carried out (a mismatch is an answer, not an
-    /// error).
+    /// Returns the error for a result, or null if the command was executed. A failed comparison is not an error.
     /// </summary>
     public static NodeError? ErrorOf(in CommandResult result) => result.Status switch
     {
         CommandStatus.Ok or CommandStatus.Mismatch => null,
         CommandStatus.EpochNotMatch =>
-            new NodeError(NodeErrorCode.EpochNotMatch, "the range is not here at that epoch; not applied"),
+            new NodeError(NodeErrorCode.EpochNotMatch,
+                "this group does not hold the range at that epoch; the write was not applied"),
         CommandStatus.SessionExpired =>
             new NodeError(NodeErrorCode.SessionExpired,
-                "the client session has ended or the result was already acknowledged; if this write was sent before, "
+                "the client session has expired or the result was already acknowledged; if this write was sent before, "
                 + "its outcome is unknown")
             {
                 OutcomeUnknown = true,
             },
         CommandStatus.NotANumber =>
             new NodeError(NodeErrorCode.FailedPrecondition,
-                "increment: the value is not a decimal 64-bit number, or the sum would overflow; nothing changed"),
+                "increment: the value is not a decimal 64-bit integer, or the sum would overflow; nothing changed"),
         CommandStatus.Fenced =>
             new NodeError(NodeErrorCode.Fenced,
-                ReasonOr(result, "the fencing token is not the holder's; nothing changed")),
+                ReasonOr(result, "the fencing token does not belong to the lock's current holder; nothing changed")),
         CommandStatus.LockNotFound =>
             new NodeError(NodeErrorCode.LockNotFound,
-                ReasonOr(result, "fence: the token was never given out; nothing changed")),
+                ReasonOr(result, "fence: the token was never issued; nothing changed")),
         CommandStatus.FenceUnregistered =>
             new NodeError(NodeErrorCode.Unavailable,
-                "the fence is not registered with this range's group now; nothing changed")
+                "the fence is not currently registered with this range's group; nothing changed, so retry the write")
             {
                 RetryAfter = TimeSpan.FromMilliseconds(10),
             },
@@ -46,21 +46,22 @@ internal static class CommandResponses
             new NodeError(NodeErrorCode.InvalidArgument, ReasonOr(result, "the command is malformed; nothing changed")),
         CommandStatus.LeaseNotFound =>
             new NodeError(NodeErrorCode.LeaseNotFound,
-                ReasonOr(result, "lease: it is unknown or has ended; nothing changed")),
+                ReasonOr(result, "lease: the lease does not exist, has expired or was revoked; nothing changed")),
         CommandStatus.LeaseExists =>
-            new NodeError(NodeErrorCode.FailedPrecondition, "lease: there is one of that id; nothing changed"),
+            new NodeError(NodeErrorCode.FailedPrecondition,
+                "lease: a lease with this id already exists; nothing changed"),
         CommandStatus.ResourceExhausted =>
             new NodeError(NodeErrorCode.ResourceExhausted,
-                ReasonOr(result, "the group's table of leases and their keys is full; nothing changed"))
+                ReasonOr(result, "the group's leases and their keys have reached LeaseMebibytesMax; nothing changed"))
             {
                 RetryAfter = TimeSpan.FromSeconds(1),
             },
         CommandStatus.NotColocated =>
             new NodeError(NodeErrorCode.NotColocated,
-                ReasonOr(result, "the keys lie in different colocation units; nothing changed")),
+                ReasonOr(result, "the keys are in different colocation units; nothing changed")),
         CommandStatus.FailedPrecondition =>
             new NodeError(NodeErrorCode.FailedPrecondition,
-                ReasonOr(result, "what the transaction needs is not there; nothing changed")),
+                ReasonOr(result, "a precondition of the command is not met; nothing changed")),
         _ => new NodeError(NodeErrorCode.Internal, $"unknown command status {result.Status}"),
     };
 

@@ -17,13 +17,16 @@ using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 
 namespace KvStore.Server.Keys;
 
-/// <summary>The unary calls of kvstore.v1.Kv. Any node answers: what another node leads is passed on to it.</summary>
+/// <summary>
+/// Implements the unary calls of kvstore.v1.Kv on every node. A call that this node cannot serve is forwarded.
+/// </summary>
 internal sealed class KvService(KvNode node, RangeResolver ranges, Router router, RequestLimits limits,
     SlowCalls slow, AccessGate gate, ITimeSource time) : Kv.KvBase
 {
-    // What a call says that its deadline ends: they are shared and never changed.
+    // The error trailers for calls that exceed their deadline. They are serialized once and shared.
     private static readonly string NotProposed =
-        Errors.TextOf(new NodeError(NodeErrorCode.DeadlineExceeded, "the deadline passed; not proposed"));
+        Errors.TextOf(new NodeError(NodeErrorCode.DeadlineExceeded,
+            "the deadline passed before the request was proposed"));
     private static readonly string MayBeProposed =
         Errors.TextOf(
             new NodeError(NodeErrorCode.DeadlineExceeded, "the deadline passed; the write may or may not take effect")
@@ -139,7 +142,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         return completion.Task;
     }
 
-    /// <summary>What all writes say beside what they write.</summary>
+    /// <summary>The fields that all write requests have in common.</summary>
     private readonly record struct WriteHead(string Keyspace, ByteString Key, Route? Route, WriteId? WriteId,
         Fence? Fence);
 
@@ -154,8 +157,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
                 Kind = operation.OperationCase, Begin = now, Commands = CommandsOf(range, head, operation),
                 Deadline = now + CallTime.Left(context), IsRouted = head.Route is not null,
             };
-            // A caller that is gone or past its deadline is told so by the call itself; the write goes on to its
-            // outcome.
+            // Cancellation or the deadline fails the call, but does not stop the write.
             AtDeadline(context, MayBeProposed);
             _proposals.Add(write);
             return write.Response;
@@ -165,7 +167,9 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             return forward(channel, options);
         }, CallEffect.Writes);
 
-    /// <summary>A batch of one: its wire form is that of logged commands.</summary>
+    /// <summary>
+    /// Builds a batch of one operation, because a batch has the same encoding as the commands in the log.
+    /// </summary>
     private ValidatedCommands CommandsOf(RangeDescriptor range, WriteHead head, Operation operation)
     {
         var batch = new Batch { Route = new Route { RangeId = range.Id.Value, Epoch = range.Epoch } };

@@ -6,15 +6,15 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.Keys;
 
 /// <summary>
-/// Where a scan goes on: the next key (ascending) or the exclusive upper bound (descending), and the snapshot revision
-/// within that range. Opaque to clients: format byte, range, revision, key.
+/// The position at which a scan resumes: the next key (ascending) or the exclusive upper bound (descending), and the
+/// snapshot revision of that range. Clients see it as an opaque token of format byte, range, revision and key.
 /// </summary>
 internal readonly record struct ScanPosition(ulong Range, ulong Revision, ReadOnlyMemory<byte> Key)
 {
     private const byte Format = 1;
     private const int HeaderBytes = 17;
 
-    /// <summary>The interval that is still to be read.</summary>
+    /// <summary>Returns the interval that remains to be read.</summary>
     public (ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End) RestOf(ScanRequest request) =>
         request.Descending ? (request.Start.Memory, Key) : (Key, request.End.Memory);
 
@@ -28,7 +28,7 @@ internal readonly record struct ScanPosition(ulong Range, ulong Revision, ReadOn
         return UnsafeByteOperations.UnsafeWrap(bytes);
     }
 
-    /// <exception cref="NodeException">The token is not one of ours.</exception>
+    /// <exception cref="NodeException">The resume token is malformed.</exception>
     public static ScanPosition Of(ScanRequest request)
     {
         if (request.Resume.IsEmpty)
@@ -36,7 +36,7 @@ internal readonly record struct ScanPosition(ulong Range, ulong Revision, ReadOn
         var bytes = request.Resume.Memory;
         if (bytes.Length < HeaderBytes || bytes.Span[0] != Format)
             throw new NodeException(
-                new NodeError(NodeErrorCode.InvalidArgument, "resume: is not a token that a scan gave out"));
+                new NodeError(NodeErrorCode.InvalidArgument, "resume: the token was not returned by a scan"));
         return new ScanPosition(BinaryPrimitives.ReadUInt64LittleEndian(bytes.Span[1..]),
             BinaryPrimitives.ReadUInt64LittleEndian(bytes.Span[9..]), bytes[HeaderBytes..]);
     }

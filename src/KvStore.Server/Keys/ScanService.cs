@@ -9,22 +9,23 @@ using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 namespace KvStore.Server.Keys;
 
 /// <summary>
-/// Pages of a scan: one range a page, one snapshot revision a range, borders crossed by the opaque resume token.
+/// Reads the pages of a scan. A page covers one range, and all pages of a range use the same snapshot revision. The
+/// resume token carries the scan across range boundaries.
 /// </summary>
 internal sealed class ScanService(KvNode node, RangeResolver ranges)
 {
     private const int PageBytesMax = 1 << 20;
     private const int PageKeysMax = 100_000;
 
-    /// <summary>It counts for the first page alone.</summary>
+    /// <summary>Returns the request's route, which applies only to the first page.</summary>
     public static Route? RouteOf(ScanRequest request) => request.Resume.IsEmpty ? request.Route : null;
 
-    /// <summary>The range that the next page reads.</summary>
-    /// <exception cref="NodeException">Unknown keyspace, bad interval or token.</exception>
+    /// <summary>Returns the range that the next page reads.</summary>
+    /// <exception cref="NodeException">The keyspace is unknown, or the interval or token is invalid.</exception>
     public RangeDescriptor RangeOf(ScanRequest request)
     {
         if (!request.End.IsEmpty && request.Start.Span.SequenceCompareTo(request.End.Span) > 0)
-            throw Bad("end: lies before start");
+            throw Bad("end: must not sort before start");
         if (RouteOf(request) is { } route) return ranges.Find(route.RangeId, route.Epoch);
         var position = ScanPosition.Of(request);
         if (!request.Descending) return ranges.Resolve(request.Keyspace, position.Key.Span, null);
@@ -65,7 +66,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         if (answer.More)
         {
             var last = answer.Values[^1].Key;
-            // Ascending goes on at the key's successor, descending below the key itself (the end is exclusive).
+            // An ascending scan resumes at the key's successor. A descending scan uses the key as its exclusive end.
             ReadOnlyMemory<byte> key = request.Descending ? last : (byte[])[.. last.Span, 0];
             return new ScanPosition(range.Id.Value, answer.Revision.Value, key).Encode();
         }
@@ -77,7 +78,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
             ? ByteString.Empty : new ScanPosition(0, 0, range.End).Encode();
     }
 
-    // The range that holds the keys just below an exclusive end; an empty end: the last range of the keyspace.
+    // Finds the range that holds the keys just below an exclusive end. An empty end selects the last range.
     private RangeDescriptor LastBefore(string keyspace, ReadOnlyMemory<byte> end)
     {
         var first = ranges.Resolve(keyspace, default, null);

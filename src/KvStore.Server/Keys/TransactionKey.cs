@@ -7,18 +7,19 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Keys;
 
 /// <summary>
-/// The key by which a transaction finds its range: the first that it names; all others are colocated with it, or it is
-/// refused.
+/// Finds the key that routes a transaction, which is its first key. Validation later rejects the transaction unless all
+/// other keys are colocated with that key.
 /// </summary>
 internal static class TransactionKey
 {
-    /// <summary>More than a transaction may nest, which is checked later.</summary>
+    /// <summary>Bounds the recursion. The actual nesting limit is lower and is checked later.</summary>
     private const int DepthMax = 64;
 
-    /// <exception cref="RpcException">It names none.</exception>
+    /// <exception cref="RpcException">The transaction contains no key.</exception>
     public static ByteString Of(TransactionRequest transaction) =>
         Find(transaction, 0)
-            ?? throw Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument, "the transaction names no key"));
+            ?? throw Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument,
+                "the transaction must contain at least one key"));
 
     private static ByteString? Find(TransactionRequest transaction, int depth)
     {

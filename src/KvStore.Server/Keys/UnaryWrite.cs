@@ -9,10 +9,12 @@ namespace KvStore.Server.Keys;
 /// <summary>A batch of one command that one caller awaits.</summary>
 internal abstract class UnaryWrite(WriteCompletions completions) : WriteBatch
 {
-    /// <summary>1 once the outcome is known: the node tells it once (<see cref="WriteBatch"/>).</summary>
+    /// <summary>
+    /// Set to 1 when the outcome is known. The node reports it exactly once (<see cref="WriteBatch"/>).
+    /// </summary>
     private int _decided;
 
-    /// <summary>Has other writes wait for this one's outcome; null before it was proposed.</summary>
+    /// <summary>The batcher to notify of this write's outcome, or null before the write is proposed.</summary>
     public WriteProposals? ProposedBy { private get; set; }
 
     protected CommandResult Result { get; private set; }
@@ -33,13 +35,13 @@ internal abstract class UnaryWrite(WriteCompletions completions) : WriteBatch
 
     public required Operation.OperationOneofCase Kind { get; init; }
 
-    /// <summary>When the node had read it.</summary>
+    /// <summary>The time at which the node received the write.</summary>
     public required MonotonicTime Begin { get; init; }
 
-    /// <summary>Its caller is told now.</summary>
-    public void LookAtTime(SlowCalls slow, MonotonicTime now) => slow.Look(Kind, 1, Begin, now, Times, Error?.Code);
+    /// <summary>Logs the write if it was slow. Called just before the response is sent.</summary>
+    public void LogIfSlow(SlowCalls slow, MonotonicTime now) => slow.Look(Kind, 1, Begin, now, Times, Error?.Code);
 
-    /// <summary>Tells the caller, which goes on within it.</summary>
+    /// <summary>Completes the caller's task, whose continuation runs inline.</summary>
     public abstract void Complete();
 
     private void Decide()

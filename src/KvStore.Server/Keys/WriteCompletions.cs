@@ -5,8 +5,8 @@ using KvStore.Server.Telemetry;
 namespace KvStore.Server.Keys;
 
 /// <summary>
-/// Answers the callers of unary writes away from the apply worker, several in one work item of the thread pool: an
-/// entry completes many writes at once, and an item each costs more than the answer.
+/// Completes unary writes on the thread pool instead of the apply worker. One log entry finishes many writes, and a
+/// work item costs more than a response, so each work item completes several writes.
 /// </summary>
 internal sealed class WriteCompletions(SlowCalls slow, ITimeSource time) : IThreadPoolWorkItem
 {
@@ -15,13 +15,14 @@ internal sealed class WriteCompletions(SlowCalls slow, ITimeSource time) : IThre
     private readonly ConcurrentQueue<UnaryWrite> _writes = new();
 
     /// <summary>
-    /// Writes in <see cref="_writes"/>; never less than there are, because it is raised first and lowered last.
+    /// An upper bound on the length of <see cref="_writes"/>: it is incremented before an enqueue and decremented after
+    /// a dequeue.
     /// </summary>
     private int _waiting;
 
     /// <summary>
-    /// Items that are queued or run. While one stands here and has not yet looked at <see cref="_waiting"/> for the
-    /// last time, a write that is added needs no other.
+    /// The number of queued or running work items. A new write needs no further item while one of these has yet to make
+    /// its final check of <see cref="_waiting"/>.
     /// </summary>
     private int _items;
 
@@ -38,7 +39,7 @@ internal sealed class WriteCompletions(SlowCalls slow, ITimeSource time) : IThre
         var now = time.Now;
         for (var i = 0; i < WritesPerItem && _writes.TryDequeue(out var write); i++)
         {
-            write.LookAtTime(slow, now);
+            write.LogIfSlow(slow, now);
             write.Complete();
             Interlocked.Decrement(ref _waiting);
         }
@@ -50,7 +51,7 @@ internal sealed class WriteCompletions(SlowCalls slow, ITimeSource time) : IThre
         }
 
         Interlocked.Decrement(ref _items);
-        // A write that was added before the line above counted on this item.
+        // A write that was added before the decrement relies on this work item.
         if (Volatile.Read(ref _waiting) > 0 && Volatile.Read(ref _items) == 0) Start();
     }
 

@@ -6,15 +6,16 @@ using KvStore.Server.Hosting.Turns;
 namespace KvStore.Server.Keys;
 
 /// <summary>
-/// Proposes unary writes together, since an entry costs three nodes much the same however few writes share it
-/// (docs/internals/decisions/threads.md). While fewer wait than are under way, they wait for outcomes of these. Those
-/// that are due are proposed by an item of the thread pool, which is behind the requests that wait there already, so
-/// that what comes by then comes along; it takes the loop's turn, and no thread is woken for them.
+/// Batches the proposals of unary writes, because a log entry costs about the same however many writes it holds
+/// (docs/internals/decisions/threads.md). Writes wait while fewer are queued than are in flight. A thread pool work
+/// item then proposes them. It runs after the requests that are already in the pool's queue, so those join the batch,
+/// and it runs the replica loop inline, so no thread has to be woken.
 /// </summary>
 internal sealed class WriteProposals : IThreadPoolWorkItem
 {
     /// <summary>
-    /// No write waits longer for others: those of a group that has no quorum have no outcome, and others go on.
+    /// The longest time that a write waits for others. Without it, writes to a group that has lost its quorum would
+    /// block writes to healthy groups.
     /// </summary>
     public static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(20);
 
@@ -23,23 +24,25 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
     private readonly ConcurrentQueue<UnaryWrite> _writes = new();
 
     /// <summary>
-    /// Writes in <see cref="_writes"/>; never less than there are, because it is raised first and lowered last.
+    /// An upper bound on the length of <see cref="_writes"/>: it is incremented before an enqueue and decremented after
+    /// a dequeue.
     /// </summary>
     private int _waiting;
 
     /// <summary>
-    /// Writes that were proposed and have no outcome yet, never below 0. Who lowers it looks at <see cref="_waiting"/>
-    /// after it, and who raises that looks at this one: one of the two sees that writes are due.
+    /// The number of proposed writes without an outcome, which is never negative. A thread that decrements it then
+    /// reads <see cref="_waiting"/>, and a thread that increments <see cref="_waiting"/> then reads this field, so at
+    /// least one of them sees that writes are due.
     /// </summary>
-    private int _underWay;
+    private int _inFlight;
 
     /// <summary>
-    /// 1 while an item is queued that has not begun to look at <see cref="_writes"/>: what is added meanwhile needs no
-    /// other.
+    /// Set to 1 while a queued work item has not started to drain <see cref="_writes"/>. Writes that are added
+    /// meanwhile need no further item.
     /// </summary>
     private int _isQueued;
 
-    /// <summary>1 while the timer runs.</summary>
+    /// <summary>Set to 1 while the timer is running.</summary>
     private int _isTimed;
 
     public WriteProposals(Action<WriteBatch> propose, TimeProvider time)
@@ -50,7 +53,7 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
     }
 
     private bool AreDue =>
-        Volatile.Read(ref _waiting) is > 0 and var waiting && waiting >= Volatile.Read(ref _underWay);
+        Volatile.Read(ref _waiting) is > 0 and var waiting && waiting >= Volatile.Read(ref _inFlight);
 
     public void Add(UnaryWrite write)
     {
@@ -61,10 +64,10 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
             _timer.Change(WaitMax, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>A write that was proposed has its outcome.</summary>
+    /// <summary>Records that a proposed write has its outcome.</summary>
     public void Decided()
     {
-        Invariant.That(Interlocked.Decrement(ref _underWay) >= 0, "a write is under way until its one outcome");
+        Invariant.That(Interlocked.Decrement(ref _inFlight) >= 0, "each write in flight has exactly one outcome");
         if (AreDue) Queue();
     }
 
@@ -72,11 +75,11 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
     {
         Interlocked.Exchange(ref _isQueued, 0);
         using var turns = BorrowedTurns.Collect();
-        // No more than stand here now: what comes meanwhile is looked at when it comes, and this one's turn shall not
-        // wait for it.
+        // Propose only the writes that are queued now. Later writes schedule themselves, and must not delay the inline
+        // run of the replica loop.
         for (var left = Volatile.Read(ref _waiting); left > 0 && _writes.TryDequeue(out var write); left--)
         {
-            Interlocked.Increment(ref _underWay);
+            Interlocked.Increment(ref _inFlight);
             Interlocked.Decrement(ref _waiting);
             write.ProposedBy = this;
             _propose(write);

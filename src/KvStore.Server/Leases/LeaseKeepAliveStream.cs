@@ -13,15 +13,15 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Server.Leases;
 
 /// <summary>
-/// One stream of keep-alives: each request is cut by the groups that own its leases, and answered when all of them
-/// have.
+/// Serves one keep-alive stream. Each request is split by the groups that own its leases, and is answered when all of
+/// those groups have responded.
 /// </summary>
 internal sealed class LeaseKeepAliveStream(KvNode node, IServerStreamWriter<LeaseKeepAliveResponse> responses,
     LeaseAccess access, ServerCallContext context, ITimeSource time)
 {
-    /// <summary>Requests of a stream that are being answered, beyond which no more are read.</summary>
+    /// <summary>The maximum number of requests in flight. At this limit the stream is not read.</summary>
     private const int OpenMax = 64;
-    /// <summary>Leases of a request whose granters are asked for at the same time.</summary>
+    /// <summary>The maximum number of concurrent owner lookups per request.</summary>
     private const int AskedAtOnce = 64;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -49,7 +49,8 @@ internal sealed class LeaseKeepAliveStream(KvNode node, IServerStreamWriter<Leas
                 {
                     Error = Errors.ToProto(
                         new NodeError(NodeErrorCode.InvalidArgument,
-                            $"leases: {request.Leases.Count}; the limit is {LeaseLimits.LeasesPerCommandMax}")),
+                            $"leases: the request has {request.Leases.Count} leases; the limit is "
+                            + $"{LeaseLimits.LeasesPerCommandMax}")),
                 };
             response.Id = request.Id;
             await _writing.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -65,7 +66,7 @@ internal sealed class LeaseKeepAliveStream(KvNode node, IServerStreamWriter<Leas
         catch (Exception e) when (e is OperationCanceledException or RpcException or InvalidOperationException
             or IOException)
         {
-            // The stream has ended; whoever waits for the answer sees that by itself.
+            // The stream is closed, which the client notices without a response.
         }
         finally
         {
@@ -104,7 +105,7 @@ internal sealed class LeaseKeepAliveStream(KvNode node, IServerStreamWriter<Leas
         return response;
     }
 
-    /// <summary>Those that the caller may renew; of the others the response tells.</summary>
+    /// <summary>Returns the leases that the caller may renew, and reports the others in the response.</summary>
     private async Task<List<ulong>> OwnAsync(LeaseKeepAliveRequest request, LeaseKeepAliveResponse response)
     {
         var own = new List<ulong>();

@@ -18,8 +18,8 @@ using Proto = KvStore.Protocol.V1;
 namespace KvStore.Server.Leases;
 
 /// <summary>
-/// kvstore.v1.Lease. Changes go to the owner's leader by the node's own calls; reads are passed on once to the node
-/// that leads the group.
+/// Implements kvstore.v1.Lease. Changes reach the leader of the owning group through the node's internal calls. Reads
+/// are forwarded once, to the node that leads the group.
 /// </summary>
 internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router router, RequestLimits limits,
     LeaseAccess access, ITimeSource time) : Proto.Lease.LeaseBase
@@ -98,7 +98,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
 
     public override async Task<LeaseListResponse> List(LeaseListRequest request, ServerCallContext context)
     {
-        if (request.Resume.Length is not (0 or 16)) throw Invalid("resume: not from an answer to List");
+        if (request.Resume.Length is not (0 or 16)) throw Invalid("resume: the token was not returned by Lease.List");
         var (group, after) = request.Resume.IsEmpty
             ? (0UL, 0UL)
             : (BitConverter.ToUInt64(request.Resume.Span), BitConverter.ToUInt64(request.Resume.Span[8..]));
@@ -167,7 +167,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     }
 
     /// <summary>
-    /// A read, at the group's leader. One that was passed on is passed on again only to another group.
+    /// Runs a read on the group's leader. A forwarded request is forwarded again only if it needs another group.
     /// </summary>
     private Task<T> AtLeaderAsync<T>(GroupId group, ServerCallContext context, Func<Task<T>> here,
         Func<Proto.Lease.LeaseClient, CallOptions, Task<T>> there, Forwarding forwarding = Forwarding.Once) =>
@@ -188,7 +188,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         return CommandResponses.ErrorOf(applied) is { } refused ? throw new NodeException(refused) : applied;
     }
 
-    /// <summary>Data groups in turn.</summary>
+    /// <summary>Chooses a data group in round-robin order.</summary>
     private GroupId AnyGroup()
     {
         var groups = ranges.Map.Groups.Where(group => group.Id != GroupId.Meta).ToList();
@@ -205,7 +205,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         ranges.Map.Keyspaces.FirstOrDefault(keyspace => keyspace.Id == id)?.Name ?? "";
 
     internal static NodeException NotFound(ulong lease) =>
-        new(new NodeError(NodeErrorCode.LeaseNotFound, $"lease: {lease:x} is unknown or has ended"));
+        new(new NodeError(NodeErrorCode.LeaseNotFound,
+            $"lease: {lease:x} does not exist; it may have expired or been revoked"));
 
     private static NodeException NotFound(GroupId group) =>
         new(new NodeError(NodeErrorCode.NotFound, $"group: there is no group {group}"));

@@ -8,12 +8,15 @@ using KvStore.Server.Routes;
 
 namespace KvStore.Server.Locks;
 
-/// <summary>kvstore.v1.Election: the lock of the same name, seen as who leads.</summary>
-/// <param name="leaderlessMax">A node that has known no leader of the election's group for so long ends its
-/// observations.</param>
+/// <summary>
+/// Implements kvstore.v1.Election. An election is the lock of the same name, and the lock's holder is the leader.
+/// </summary>
+/// <param name="leaderlessMax">
+/// How long the election's group may have no known leader before this node closes its Observe streams.
+/// </param>
 internal sealed class ElectionService(LockRequests requests, TimeSpan leaderlessMax) : Election.ElectionBase
 {
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     public override Task<AcquireLockResponse> Campaign(AcquireLockRequest request, ServerCallContext context) =>
         requests.ServeAsync(context, request.Name, CallEffect.Writes, () => requests.AcquireAsync(request, context),
@@ -42,7 +45,8 @@ internal sealed class ElectionService(LockRequests requests, TimeSpan leaderless
             (channel, options) => new Election.ElectionClient(channel).LeaderAsync(request, options).ResponseAsync);
 
     /// <summary>
-    /// Here when this node has a replica of the election's home, else relayed once from a node that has.
+    /// Serves the stream locally if this node has a replica of the election's group, and otherwise relays it once from
+    /// a node that has one.
     /// </summary>
     public override Task Observe(LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream,
         ServerCallContext context) =>
@@ -59,8 +63,8 @@ internal sealed class ElectionService(LockRequests requests, TimeSpan leaderless
     }
 
     /// <summary>
-    /// A change is told by what is read after it, so that the newest leader is always seen, and none twice. A replica
-    /// that knows no leader of its group hears of no change: its observers go elsewhere.
+    /// Reads the state after each change notification, so observers always see the newest leader and never see a
+    /// duplicate. A replica without a known Raft leader receives no changes, so its observers must reconnect elsewhere.
     /// </summary>
     private async Task ObserveHereAsync(string name, IServerStreamWriter<LeaderResponse> responseStream,
         CancellationToken cancellationToken)
@@ -76,13 +80,13 @@ internal sealed class ElectionService(LockRequests requests, TimeSpan leaderless
                 wake.Writer.TryWrite(true);
             });
             await using var looks =
-                new Timer(_ => wake.Writer.TryWrite(true), null, TimeSpan.Zero, LookInterval).ConfigureAwait(false);
+                new Timer(_ => wake.Writer.TryWrite(true), null, TimeSpan.Zero, CheckInterval).ConfigureAwait(false);
             LeaderResponse? last = null;
             while (true)
             {
                 await wake.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
                 if (requests.Locks.HearsOf(name)) heardAt = requests.Now;
-                else if (requests.Now - heardAt >= leaderlessMax) throw Deaf();
+                else if (requests.Now - heardAt >= leaderlessMax) throw NoLeader();
                 if (Volatile.Read(ref changes) is var now && now == seen) continue;
                 seen = now;
                 var leader = await ReadInTimeAsync(name, cancellationToken).ConfigureAwait(false);
@@ -107,14 +111,14 @@ internal sealed class ElectionService(LockRequests requests, TimeSpan leaderless
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw Deaf();
+            throw NoLeader();
         }
     }
 
-    private NodeException Deaf() =>
+    private NodeException NoLeader() =>
         new(new NodeError(NodeErrorCode.Unavailable,
-            $"this node has heard of no leader of the election's group for {leaderlessMax.TotalSeconds:0.#} s, so no "
-            + "change may reach it"));
+            $"the election's group has had no leader known to this node for {leaderlessMax.TotalSeconds:0.#} s, so "
+            + "changes may be missed; observe through another node"));
 
     private async Task<LeaderResponse> ReadAsync(string name, CancellationToken cancellationToken)
     {

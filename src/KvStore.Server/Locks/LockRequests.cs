@@ -12,33 +12,36 @@ using KvStore.StateMachine.Sessions;
 
 namespace KvStore.Server.Locks;
 
-/// <summary>
-/// What the services of locks and elections do alike: deadlines, errors, and claims that are waited for.
-/// </summary>
+/// <summary>The logic that the lock and election services share: deadlines, errors and waiting for a claim.</summary>
 internal sealed class LockRequests(KvNode node, Router router, ITimeSource time)
 {
-    /// <summary>What is kept of a call's time for taking its claim back and for the answer.</summary>
+    /// <summary>
+    /// The part of a call's deadline that is reserved for withdrawing its claim and sending the response.
+    /// </summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(200);
 
     public NodeLocks Locks => node.Locks;
 
     public MonotonicTime Now => time.Now;
 
-    /// <summary>As <see cref="ServeAsync"/>, of a stream that follows the lock's state.</summary>
+    /// <summary>Like <see cref="ServeAsync"/>, but for a stream that follows the lock's state.</summary>
     public Task FollowAsync(ServerCallContext context, string name, Func<Task> here, Func<GrpcChannel, Task> there) =>
         node.Locks.IsHere(name) || Router.IsForwarded(context) || node.Locks.HomeOf(name) is not { } home
             ? here() : router.RelayAsync(home, here, there);
 
-    /// <summary>Here when this node has a replica of the lock's home, else at a node that has.</summary>
+    /// <summary>
+    /// Serves the call locally if this node has a replica of the lock's group, and otherwise forwards it to a node that
+    /// has one.
+    /// </summary>
     public Task<TResponse> ServeAsync<TResponse>(ServerCallContext context, string name, CallEffect effect,
         Func<Task<TResponse>> here, Func<GrpcChannel, CallOptions, Task<TResponse>> there) =>
         router.ServeAsync(context, new Routing(ReplicaWanted.Any, effect),
             () => node.Locks.HomeOf(name) ?? throw NoMap(), static home => home, _ => here(), there);
 
     private static NodeException NoMap() =>
-        new(new NodeError(NodeErrorCode.Unavailable, "this node has no cluster map yet"));
+        new(new NodeError(NodeErrorCode.Unavailable, "this node has not received the cluster map yet; retry shortly"));
 
-    /// <summary>The result of something that calls back.</summary>
+    /// <summary>Awaits an operation that reports its result through a callback.</summary>
     public async Task<T> AnswerAsync<T>(ServerCallContext context, Action<MonotonicTime, Action<T, NodeError?>> begin)
     {
         var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -67,7 +70,7 @@ internal sealed class LockRequests(KvNode node, Router router, ITimeSource time)
         }
         catch (TimeoutException)
         {
-            // The claim still waits, as above.
+            // The claim is still queued, which is handled below.
         }
         finally
         {
@@ -82,7 +85,9 @@ internal sealed class LockRequests(KvNode node, Router router, ITimeSource time)
                         .ConfigureAwait(false));
     }
 
-    /// <summary>A claim that does not wait is answered by its entry alone.</summary>
+    /// <summary>
+    /// Returns how long to wait. A claim without a wait time waits only for its log entry to be applied.
+    /// </summary>
     private static TimeSpan WaitOf(AcquireLockRequest request, ServerCallContext context)
     {
         if (request.WaitMs == 0) return CallTime.Left(context);

@@ -10,8 +10,8 @@ using Lock = KvStore.Protocol.V1.Locking.Lock;
 namespace KvStore.Server.Locks;
 
 /// <summary>
-/// kvstore.v1.Lock. Any node answers; a node without a replica of the lock's home passes on what has to wait for its
-/// state.
+/// Implements kvstore.v1.Lock on every node. A node without a replica of the lock's group forwards the calls that read
+/// the lock's state or wait for it to change.
 /// </summary>
 internal sealed class LockService(LockRequests requests) : Lock.LockBase
 {

@@ -4,13 +4,13 @@ using KvStore.Raft;
 
 namespace KvStore.Server.Requests;
 
-/// <summary>How long a call may take: until its deadline, or 10 s when it has none.</summary>
+/// <summary>Computes the time limit of a call from its deadline. The default is 10 seconds.</summary>
 internal static class CallTime
 {
     private static readonly TimeSpan Default = TimeSpan.FromSeconds(10);
 
-    /// <summary>Of a batch of a session, which says it itself.</summary>
-    /// <param name="milliseconds">0: the default.</param>
+    /// <summary>Returns the time limit of a session batch, which carries its own timeout.</summary>
+    /// <param name="milliseconds">The batch's timeout, or 0 for the default.</param>
     public static TimeSpan Of(ulong milliseconds) =>
         milliseconds == 0 ? Default : TimeSpan.FromMilliseconds(Math.Min(milliseconds, uint.MaxValue));
 

@@ -5,7 +5,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Requests;
 
-/// <summary>One table from the node's errors to kvstore.v1 and to gRPC statuses.</summary>
+/// <summary>Maps the node's errors to kvstore.v1 errors and gRPC status codes.</summary>
 internal static class Errors
 {
     /// <summary>The trailer that carries the serialized <see cref="Error"/>.</summary>
@@ -43,7 +43,7 @@ internal static class Errors
 
     public static Metadata TrailersOf(NodeError error) => new() { { Trailer, ToProto(error).ToByteArray() } };
 
-    /// <summary>The trailer's value as it stands on the wire.</summary>
+    /// <summary>Returns the trailer's value in its wire encoding, Base64.</summary>
     public static string TextOf(NodeError error) => Convert.ToBase64String(ToProto(error).ToByteArray());
 
     private static StatusCode StatusOf(NodeErrorCode code) => code switch

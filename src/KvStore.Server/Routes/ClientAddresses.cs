@@ -6,16 +6,16 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Server.Routes;
 
 /// <summary>
-/// Where clients are told to dial a node. That is its ClientAddress, unless nobody can dial that (0.0.0.0, as a node in
-/// a container listens on): then the host of its PeerAddress, and for a node that is alone in its cluster, or has no
-/// better one, the address by which the asking client reached it. An address that cannot be dialled is told to nobody.
+/// Determines the address that is advertised to clients for a node. This is normally its ClientAddress. If that is not
+/// routable (such as 0.0.0.0 in a container), the host of its PeerAddress is used. A node that is alone in its cluster
+/// or has no better address advertises the address that the client used. An unroutable address is never advertised.
 /// </summary>
 internal static class ClientAddresses
 {
-    /// <param name="node">The node that is asked.</param>
-    /// <param name="of">The one whose address is wanted.</param>
-    /// <param name="authority">The host and port that the caller dialled; null when no client asks.</param>
-    /// <returns>Empty when there is none.</returns>
+    /// <param name="node">The local node.</param>
+    /// <param name="of">The node whose address is needed.</param>
+    /// <param name="authority">The host and port that the client connected to, or null if there is no client.</param>
+    /// <returns>The address, or an empty string if none is routable.</returns>
     public static string Find(KvNode node, NodeDescriptor of, string? authority)
     {
         var (_, address, peerAddress, _) = node.WithAddresses(of);
@@ -26,7 +26,7 @@ internal static class ClientAddresses
         return of.Id == node.Id && authority is not null ? authority : "";
     }
 
-    /// <summary>What the caller dialled, always with a port.</summary>
+    /// <summary>Returns the address that the caller connected to, always with a port.</summary>
     public static string? AuthorityOf(ServerCallContext context)
     {
         if (context.Host is not { Length: > 0 } host) return null;

@@ -6,8 +6,8 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Routes;
 
 /// <summary>
-/// With which attempt of <c>NodeToAsk</c> a request begins. A node that is silent takes all the time that one request
-/// has, so the next ones begin behind it. Thread-safe.
+/// Remembers for each group which attempt of <c>NodeToAsk</c> a request starts with. An unresponsive node uses up a
+/// request's whole deadline, so later requests start with the next node. Thread-safe.
 /// </summary>
 internal sealed class FirstGuesses
 {
@@ -15,7 +15,9 @@ internal sealed class FirstGuesses
 
     public int Of(GroupId group) => _first.GetValueOrDefault(group);
 
-    /// <summary>An error without our trailer is not the answer of a node.</summary>
+    /// <summary>
+    /// Advances to the next node if the error has no error trailer, which means that no node responded.
+    /// </summary>
     public void Failed(GroupId group, int guess, RpcException error)
     {
         if (error.Trailers.Get(Errors.Trailer) is null) _first[group] = (guess + 1) % ushort.MaxValue;

@@ -9,9 +9,9 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Routes;
 
 /// <summary>
-/// Where one request goes that a group has to answer: here, to the group's leader, or, when this node can hear of none,
-/// to the group's other nodes in turn. What certainly was not done is tried again, but no longer than elections take:
-/// then the caller is told, who may know a node that hears of more.
+/// Chooses the node for each attempt of one request: this node, the group's leader or, if no leader is known, the
+/// group's other nodes in turn. An attempt that certainly had no effect is retried for about as long as an election
+/// takes. After that the caller gets the error, because it may know a better-connected node.
 /// </summary>
 internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallContext context, FirstGuesses guesses,
     Forwarding forwarding = Forwarding.Once)
@@ -26,8 +26,8 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
     private int? _firstGuess;
     private (GroupId Group, int Guess) _asked;
 
-    /// <summary>The node to ask; this one: it answers itself.</summary>
-    /// <exception cref="NodeException">No node is known that could know.</exception>
+    /// <summary>Returns the node to try next. The local node's id means that the request is served locally.</summary>
+    /// <exception cref="NodeException">No node is known that could serve the request.</exception>
     public NodeId Next(GroupId group, ReplicaWanted wanted = ReplicaWanted.Leader)
     {
         if (_staysHere || node.Leads(group)) return node.Id;
@@ -37,14 +37,14 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
             return next;
         throw new NodeException(
             new NodeError(NodeErrorCode.Unavailable,
-                $"group {group} has no leader that this node knows of; nothing was proposed")
+                $"group {group} has no leader known to this node; nothing was proposed, so the request can be retried")
             {
                 RetryAfter = TimeSpan.FromMilliseconds(50),
             });
     }
 
-    /// <summary>Waits until it is worth while to try again.</summary>
-    /// <exception cref="RpcException">It is not, or no longer.</exception>
+    /// <summary>Waits for the backoff before the next attempt.</summary>
+    /// <exception cref="RpcException">The error is not retryable, or the time for retries is over.</exception>
     public async Task RefusedAsync(NodeError error)
     {
         var mayChange = error is { OutcomeUnknown: false, Code: NodeErrorCode.NotLeader or NodeErrorCode.Unavailable };
@@ -56,14 +56,14 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
         await Task.Delay(pause < PauseMax ? pause : PauseMax, context.CancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>As <see cref="RefusedAsync(NodeError)"/>, of a node that was asked.</summary>
+    /// <summary>Like <see cref="RefusedAsync(NodeError)"/>, but for the error of a forwarded request.</summary>
     public Task RefusedAsync(RpcException error, CallEffect effect)
     {
         if (_firstGuess is not null) guesses.Failed(_asked.Group, _asked.Guess, error);
         if (error.Trailers.GetValueBytes(Errors.Trailer) is { } trailer)
         {
             var told = Error.Parser.ParseFrom(trailer);
-            // Anything else is the caller's to see as it came.
+            // All other errors are returned to the caller unchanged.
             if (told is not { OutcomeUnknown: false, Code: ErrorCode.NotLeader or ErrorCode.Unavailable }) throw error;
             return RefusedAsync(
                 new NodeError((NodeErrorCode)told.Code, told.Message)
@@ -74,23 +74,23 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
         if (error.StatusCode != StatusCode.Unavailable) throw error;
         return RefusedAsync(
             new NodeError(NodeErrorCode.Unavailable,
-                $"the node that was asked cannot be reached: {error.Status.Detail}")
+                $"the node to which the request was forwarded is unreachable: {error.Status.Detail}")
             {
                 OutcomeUnknown = effect == CallEffect.Writes && !NodeChannel.NeverSent(error),
             });
     }
 }
 
-/// <summary>How often a request may be passed on.</summary>
+/// <summary>How many times a request may be forwarded.</summary>
 internal enum Forwarding
 {
     Once,
-    /// <summary>A request that was passed on is passed on again, to another group.</summary>
+    /// <summary>A forwarded request may be forwarded again, to another group.</summary>
     Again,
 }
 
-/// <summary>Whose answer will do.</summary>
+/// <summary>The replicas that may serve a request.</summary>
 internal enum ReplicaWanted { Leader, Any }
 
-/// <summary>What a call whose answer got lost may have done.</summary>
+/// <summary>Whether a call may have changed data if its response is lost.</summary>
 internal enum CallEffect { Reads, Writes }

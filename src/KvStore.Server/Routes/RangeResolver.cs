@@ -7,17 +7,19 @@ using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 
 namespace KvStore.Server.Routes;
 
-/// <summary>Finds the range that a request speaks of and refuses a stale route with the new descriptor.</summary>
+/// <summary>Finds the range of a request. A stale route is rejected with the current range descriptor.</summary>
 internal sealed class RangeResolver(KvNode node)
 {
     public ClusterMap Map =>
         node.Map ?? throw new NodeException(
-            new NodeError(NodeErrorCode.Unavailable, "the cluster has not finished its first start")
+            new NodeError(NodeErrorCode.Unavailable, "the cluster is still bootstrapping; retry shortly")
             {
                 RetryAfter = TimeSpan.FromMilliseconds(100),
             });
 
-    /// <exception cref="NodeException">Unknown keyspace, stale route, or a key outside the route's range.</exception>
+    /// <exception cref="NodeException">
+    /// The keyspace is unknown, the route is stale, or the key is outside the route's range.
+    /// </exception>
     public RangeDescriptor Resolve(string keyspace, ReadOnlySpan<byte> key, Route? route)
     {
         var map = Map;
@@ -30,7 +32,7 @@ internal sealed class RangeResolver(KvNode node)
 
         var name = OrDefault(keyspace);
         var found = map.FindKeyspace(name)
-            ?? throw new NodeException(new NodeError(NodeErrorCode.NotFound, $"keyspace: there is no '{name}'"));
+            ?? throw new NodeException(new NodeError(NodeErrorCode.NotFound, $"keyspace: '{name}' does not exist"));
         return map.Resolve(found.Id, key)
             ?? throw new NodeException(
                 new NodeError(NodeErrorCode.Internal, $"keyspace '{name}' has no range for the key"));
@@ -38,14 +40,14 @@ internal sealed class RangeResolver(KvNode node)
 
     public static string OrDefault(string keyspace) => keyspace.Length == 0 ? "default" : keyspace;
 
-    /// <summary>In which a request is carried out: a route comes before a name.</summary>
+    /// <summary>Returns the keyspace in which a request runs. A route takes precedence over a name.</summary>
     /// <exception cref="NodeException">There is no such range.</exception>
     public string KeyspaceOf(string keyspace, Route? route) => route is null
         ? OrDefault(keyspace) : KeyspaceOf(Map.Find(new RangeId(route.RangeId)) ?? Find(route.RangeId, route.Epoch));
 
     public string KeyspaceOf(RangeDescriptor range) => Map.Find(range.Keyspace)!.Name;
 
-    /// <summary>Null when this node does not know the range.</summary>
+    /// <summary>Returns the range's colocation rule, or null if this node does not know the range.</summary>
     public Colocation? ColocationOf(ulong range) => node.Map?.Find(new RangeId(range))?.Colocation;
 
     /// <exception cref="NodeException">There is no such range at that epoch.</exception>
@@ -65,7 +67,8 @@ internal sealed class RangeResolver(KvNode node)
         return new NodeError(NodeErrorCode.EpochNotMatch,
             found is null
                 ? $"route: there is no range {range}"
-                : $"route: range {range} at epoch {epoch} does not hold this key now")
+                : $"route: range {range} at epoch {epoch} is out of date or does not contain this key; refresh the "
+                    + "cluster map")
         {
             Range = owner, Keyspace = owner is null ? null : map.Find(owner.Keyspace)?.Name,
         };

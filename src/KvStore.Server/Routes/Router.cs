@@ -14,35 +14,38 @@ using Microsoft.AspNetCore.Http;
 namespace KvStore.Server.Routes;
 
 /// <summary>
-/// Has a request answered here if this node may, else at the node that may. It is passed on once, never twice, so that
-/// two nodes with stale beliefs cannot play ball. What certainly was not done because a leader is missing or moving is
-/// tried again for as long as elections take; everything else is the caller's to see.
+/// Serves a request locally if possible, and otherwise forwards it to a node that can serve it. A request is forwarded
+/// only once, so two nodes with stale leader information cannot bounce it between them. An attempt that certainly had
+/// no effect because the leader is missing or changing is retried for about as long as an election takes. All other
+/// errors are returned to the caller.
 /// </summary>
-/// <param name="node">This one.</param>
-/// <param name="time">The clock of pauses.</param>
-/// <param name="tls">How it reaches other nodes; null: in plain text.</param>
-/// <param name="takesTls">Whether a node takes TLS.</param>
+/// <param name="node">The local node.</param>
+/// <param name="time">The clock that limits retries.</param>
+/// <param name="tls">The TLS configuration for connections to other nodes, or null for plain text.</param>
+/// <param name="takesTls">Returns whether a node accepts TLS.</param>
 internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<NodeId, bool> takesTls) : IDisposable
 {
     private const string Header = "kvstore-forwarded";
-    /// <summary>As much as the SDK accepts: a watch event carries two values.</summary>
+    /// <summary>Matches the SDK's limit. A watch event can carry two values.</summary>
     private const int ResponseBytesMax = 256 << 20;
     private readonly ConcurrentDictionary<(NodeId Node, string Address, bool HasTls), GrpcChannel> _channels = [];
     private readonly FirstGuesses _guesses = new();
     private readonly ConcurrentDictionary<GroupId, int> _turns = [];
     private readonly string _clusterId = Convert.ToHexStringLower(node.ClusterId.Span);
 
-    /// <summary>Asked of every call: looks at the one header instead of making metadata of all.</summary>
+    /// <summary>
+    /// Reads the header directly, because this runs for every call and gRPC metadata would copy all headers.
+    /// </summary>
     public static bool IsForwarded(ServerCallContext context) => IsForwarded(context.GetHttpContext());
 
     public static bool IsForwarded(HttpContext http) => http.Request.Headers.ContainsKey(Header);
 
     /// <param name="context">The call.</param>
-    /// <param name="routing">Whose answer will do, and what the call does.</param>
-    /// <param name="find">What is asked for, by this node's newest map: looked up again for each attempt.</param>
-    /// <param name="groupOf">The group that has to answer.</param>
-    /// <param name="here">Answers at this node.</param>
-    /// <param name="there">Asks another node.</param>
+    /// <param name="routing">The replicas that may serve the call, and its effect.</param>
+    /// <param name="find">Resolves the target from the newest cluster map. It is called for each attempt.</param>
+    /// <param name="groupOf">Returns the group that must serve the target.</param>
+    /// <param name="here">Serves the request locally.</param>
+    /// <param name="there">Forwards the request to another node.</param>
     public async Task<TResponse> ServeAsync<TTarget, TResponse>(ServerCallContext context, Routing routing,
         Func<TTarget> find, Func<TTarget, GroupId> groupOf,
         Func<TTarget, Task<TResponse>> here, Func<GrpcChannel, CallOptions, Task<TResponse>> there)
@@ -74,7 +77,10 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         }
     }
 
-    /// <summary>A stream of a group that has no replica here: one attempt, since a part may have been told.</summary>
+    /// <summary>
+    /// Relays a stream for a group without a local replica. There is no retry, because part of the stream may have been
+    /// delivered.
+    /// </summary>
     public async Task RelayAsync(GroupId group, Func<Task> here, Func<GrpcChannel, Task> there)
     {
         var guess = _guesses.Of(group);
@@ -90,7 +96,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         }
     }
 
-    /// <summary>What a request that is passed on takes along.</summary>
+    /// <summary>Returns the headers, deadline and cancellation token for a forwarded request.</summary>
     public static CallOptions Options(ServerCallContext context)
     {
         var headers = new Metadata { { Header, "1" } };
@@ -110,7 +116,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         foreach (var channel in _channels.Values) channel.Dispose();
     }
 
-    /// <summary>Null when the node's address is not known.</summary>
+    /// <summary>Returns the channel to a node, or null if its address is unknown.</summary>
     public GrpcChannel? ChannelTo(NodeId id) =>
         node.Map?.Find(id) is { } descriptor
             && ClientAddresses.Find(node, descriptor, authority: null) is { Length: > 0 } known
@@ -131,10 +137,12 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
             hasTls ? tls!.ClientTo(id) : null, clusterId: () => _clusterId);
 }
 
-/// <summary>How a request finds who answers it.</summary>
-/// <param name="Wanted">Whose answer will do.</param>
-/// <param name="Effect">What a call whose answer got lost may have done.</param>
-/// <param name="Forwarding">How often it may be passed on.</param>
-/// <param name="AtDeadline">What the caller is told when its deadline passes before an attempt says otherwise.</param>
+/// <summary>How a request is routed.</summary>
+/// <param name="Wanted">The replicas that may serve the request.</param>
+/// <param name="Effect">Whether the call may have changed data if its response is lost.</param>
+/// <param name="Forwarding">How many times the request may be forwarded.</param>
+/// <param name="AtDeadline">
+/// The error trailer to send if the deadline passes, unless an attempt sets another one.
+/// </param>
 internal readonly record struct Routing(ReplicaWanted Wanted, CallEffect Effect,
     Forwarding Forwarding = Forwarding.Once, string? AtDeadline = null);

@@ -69,5 +69,5 @@ internal sealed class GetsTogether(int count)
         KeyError(key)
             ?? (owned.Descriptor.Contains(key)
                 ? null : new NodeError(NodeErrorCode.EpochNotMatch,
-                    $"route: range {owned.Descriptor.Id} does not hold this key"));
+                    $"route: range {owned.Descriptor.Id} does not contain this key"));
 }

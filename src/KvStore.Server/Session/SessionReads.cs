@@ -84,7 +84,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     {
         NodeException refused => refused.Error,
         OperationCanceledException =>
-            new NodeError(NodeErrorCode.DeadlineExceeded, "the session ended before the read could be answered"),
+            new NodeError(NodeErrorCode.DeadlineExceeded, "the session stream was closed before the read completed"),
         InvalidProtocolBufferException malformed =>
             new NodeError(NodeErrorCode.InvalidArgument, $"the batch is not well-formed protobuf: {malformed.Message}"),
         _ => new NodeError(NodeErrorCode.Internal, failure.Message),
@@ -139,7 +139,8 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                 break;
             default:
                 throw new NodeException(
-                    new NodeError(NodeErrorCode.InvalidArgument, "operation: none is set that this node knows"));
+                    new NodeError(NodeErrorCode.InvalidArgument,
+                        "operation: the type is missing or unknown to this node"));
         }
     }
 

@@ -81,7 +81,8 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
             var telemetry = BatchTelemetry.Begin(counts, header, now, traces, keyspaces);
             if (header is { HasWrites: true, HasReads: true })
                 Refuse(header,
-                    new NodeError(NodeErrorCode.InvalidArgument, "batch: holds writes and reads; send them apart"),
+                    new NodeError(NodeErrorCode.InvalidArgument,
+                        "batch: writes and reads cannot be mixed; send them in separate batches"),
                     telemetry, output);
             else if (header.HasWrites) Write(batch, header, now, telemetry, output);
             else _ = reads.AnswerAsync(batch, header, telemetry, output, cancellationToken);

@@ -7,7 +7,8 @@ namespace KvStore.Server.Shares;
 internal readonly record struct Share(int Operations, long Bytes)
 {
     public const string Expected =
-        "expected USER=OPERATIONS/BYTES, each user once, with commas between, such as batch=500/1MiB,web=0/0";
+        "expected comma-separated USER=OPERATIONS/BYTES entries with each user listed once, such as "
+        + "batch=500/1MiB,web=0/0";
 
     public bool IsUnlimited => this == default;
 

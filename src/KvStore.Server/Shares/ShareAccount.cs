@@ -37,7 +37,7 @@ internal sealed class ShareAccount(string user, Share share, ITimeSource time)
             _lineEnd = turn + Math.Max(Cost(operations, share.Operations), Cost(bytes, share.Bytes));
             var limit = paid == _bytesPaid ? $"{share.Bytes} bytes" : $"{share.Operations} operations";
             return new NodeError(NodeErrorCode.ResourceExhausted,
-                $"user {user} has used up the share of {limit} a second on this node")
+                $"user {user} has exceeded the rate limit of {limit} per second on this node; retry later")
             {
                 RetryAfter = TimeSpan.FromMilliseconds((turn - now + Millisecond - 1) / Millisecond),
             };

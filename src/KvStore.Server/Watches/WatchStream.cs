@@ -91,14 +91,15 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
         {
             if (create.WatchId == 0 || _watches.ContainsKey(create.WatchId))
                 throw Errors.ToRpc(
-                    new NodeError(NodeErrorCode.InvalidArgument,
-                        $"watch_id: {create.WatchId} {(create.WatchId == 0 ? "names no watch; choose another number" : "is in use in this stream")}"));
+                    new NodeError(NodeErrorCode.InvalidArgument, create.WatchId == 0
+                        ? "watch_id: 0 is reserved; choose another number"
+                        : $"watch_id: {create.WatchId} is already in use on this stream"));
             if (_watches.Count >= WatchesMax)
             {
                 _answers.Enqueue(
                     WatchUpdates.Ended(create.WatchId,
                         new NodeError(NodeErrorCode.ResourceExhausted,
-                            $"the stream carries {WatchesMax} watches already; open another one")));
+                            $"the stream has reached its limit of {WatchesMax} watches; open another stream")));
                 Signal();
                 return;
             }
@@ -301,7 +302,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     private WatchQuery Query(WatchCreate create)
     {
         if (!create.Key.IsEmpty && !(create.Start.IsEmpty && create.End.IsEmpty))
-            throw Bad("key: excludes start and end");
+            throw Bad("key: cannot be combined with start or end");
         Check("key", create.Key);
         Check("start", create.Start);
         Check("end", create.End);
@@ -314,8 +315,8 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
             | (create.NoDeletes ? WatchKinds.None : WatchKinds.Deletes);
         if (create.Route is null && end.IsEmpty && !range.End.IsEmpty)
             throw Bad(
-                $"end: the interval crosses the border of range {range.Id}; watch each range by itself, as "
-                + "Cluster.GetMap names them");
+                $"end: the interval crosses the boundary of range {range.Id}; create one watch per range, as listed by "
+                + "Cluster.GetMap");
         return new WatchQuery(new RangeRoute(range.Id, range.Epoch), start, end,
             create.FromRevision == 0 ? null : new Revision(create.FromRevision), kinds,
             create.Previous ? WatchPrevious.Included : WatchPrevious.Omitted);

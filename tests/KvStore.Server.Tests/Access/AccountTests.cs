@@ -62,7 +62,7 @@ public sealed class AccountTests(UserCluster cluster) : IClassFixture<UserCluste
         await cat.IncrementAsync("cat/n");
         await cat.Users.SetPasswordAsync("cat", "another one");
         Assert.Equal(3, (await cat.IncrementAsync("cat/n")).Value);
-        const string lack = "user cat lacks admin on users";
+        const string lack = "user cat lacks the admin permission on users";
         await RefusedAsync<KvPermissionDeniedException>(cat.Users.SetPasswordAsync("root", Password), lack);
         await RefusedAsync<KvPermissionDeniedException>(byCertificate.Users.SetPasswordAsync("cat", Password), lack);
     }
@@ -81,7 +81,7 @@ public sealed class AccountTests(UserCluster cluster) : IClassFixture<UserCluste
         await Accounts.AddAsync("node");
         var client = cluster.Connect(cluster.Authority.Make("node", uri: null, [TestAuthority.ClientUsage]));
         Assert.Equal("node", (await client.Users.WhoAmIAsync())!.Name);
-        await RefusedAsync<KvPermissionDeniedException>(client.Users.ListAsync(), "lacks admin on users");
+        await RefusedAsync<KvPermissionDeniedException>(client.Users.ListAsync(), "admin permission on users");
     }
 
     [Fact]
@@ -124,16 +124,16 @@ public sealed class AccountTests(UserCluster cluster) : IClassFixture<UserCluste
         await RefusedAsync<KvNotFoundException>(Roles.GrantAsync("eve", On("a") with { Keyspace = "x" }), "keyspace x");
         await RefusedAsync<KvInvalidArgumentException>(Accounts.AddAsync("a b"), "letters, digits");
         await RefusedAsync<KvInvalidArgumentException>(Accounts.AddAsync("x", ""), "8 to 1024 characters");
-        await RefusedAsync<KvInvalidArgumentException>(Accounts.ImportAsync(new byte[] { 0 }), "not from an export");
+        await RefusedAsync<KvInvalidArgumentException>(Accounts.ImportAsync(new byte[] { 0 }), "by Users.Export");
         await RefusedAsync<KvInvalidArgumentException>(Roles.GrantAsync("eve", On("a", 0)), "read, write or both");
         await RefusedAsync<KvInvalidArgumentException>(
-            Roles.GrantAsync("eve", new KvPermission(KvAccess.Read, new KvRange("b", "a"))), "behind start");
-        await RefusedAsync<KvPreconditionFailedException>(Accounts.AddAsync("eve"), "a user eve already");
-        await RefusedAsync<KvPreconditionFailedException>(Accounts.InitializeAsync("x"), "has users already");
+            Roles.GrantAsync("eve", new KvPermission(KvAccess.Read, new KvRange("b", "a"))), "after start");
+        await RefusedAsync<KvPreconditionFailedException>(Accounts.AddAsync("eve"), "user eve already exists");
+        await RefusedAsync<KvPreconditionFailedException>(Accounts.InitializeAsync("x"), "already has users");
         await RefusedAsync<KvPreconditionFailedException>(Accounts.DeleteAsync("root"), "last administrator");
         await RefusedAsync<KvPreconditionFailedException>(Accounts.RevokeAsync("root", "admin"), "last administrator");
         await RefusedAsync<KvPreconditionFailedException>(Roles.DeleteAsync("admin"), "built in");
-        await RefusedAsync<KvPreconditionFailedException>(Roles.RevokeAsync("eve", On("eve/a")), "not granted that");
+        await RefusedAsync<KvPreconditionFailedException>(Roles.RevokeAsync("eve", On("eve/a")), "does not have that");
         Assert.Equal(before, await Accounts.ExportAsync());
     }
 

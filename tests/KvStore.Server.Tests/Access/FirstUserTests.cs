@@ -18,7 +18,7 @@ public sealed class FirstUserTests : IAsyncLifetime
     {
         await _cluster.StartAsync(TlsMode.Optional);
         await RefusedAsync<KvPreconditionFailedException>(_cluster.Root.Users.InitializeAsync("root"),
-            "node 2 takes plain text");
+            "node 2 accepts plain text");
         Assert.Empty(await _cluster.Root.Users.ExportAsync());
     }
 
@@ -45,7 +45,7 @@ public sealed class FirstUserTests : IAsyncLifetime
         await stranger.Users.ImportAsync(await root.Users.ExportAsync());
         await _other.StopAsync();
         await _other.InitializeAsync();
-        await RefusedAsync<KvPermissionDeniedException>(stranger.Users.ListAsync(), "who is no user");
+        await RefusedAsync<KvPermissionDeniedException>(stranger.Users.ListAsync(), "which is not a user");
         (options.User, options.Password) = ("root", UserCluster.Password);
         await using var again = new KvClient(_other.Options.ClientAddress, options);
         Assert.Equal("root", Assert.Single(await again.Users.ListAsync()).Name);
@@ -53,7 +53,7 @@ public sealed class FirstUserTests : IAsyncLifetime
         await _other.StopAsync();
         _other.Options = _other.Options with { Tls = TlsMode.Optional };
         await _other.InitializeAsync();
-        await RefusedAsync<KvPermissionDeniedException>(_other.ConnectAsync(), "serves its users only");
+        await RefusedAsync<KvPermissionDeniedException>(_other.ConnectAsync(), "authentication is required");
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class FirstUserTests : IAsyncLifetime
         await using var idle = ClientOf("idle");
         Assert.Null(await root.GetAsync("a"));
         await RefusedAsync<KvPermissionDeniedException>(idle.GetAsync("a").AsTask(), "may not read");
-        await RefusedAsync<KvPermissionDeniedException>(idle.Users.GrantAsync("idle", "admin"), "lacks admin");
+        await RefusedAsync<KvPermissionDeniedException>(idle.Users.GrantAsync("idle", "admin"), "lacks the admin");
 
         KvClient ClientOf(string name)
         {
@@ -94,7 +94,7 @@ public sealed class FirstUserTests : IAsyncLifetime
         await _cluster.Servers[0].DisposeAsync();
         var ended = await Assert.ThrowsAsync<RpcException>(
             () => session.ResponseStream.MoveNext().WaitAsync(Patiently.Limit));
-        Assert.Contains("cannot tell who may", ended.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("cannot check permissions", ended.Status.Detail, StringComparison.Ordinal);
         var answers = await Task.WhenAll(AnyCall.MakeAsync(root, "Cluster/Status", null),
             AnyCall.MakeAsync(root, "Recovery/TakeOver", null),
             AnyCall.MakeAsync(_cluster.Dial(_cluster.Homes[1].Options.TlsCertificateFile, 1), "Recovery/TakeOver",

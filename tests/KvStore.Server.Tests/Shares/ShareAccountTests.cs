@@ -38,7 +38,8 @@ public sealed class ShareAccountTests
         _clock.Now += TimeSpan.FromDays(1);
         Assert.Null(account.TryTake(1, 5000));
         var refusal = account.TryTake(1, 1)!;
-        Assert.Equal("user app has used up the share of 1000 bytes a second on this node", refusal.Message);
+        Assert.Equal("user app has exceeded the rate limit of 1000 bytes per second on this node; retry later",
+            refusal.Message);
         Assert.Equal(TimeSpan.FromSeconds(4), refusal.RetryAfter);
         _clock.Now += refusal.RetryAfter;
         Assert.Null(account.TryTake(1, 1));
