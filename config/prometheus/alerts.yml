@@ -1,5 +1,6 @@
-# critical: keys cannot be written, or soon cannot, or are not saved: wake somebody. warning: the cluster serves; look at it in the daytime.
-# What to do is in the manual, docs/operating/monitoring.md, under a heading of the alert's name.
+# critical: writes fail or soon will, or data is not being backed up. Page the on-call engineer.
+# warning: the cluster still serves requests. Investigate during working hours.
+# Each alert has a runbook in docs/operating/monitoring.md, under a heading with the alert's name.
 groups:
   - name: kvstore
     rules:
@@ -8,14 +9,14 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "Only {{ $value }} nodes answer: there is no quorum."
+          summary: "Only {{ $value }} nodes respond, which is not a majority."
           runbook: docs/operating/monitoring.md#kvstoremajoritydown
       - alert: KvStoreNoLeader
         expr: max by (group) (kvstore_replica_has_leader) == 0
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "Group {{ $labels.group }} has no leader: its keys cannot be written."
+          summary: "Group {{ $labels.group }} has no leader, so its keys cannot be written."
           runbook: docs/operating/monitoring.md#kvstorenoleader
       - alert: KvStoreOperationsFail
         expr: |
@@ -24,14 +25,14 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of all operations fail."
+          summary: "{{ $value | humanizePercentage }} of all operations are failing."
           runbook: docs/operating/monitoring.md#kvstoreoperationsfail
       - alert: KvStoreDiskFull
         expr: kvstore_disk_free_bytes < 2 * kvstore_disk_reserve_bytes
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk left: writes are refused soon."
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of free disk space left and will soon refuse writes."
           runbook: docs/operating/monitoring.md#kvstorediskfull
 
       - alert: KvStoreNodeDown
@@ -39,20 +40,20 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not answer."
+          summary: "{{ $labels.instance }} is not responding."
           runbook: docs/operating/monitoring.md#kvstorenodedown
       - alert: KvStoreNotReady
         expr: kvstore_ready == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} runs and does not serve."
+          summary: "{{ $labels.instance }} is running but is not ready to serve requests."
           runbook: docs/operating/monitoring.md#kvstorenotready
       - alert: KvStoreReplicaStopped
         expr: kvstore_replica_stopped == 1
         labels: { severity: warning }
         annotations:
-          summary: "The replica of group {{ $labels.group }} on {{ $labels.instance }} is damaged and has stopped."
+          summary: "The replica of group {{ $labels.group }} on {{ $labels.instance }} has stopped because of corruption."
           runbook: docs/operating/monitoring.md#kvstorereplicastopped
       - alert: KvStoreCorruptionFound
         expr: kvstore_scrub_unrepaired > 0 or increase(kvstore_scrub_corruptions_total[1d]) > 0
@@ -84,101 +85,101 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Group {{ $labels.group }} misses a copy: that of node {{ $labels.node }} is silent or does not keep up."
+          summary: "The replica of group {{ $labels.group }} on node {{ $labels.node }} is unresponsive or lagging."
           runbook: docs/operating/monitoring.md#kvstorereplicabehind
       - alert: KvStoreLeadersChange
         expr: sum by (group) (increase(kvstore_elections_won_total[15m])) > 4
         labels: { severity: warning }
         annotations:
-          summary: "Group {{ $labels.group }} changed its leader {{ $value | humanize }} times in a quarter of an hour."
+          summary: "Group {{ $labels.group }} changed its leader {{ $value | humanize }} times in 15 minutes."
           runbook: docs/operating/monitoring.md#kvstoreleaderschange
       - alert: KvStoreLogSyncSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(kvstore_log_sync_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync the log."
+          summary: "The 99th percentile of WAL sync latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}."
           runbook: docs/operating/monitoring.md#kvstorelogsyncslow
       - alert: KvStoreApplySlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(kvstore_apply_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} takes {{ $value | humanizeDuration }} to apply what was committed."
+          summary: "The 99th percentile of apply latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}."
           runbook: docs/operating/monitoring.md#kvstoreapplyslow
       - alert: KvStoreOperationsSlow
-        # Others, such as scans and waits for locks, take as long as they are asked to.
+        # Scans, lock waits and similar operations are excluded, because their duration depends on the request.
         expr: |
           histogram_quantile(0.99, sum by (operation, le) (
             rate(kvstore_operation_seconds_bucket{operation=~"get|put|delete|compare_and_swap|increment"}[5m]))) > 0.25
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "One {{ $labels.operation }} in a hundred takes {{ $value | humanizeDuration }} or longer."
+          summary: "The 99th percentile of {{ $labels.operation }} latency is {{ $value | humanizeDuration }}."
           runbook: docs/operating/monitoring.md#kvstoreoperationsslow
       - alert: KvStoreDiskFullSoon
         expr: predict_linear(kvstore_disk_free_bytes[1h], 4 * 3600) < kvstore_disk_reserve_bytes
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "At this rate the disk of {{ $labels.instance }} is full within four hours."
+          summary: "At the current rate, the disk of {{ $labels.instance }} will be full within four hours."
           runbook: docs/operating/monitoring.md#kvstorediskfullsoon
       - alert: KvStoreConnectionsNearLimit
         expr: kvstore_connections > 0.8 * kvstore_connections_max
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} connections open for {{ $labels.port }}, and refuses them soon."
+          summary: "{{ $labels.instance }} has {{ $value }} open connections on its {{ $labels.port }} port, which is close to the limit."
           runbook: docs/operating/monitoring.md#kvstoreconnectionsnearlimit
       - alert: KvStoreClockWrong
         expr: kvstore_clock_wrong == 1
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has found a clock that runs too fast or stands still."
+          summary: "{{ $labels.instance }} has detected a clock that runs too fast or has stalled."
           runbook: docs/operating/monitoring.md#kvstoreclockwrong
       - alert: KvStoreCertificateEnds
         expr: 0 < kvstore_certificate_end_seconds < time() + 14 * 86400
         labels: { severity: warning }
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends in less than two weeks."
+          summary: "The certificate of {{ $labels.instance }} expires in less than two weeks."
           runbook: docs/operating/monitoring.md#kvstorecertificateends
       - alert: KvStoreRestarts
         expr: changes(process_start_time_seconds{job="kvstore"}[15m]) > 2
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} was started {{ $value }} times in a quarter of an hour."
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times in 15 minutes."
           runbook: docs/operating/monitoring.md#kvstorerestarts
       - alert: KvStoreMixedVersions
         expr: count(count by (version) (kvstore_build_info)) > 1
         for: 4h
         labels: { severity: warning }
         annotations:
-          summary: "The nodes run {{ $value }} versions: an upgrade has stopped half way."
+          summary: "The nodes run {{ $value }} different versions, so a rolling upgrade is incomplete."
           runbook: docs/operating/monitoring.md#kvstoremixedversions
 
       - alert: KvStoreBackupBehind
-        # Every replica of a range tells of it, and one that lags tells too much.
+        # Every replica of a range reports the age. A lagging replica overstates it, so the minimum is used.
         expr: max by (backup) (min by (backup, range) (kvstore_backup_age_seconds)) > 10 * 60
         labels: { severity: warning }
         annotations:
-          summary: "Backup {{ $labels.backup }} lacks the last {{ $value | humanizeDuration }}."
+          summary: "The newest recovery point of backup {{ $labels.backup }} is {{ $value | humanizeDuration }} old."
           runbook: docs/operating/monitoring.md#kvstorebackupbehind
       - alert: KvStoreBackupStopped
         expr: max by (backup) (min by (backup, range) (kvstore_backup_age_seconds)) > 30 * 60
         labels: { severity: critical }
         annotations:
-          summary: "Backup {{ $labels.backup }} lacks the last {{ $value | humanizeDuration }}."
+          summary: "The newest recovery point of backup {{ $labels.backup }} is {{ $value | humanizeDuration }} old."
           runbook: docs/operating/monitoring.md#kvstorebackupstopped
       - alert: KvStoreBackupHoldsHistory
         expr: max by (backup) (kvstore_backup_held_bytes / ignoring (backup, range) group_left kvstore_backup_held_bytes_max) > 0.5
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "History that waits for backup {{ $labels.backup }} takes {{ $value | humanizePercentage }} of its room."
+          summary: "The history retained for backup {{ $labels.backup }} has reached {{ $value | humanizePercentage }} of its limit."
           runbook: docs/operating/monitoring.md#kvstorebackupholdshistory
       - alert: KvStoreBackupHistoryLost
         expr: max by (backup) (kvstore_backup_history_lost) == 1
         labels: { severity: critical }
         annotations:
-          summary: "History went before backup {{ $labels.backup }} had saved it: the backup has a gap."
+          summary: "History was discarded before backup {{ $labels.backup }} stored it, so the backup has a gap."
           runbook: docs/operating/monitoring.md#kvstorebackuphistorylost

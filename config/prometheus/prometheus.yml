@@ -4,7 +4,7 @@ global:
   evaluation_interval: 5s
 rule_files: [alerts.yml]
 scrape_configs:
-  # The alerts go by this name.
+  # The alert rules and the dashboard depend on this job name.
   - job_name: kvstore
     static_configs:
       - targets: [127.0.0.1:7301, 127.0.0.1:7302, 127.0.0.1:7303]

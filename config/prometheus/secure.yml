@@ -1,4 +1,5 @@
-# As prometheus.yml, for the nodes of tools/up --secure. docs/operating/monitoring.md#with-tls-and-users makes its certificate and user.
+# Scrapes the three nodes that tools/up --secure starts. To create the scraper's certificate and user, see
+# docs/operating/monitoring.md#with-tls-and-users.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

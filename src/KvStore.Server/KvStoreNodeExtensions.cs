@@ -6,15 +6,16 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server;
 
-/// <summary>Runs a node inside any .NET host.</summary>
+/// <summary>Extension methods that embed a KvStore node in a .NET host.</summary>
 public static class KvStoreNodeExtensions
 {
     /// <summary>
-    /// Adds a node that starts and stops with the application, on ports of its own. With no settings: a single node,
-    /// data in ./kvstore-data, clients on 127.0.0.1:7101. Settings come from the application's configuration section
-    /// "KvStore" unless <paramref name="options"/> are given.
+    /// Adds a node that starts and stops with the application and listens on its own ports. The settings come from
+    /// <paramref name="options"/>, or else from the configuration section <c>KvStore</c>. Without settings, the node
+    /// forms a single-node cluster, stores its data in <c>./kvstore-data</c> and serves clients on 127.0.0.1:7101. If
+    /// the node fails, the application stops with exit code 1.
     /// </summary>
-    /// <exception cref="ConfigurationException">A setting is wrong.</exception>
+    /// <exception cref="ConfigurationException">A setting is unknown or invalid.</exception>
     public static IHostApplicationBuilder AddKvStoreNode(this IHostApplicationBuilder builder,
         KvStoreServerOptions? options = null)
     {
@@ -52,7 +53,7 @@ public static class KvStoreNodeExtensions
 
         public Task StopAsync(CancellationToken cancellationToken) => server.StopAsync(cancellationToken);
 
-        // A node whose disk failed must not look alive: the application ends, with a non-zero exit code.
+        // A node whose disk has failed must not look healthy, so the application exits with an error.
         private async Task StopWhenFailed()
         {
             if (await server.Ended.ConfigureAwait(false) is null) return;

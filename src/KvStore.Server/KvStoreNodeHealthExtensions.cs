@@ -4,17 +4,18 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace KvStore.Server;
 
-/// <summary>The embedded node among the application's health checks.</summary>
+/// <summary>Extension methods that add the embedded node to the application's health checks.</summary>
 public static class KvStoreNodeHealthExtensions
 {
     private const string DefaultName = "kvstore-node";
 
     /// <summary>
-    /// Adds a check that is healthy while the node of <see cref="KvStoreNodeExtensions.AddKvStoreNode"/> serves, and
-    /// else says why it does not.
+    /// Adds a health check for the node of <see cref="KvStoreNodeExtensions.AddKvStoreNode"/>. The check is healthy
+    /// while the node is ready, and otherwise reports the reason.
     /// </summary>
-    /// <param name="failureStatus">What is reported while it does not serve; null:
-    /// <see cref="HealthStatus.Unhealthy"/>.</param>
+    /// <param name="failureStatus">
+    /// The status to report while the node is not ready. The default is <see cref="HealthStatus.Unhealthy"/>.
+    /// </param>
     public static IHealthChecksBuilder AddKvStoreNode(this IHealthChecksBuilder builder, string name = DefaultName,
         HealthStatus? failureStatus = null, IEnumerable<string>? tags = null)
     {
@@ -27,8 +28,8 @@ public static class KvStoreNodeHealthExtensions
     }
 
     /// <summary>
-    /// The same as <see cref="AddKvStoreNode"/>, which is the name to use where KvStore.Client and its check of the
-    /// same name are imported as well.
+    /// An alias of <see cref="AddKvStoreNode"/>. Use that method if the file also imports KvStore.Client, which has a
+    /// health check named <c>AddKvStore</c> too.
     /// </summary>
     public static IHealthChecksBuilder AddKvStore(this IHealthChecksBuilder builder, string name = DefaultName,
         HealthStatus? failureStatus = null, IEnumerable<string>? tags = null) =>

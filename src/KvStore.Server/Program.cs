@@ -23,7 +23,7 @@ if (args.Contains("--version"))
     return 0;
 }
 
-// Exit codes: 0 stopped as asked, 1 could not start or stopped by itself, 2 wrong configuration.
+// Exit codes: 0 after a requested stop, 1 after a failure, 2 for an invalid setting.
 LiveSettings settings;
 try
 {
@@ -70,7 +70,7 @@ while (await Task.WhenAny(ended, look.WaitForNextTickAsync().AsTask()) != ended)
     if (settings.Look(logger)) server.Change(settings.Options);
 if (server.Ended.IsCompletedSuccessfully && await server.Ended is { } failure)
 {
-    Console.Error.WriteLine($"The node stopped by itself: {failure.Message}");
+    Console.Error.WriteLine($"The node stopped because of a failure: {failure.Message}");
     return 1;
 }
 

@@ -15,7 +15,7 @@ internal static class HomeDirectory
         return home.Length > 0
             ? home.TrimEnd('/') + path[1..]
             : throw new ConfigurationException("configuration", setting, path,
-                "this user has no home directory: expected the whole path");
+                "the current user has no home directory; use an absolute path");
     }
 
     /// <summary>
@@ -28,8 +28,9 @@ internal static class HomeDirectory
         if (expanded == written) return options;
         if (!holdsData(written)) return options with { DataDirectory = expanded };
         var meant =
-            $"DataDirectory '{written}': the folder {Path.GetFullPath(written)} holds a node's data and is used, not "
-            + $"{expanded}; move it there while the node is stopped, or write ./{written}";
+            $"DataDirectory '{written}': the node uses {Path.GetFullPath(written)} instead of {expanded}, because that "
+            + "directory already holds its data. Move the directory while the node is stopped, or write the setting as "
+            + $"./{written}";
         return options with { DataDirectory = $"./{written}", Warnings = [.. options.Warnings, meant] };
     }
 }

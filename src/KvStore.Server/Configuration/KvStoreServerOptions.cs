@@ -5,288 +5,331 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Server.Configuration;
 
 /// <summary>
-/// All settings of a node process: a property with a <see cref="SettingAttribute"/> is read, checked and described by
-/// that alone. Addresses are "host:port"; sizes are in the unit that the name ends with.
+/// The settings of a node. Addresses have the form <c>HOST:PORT</c>. Sizes and durations use the unit in the property's
+/// name. <see cref="KvStoreServer"/> throws <see cref="ConfigurationException"/> for an invalid value;
+/// <c>KvStore.Server --help</c> lists the allowed ranges.
 /// </summary>
 public sealed record KvStoreServerOptions
 {
     private readonly ulong? _nodeId;
 
-    /// <summary>0: the id that the cluster gives to a node that joins.</summary>
-    [Setting("this node, a whole number from 1. One that joins gets its id from the cluster and keeps it",
-        DefaultText = "1, or that of the data directory")]
+    /// <summary>This node's id. It is 0 for a joining node that receives its id from the cluster.</summary>
+    [Setting("This node's id. A joining node receives its id from the cluster and keeps it.",
+        DefaultText = "1, or the id stored in the data directory")]
     public ulong NodeId
     {
         get => _nodeId ?? (Join.Length > 0 ? 0UL : 1UL);
         init => _nodeId = value > 0 ? value : null;
     }
 
-    [Setting("everything that the node keeps; one process at a time. `~/` is the home directory")]
+    /// <summary>The directory for the node's data. Only one process can use it at a time.</summary>
+    [Setting("The directory for all of the node's data. Only one process can use it at a time. `~/` expands to the "
+        + "home directory.", AllowedText = "a path")]
     public string DataDirectory { get; init; } = "kvstore-data";
 
-    /// <summary>gRPC (HTTP/2) for clients.</summary>
-    [Setting("where clients dial this node (gRPC)")]
+    /// <summary>The address at which clients reach this node's gRPC API.</summary>
+    [Setting("The address at which clients reach this node's gRPC API.")]
     public string ClientAddress { get; init; } = "127.0.0.1:7101";
 
-    /// <summary>Frames between nodes.</summary>
-    [Setting("where other nodes dial this node")]
+    /// <summary>The address at which other nodes reach this node.</summary>
+    [Setting("The address at which other nodes reach this node.")]
     public string PeerAddress { get; init; } = "127.0.0.1:7201";
 
-    /// <summary>
-    /// Where the node listens for clients when that is not the address they dial, as behind a proxy or in a container.
-    /// Empty: <see cref="ClientAddress"/>.
-    /// </summary>
-    [Setting("where the node listens for clients when they dial another address, as behind a proxy",
-        DefaultText = "`ClientAddress`")]
+    /// <summary>The address to bind for clients. If empty, <see cref="ClientAddress"/> is bound.</summary>
+    [Setting("The address to bind for clients if it differs from the advertised one, for example behind a proxy or "
+        + "in a container.", DefaultText = "`ClientAddress`")]
     public string ClientListenAddress { get; init; } = "";
 
-    /// <summary>
-    /// Where the node listens for other nodes when that is not the address they dial. Empty: <see cref="PeerAddress"/>.
-    /// </summary>
-    [Setting("where the node listens for other nodes when they dial another address", DefaultText = "`PeerAddress`")]
+    /// <summary>The address to bind for other nodes. If empty, <see cref="PeerAddress"/> is bound.</summary>
+    [Setting("The address to bind for other nodes if it differs from the advertised one.",
+        DefaultText = "`PeerAddress`")]
     public string PeerListenAddress { get; init; } = "";
 
-    /// <summary>HTTP/1.1: /healthz, /readyz, /metrics.</summary>
-    [Setting("`/healthz`, `/readyz`, `/metrics`")]
+    /// <summary>The HTTP/1.1 address for /healthz, /readyz and /metrics.</summary>
+    [Setting("The HTTP address for the health checks `/healthz` and `/readyz` and for `/metrics`.")]
     public string HttpAddress { get; init; } = "127.0.0.1:7301";
 
-    /// <summary>The same word on every founder; with the founders it names the cluster.</summary>
-    [Setting("the same word on every founder; with the founders it names the cluster. Fixed at the first start")]
+    /// <summary>
+    /// A string that all initial members share. With the list of members, it determines the cluster id.
+    /// </summary>
+    [Setting("A string that must be identical on all initial members. Together with `Founders`, it determines the "
+        + "cluster id. Fixed when the cluster is bootstrapped.", AllowedText = "any non-empty text")]
     public string Token { get; init; } = "kvstore";
 
-    /// <summary>Turns a copy of a cluster's data directories into a separate cluster.</summary>
-    [Setting("the id of the cluster that the data directory was copied from. With a new `Token` and `Founders`, it "
-        + "turns the copy into a separate cluster")]
+    /// <summary>
+    /// The id of the original cluster, to turn a copy of its data directories into a separate cluster.
+    /// </summary>
+    [Setting("The id of the cluster that the data directory was copied from. With a new `Token` and `Founders`, it "
+        + "turns the copy into a separate cluster.", AllowedText = "a cluster id")]
     public string SeparateFromCluster { get; init; } = "";
 
-    /// <summary>Every founder of the cluster, the same list on each. Empty: this node alone.</summary>
+    /// <summary>
+    /// The initial members of the cluster. The list must be the same on all of them. If it is empty, this node
+    /// bootstraps a single-node cluster.
+    /// </summary>
     public IReadOnlyList<FounderOptions> Founders { get; init; } = [];
 
     /// <summary>
-    /// Nodes of a running cluster, any of which gives this one a place: "http://host:port", commas between several.
-    /// Counts only for an empty data directory.
+    /// The comma-separated client URLs of a running cluster for a node with an empty data directory to join.
     /// </summary>
-    [Setting("any node of a running cluster that this one is to join, such as `http://10.0.0.1:7101`, or several with "
-        + "commas between. Founders and token then play no part, and a second start needs it no more")]
+    [Setting("One or more nodes of a running cluster for this node to join, such as `http://10.0.0.1:7101`. "
+        + "`Founders` and `Token` are then ignored. The setting is not needed after the node has joined.",
+        AllowedText = "comma-separated URLs")]
     public string Join { get; init; } = "";
 
-    [Setting("where a node that joins stands; the replicas of a group are spread over zones")]
+    /// <summary>The failure zone of a joining node. The replicas of a group are spread across zones.</summary>
+    [Setting("The failure zone of a joining node. The replicas of each group are spread across zones.")]
     public string Zone { get; init; } = "";
 
-    /// <summary>A node that takes plain text binds loopback only, unless this is set.</summary>
-    [Setting("a node that takes connections without TLS binds loopback only, unless this is true")]
+    /// <summary>Whether a node that accepts plain-text connections may bind non-loopback addresses.</summary>
+    [Setting("Allows a node that accepts plain-text connections to bind addresses other than loopback.")]
     public bool Insecure { get; init; }
 
-    /// <summary>Whether connections are encrypted and show certificates.</summary>
-    [Setting("`off`: connections are plain text. `required`: they have TLS, and clients and nodes show a certificate. "
-        + "`optional`: both, while a running cluster changes over")]
+    /// <summary>Whether connections use TLS and are authenticated with certificates.</summary>
+    [Setting("The TLS mode. `off` uses plain text. `required` uses mutual TLS (mTLS), although users can sign in "
+        + "with a password instead of a certificate. `optional` accepts TLS and plain text, for migrating a running "
+        + "cluster.")]
     public TlsMode Tls { get; init; }
 
-    /// <summary>Whose certificates are accepted; several authorities while one follows another.</summary>
-    [Setting("the authority's certificate, in PEM; several while one follows another")]
+    /// <summary>The PEM file with the trusted certificate authority (CA), or with several during a rotation.</summary>
+    [Setting("The PEM file with the certificate of the trusted certificate authority (CA). It holds several "
+        + "certificates during a CA rotation.", AllowedText = "a path")]
     public string TlsAuthorityFile { get; init; } = "";
 
-    /// <summary>The node's certificate, and those between it and the authority.</summary>
-    [Setting("this node's certificate, in PEM, and behind it those between it and the authority. Taken up anew when "
-        + "its content changes")]
+    /// <summary>
+    /// The PEM file with the node's certificate and any intermediates. It is reloaded when it changes.
+    /// </summary>
+    [Setting("The PEM file with this node's certificate, followed by any intermediate certificates. The file is "
+        + "reloaded when its content changes.", AllowedText = "a path")]
     public string TlsCertificateFile { get; init; } = "";
 
-    [Setting("the certificate's key, in PEM", DefaultText = "`TlsCertificateFile`")]
+    /// <summary>The PEM file with the private key. If empty, <see cref="TlsCertificateFile"/> holds the key.</summary>
+    [Setting("The PEM file with the certificate's private key.",
+        DefaultText = "`TlsCertificateFile`", AllowedText = "a path")]
     public string TlsKeyFile { get; init; } = "";
 
-    [Setting("where the audit log is written. Given, it is written also where `Tls` is not `required`",
-        DefaultText = "`audit` in `DataDirectory`")]
+    /// <summary>The directory of the audit log. If empty, <c>audit</c> in the data directory is used.</summary>
+    [Setting("The directory of the audit log. Setting it also enables auditing when `Tls` is not `required`.",
+        DefaultText = "`audit` in `DataDirectory`", AllowedText = "a path")]
     public string AuditDirectory { get; init; } = "";
 
-    [Setting("prefixes, with commas between, whose reads and writes are audited; `*`: all. Changes while the "
-        + "node runs")]
+    /// <summary>
+    /// The comma-separated key prefixes whose reads and writes are audited, or <c>*</c> for all keys.
+    /// </summary>
+    [Setting("The key prefixes whose reads and writes are audited. `*` audits all keys. Reloaded when the "
+        + "configuration file changes.", AllowedText = "comma-separated prefixes")]
     public string AuditPrefixes { get; init; } = "";
 
-    [Setting("the size at which a file of the audit log replaces its predecessor", Max = 1 << 20)]
+    /// <summary>The size in MiB at which an audit log file is rotated.</summary>
+    [Setting("The size at which an audit log file is rotated. One previous file is kept.", Max = 1 << 20)]
     public int AuditFileMebibytesMax { get; init; } = 32;
 
-    [Setting("operations that each user may ask of this node in a second; 0: any number. Changes while the node runs",
-        Min = 0)]
+    /// <summary>The per-user rate limit on this node in operations per second, or 0 for no limit.</summary>
+    [Setting("The per-user rate limit on this node, in operations per second. 0 means no limit. Reloaded when the "
+        + "configuration file changes.", Min = 0)]
     public int ShareOperationsPerSecond { get; init; }
 
-    [Setting("bytes of each user's requests and answers on this node in a second; 0: any number. Changes while the "
-        + "node runs", Min = 0)]
+    /// <summary>The per-user quota on this node in request and response bytes per second, or 0 for no limit.</summary>
+    [Setting("The per-user quota on this node, in request and response bytes per second. 0 means no limit. Reloaded "
+        + "when the configuration file changes.", Min = 0)]
     public int ShareBytesPerSecond { get; init; }
 
-    [Setting("users with other shares, such as `batch=500/1MiB,web=0/0`. Changes while the node runs")]
+    /// <summary>Overrides of the rate limits for individual users, such as <c>batch=500/1MiB,web=0/0</c>.</summary>
+    [Setting("Overrides of both rate limits for individual users, such as `batch=500/1MiB,web=0/0`. Reloaded when "
+        + "the configuration file changes.", AllowedText = "comma-separated `USER=OPERATIONS/BYTES`")]
     public string SharesOfUsers { get; init; } = "";
 
-    [Setting("Raft groups that hold data, beside the one that holds the cluster's map. Fixed at the first start",
-        Max = 64)]
+    /// <summary>The number of Raft groups that hold data. It is fixed at bootstrap.</summary>
+    [Setting("The number of Raft groups that hold data, in addition to the meta group, which holds the cluster map. "
+        + "Fixed when the cluster is bootstrapped.", Max = 64)]
     public int DataGroups { get; init; } = 4;
 
-    [Setting("nodes that hold each group. Fixed at the first start", Max = 5)]
+    /// <summary>The replication factor of each group. It is fixed at bootstrap.</summary>
+    [Setting("The replication factor: the number of nodes that hold each group. Fixed when the cluster is "
+        + "bootstrapped.", Max = 5)]
     public int ReplicasPerGroup { get; init; } = 3;
 
-    [Setting("a node that nobody has heard of for longer is given up: its replicas are made anew on others, unless a second "
-        + "node is silent too", Max = 10_000_000)]
+    /// <summary>The number of seconds after which an unresponsive node's replicas are rebuilt on other nodes.</summary>
+    [Setting("How long a node may be unresponsive before its replicas are rebuilt on other nodes. They are not "
+        + "rebuilt while a second node is also unresponsive.", Max = 10_000_000)]
     public int SilentNodeSecondsMax { get; init; } = 1800;
 
-    [Setting("what this node sends in a second to replicas that are copied from it; 0: no limit", Min = 0)]
+    /// <summary>The rate limit in MiB per second for copying replicas from this node, or 0 for no limit.</summary>
+    [Setting("The maximum amount of data per second that this node sends to replicas that are being copied from it. "
+        + "0 means no limit.", Min = 0)]
     public int CopyRateMebibytesMax { get; init; }
 
-    [Setting("the interval at which the node verifies all its stored data; 0: only on request", Min = 0)]
+    /// <summary>The interval in seconds at which stored data is verified, or 0 to verify only on request.</summary>
+    [Setting("The interval at which the node verifies (scrubs) all its stored data. With 0, data is verified only on "
+        + "request.", Min = 0)]
     public int ScrubIntervalSeconds { get; init; } = 43_200;
 
-    [Setting("the most that the verification of stored data reads per second")]
+    /// <summary>The rate limit in MiB per second for the verification of stored data.</summary>
+    [Setting("The maximum amount of data per second that scrubbing reads.")]
     public int ScrubRateMebibytesMax { get; init; } = 32;
 
-    [Setting("how often a leader is heard of", Max = 60_000)]
+    /// <summary>The interval between a leader's heartbeats, in milliseconds.</summary>
+    [Setting("The interval between a leader's heartbeats.", Max = 60_000)]
     public int HeartbeatMilliseconds { get; init; } = 100;
 
-    [Setting(
-        "a leader that died is replaced within about the election timeout, which is drawn anew each time: at least "
-        + "this, and two heartbeats", Min = 2, Max = 600_000)]
+    /// <summary>The lower bound of the election timeout in milliseconds. It must be at least two heartbeats.</summary>
+    [Setting("The lower bound of the randomized election timeout. Failover takes about one election timeout. The "
+        + "value must be at least twice `HeartbeatMilliseconds`.", Min = 2, Max = 600_000)]
     public int ElectionTimeoutMinMilliseconds { get; init; } = 500;
 
-    [Setting("and at most this", Min = 3, Max = 1_200_000)]
+    /// <summary>The upper bound of the election timeout in milliseconds. It must exceed the lower bound.</summary>
+    [Setting("The upper bound of the randomized election timeout. The value must be greater than "
+        + "`ElectionTimeoutMinMilliseconds`.", Min = 3, Max = 1_200_000)]
     public int ElectionTimeoutMaxMilliseconds { get; init; } = 1000;
 
-    [Setting("how much faster one node's clock may run than another's (`5%` is 0.05); shortens the leader lease")]
+    /// <summary>The fraction, from 0 to below 0.5, by which one node's clock may run faster than another's.</summary>
+    [Setting("The fraction by which one node's clock may run faster than another's, such as `0.05` or `5%`. A higher "
+        + "value shortens the leader lease.")]
     public double ClockDriftMaxFraction { get; init; } = 0.05;
 
     /// <summary>
-    /// Whether leaders answer linearizable reads by themselves, relying on clocks, or ask a quorum for every one.
+    /// Whether leaders serve linearizable reads under a clock-based lease instead of asking a quorum.
     /// </summary>
-    [Setting("leaders answer linearizable reads by themselves, relying on clocks; `false`: each asks a quorum")]
+    [Setting("Lets a leader serve linearizable reads under its leader lease, which relies on bounded clock drift. "
+        + "With `false`, every such read waits for a quorum.")]
     public bool LeaseReads { get; init; } = true;
 
-    [Setting("threads that run the groups' consensus", Max = 64, DefaultText = "half the cores")]
+    /// <summary>The number of threads that run Raft.</summary>
+    [Setting("The number of threads that run Raft for the node's groups.",
+        Max = 64, DefaultText = "half the CPU cores")]
     public int ReplicaLoops { get; init; } = Math.Max(1, Environment.ProcessorCount / 2);
 
-    [Setting("threads that apply what was committed", Max = 64)]
+    /// <summary>The number of threads that apply committed log entries.</summary>
+    [Setting("The number of threads that apply committed log entries.", Max = 64)]
     public int ApplyWorkers { get; init; } = 1;
 
-    [Setting("largest value", Max = 3 << 20)]
+    /// <summary>The maximum size of a value in bytes, up to 3 MiB.</summary>
+    [Setting("The maximum size of a value.", Max = 3 << 20)]
     public int ValueBytesMax { get; init; } = 1 << 20;
 
-    [Setting("a group is checkpointed after so much log", Max = 65_536)]
+    /// <summary>The amount of log in MiB after which a group is checkpointed.</summary>
+    [Setting("The amount of log after which a group is checkpointed.", Max = 65_536)]
     public int CheckpointLogMebibytes { get; init; } = 64;
 
-    [Setting("the log takes no more; with less than 512MiB checkpoints come more often", Max = 1 << 20)]
+    /// <summary>The size limit of the write-ahead log (WAL), in MiB.</summary>
+    [Setting("The size limit of the write-ahead log (WAL). At the limit, writes wait for checkpoints. Values below "
+        + "512MiB make checkpoints more frequent.", Max = 1 << 20)]
     public int WalTargetMebibytes { get; init; } = 1536;
 
-    [Setting("size of one file of the log", Max = 1024)]
+    /// <summary>The size of one WAL segment file, in MiB.</summary>
+    [Setting("The size of one WAL segment file.", Max = 1024)]
     public int WalSegmentMebibytes { get; init; } = 64;
 
-    [Setting(
-        "writes are refused (`RESOURCE_EXHAUSTED`) while one of the nodes that vote on them has less free disk; reads "
-        + "go on", Max = 1 << 20)]
+    /// <summary>The free disk space in MiB below which writes are refused.</summary>
+    [Setting("The minimum free disk space. Writes to a group fail with `RESOURCE_EXHAUSTED` while one of its voting "
+        + "nodes has less. Reads continue.", Max = 1 << 20)]
     public int DiskReserveMebibytes { get; init; } = 256;
 
-    /// <summary>Memory for records over all groups of the node; the rest stays on disk.</summary>
-    [Setting(
-        "records in memory over all groups, taken as they are written, at least 8MiB a group; the rest stays on disk",
-        Min = 16, Max = 1 << 20)]
+    /// <summary>The memory in MiB for the records of all groups. Records that do not fit stay on disk.</summary>
+    [Setting("The memory for the records of all groups, with at least 8MiB per group. It is allocated as records are "
+        + "written. Records that do not fit stay on disk.", Min = 16, Max = 1 << 20)]
     public int RecordMemoryMebibytes { get; init; } = 256;
 
-    [Setting("waiting proposals a group, then `RESOURCE_EXHAUSTED` at once", Max = 65_536)]
+    /// <summary>The maximum size of queued writes per group, in MiB.</summary>
+    [Setting("The maximum size of queued writes per group. Further writes fail immediately with `RESOURCE_EXHAUSTED`.",
+        Max = 65_536)]
     public int QueueMebibytesMax { get; init; } = 64;
 
-    [Setting("an idle client session ends after this", Min = 10, Max = 86_400)]
+    /// <summary>The number of seconds after which an idle client session expires.</summary>
+    [Setting("The time after which an idle client session expires.", Min = 10, Max = 86_400)]
     public int SessionTimeToLiveSeconds { get; init; } = 600;
 
-    /// <summary>
-    /// What each group keeps of client sessions and their results; beyond it whole sessions end, the longest unused
-    /// first.
-    /// </summary>
-    [Setting(
-        "client sessions and their results a group; beyond it whole sessions end, the longest unused first "
-        + "(`SESSION_EXPIRED`)", Max = 65_536)]
+    /// <summary>The maximum size of client sessions and their cached results per group, in MiB.</summary>
+    [Setting("The maximum size of client sessions and their cached results per group. Above it, the least recently "
+        + "used sessions expire (`SESSION_EXPIRED`).", Max = 65_536)]
     public int SessionMebibytesMax { get; init; } = 64;
 
-    /// <summary>
-    /// What each group keeps of leases and their keys; beyond it grants and puts with a lease are refused.
-    /// </summary>
-    [Setting(
-        "leases and the names of their keys a group; beyond it grants and puts with a lease are `RESOURCE_EXHAUSTED`. "
-        + "A group follows the node that took its newest grant", Max = 65_536)]
+    /// <summary>The maximum size of leases and their attached keys per group, in MiB.</summary>
+    [Setting("The maximum size of leases and the names of their keys per group. Above it, grants and puts with a "
+        + "lease fail with `RESOURCE_EXHAUSTED`. A group uses the value of the node that received its latest grant.",
+        Max = 65_536)]
     public int LeaseMebibytesMax { get; init; } = 256;
 
-    /// <summary>
-    /// How long superseded values can still be read and watched from; less when <see cref="HistoryRevisionsKept"/> says
-    /// so.
-    /// </summary>
-    [Setting("superseded values can be read and watched from for so long", Max = 31_536_000)]
+    /// <summary>The number of seconds for which superseded values can be read and watched.</summary>
+    [Setting("The history retention: how long superseded values remain available to reads and watches, unless "
+        + "`HistoryRevisionsKept` is reached first.", Max = 31_536_000)]
     public int HistorySecondsKept { get; init; } = 3600;
 
-    /// <summary>How many revisions of a range can be gone back at most, whatever their age.</summary>
-    [Setting("and at most so many revisions of a range back", Min = 100, Max = 1_000_000_000)]
+    /// <summary>The maximum number of past revisions that a range retains, regardless of their age.</summary>
+    [Setting("The maximum number of past revisions that each range retains, regardless of their age.",
+        Min = 100, Max = 1_000_000_000)]
     public int HistoryRevisionsKept { get; init; } = 1_000_000;
 
-    /// <summary>How much history of a range waits for a running backup that has not saved it.</summary>
-    [Setting("history of a range that is kept beyond that until `kvctl backup run` has saved it; with more, the backup "
-        + "gets a gap", Max = 1_048_576)]
+    /// <summary>The maximum history in MiB that a range retains for a continuous backup.</summary>
+    [Setting("The maximum history that each range retains beyond the normal retention until a continuous backup "
+        + "(`kvctl backup run`) has stored it. Above it, history is discarded and the backup has a gap.",
+        Max = 1_048_576)]
     public int BackupHistoryMebibytesMax { get; init; } = 1024;
 
-    [Setting("how long a stopping node hands over leadership and finishes what is in flight", Max = 600)]
+    /// <summary>The number of seconds that a graceful shutdown may take.</summary>
+    [Setting("How long a stopping node may take to transfer leadership and finish the requests in flight.", Max = 600)]
     public int ShutdownSecondsMax { get; init; } = 10;
 
     internal const string TextLog = "text", JsonLog = "json";
 
-    [Setting("where metrics are sent by OpenTelemetry's protocol, HTTP/protobuf, such as `http://127.0.0.1:4318`; "
-        + "empty: nowhere", DefaultText = "")]
+    /// <summary>The URL of an OTLP/HTTP receiver for metrics. If empty, no metrics are exported.</summary>
+    [Setting("The OpenTelemetry (OTLP) receiver to which metrics are exported over HTTP/protobuf, such as "
+        + "`http://127.0.0.1:4318`. Without it, nothing is exported.", AllowedText = "an HTTP or HTTPS URL")]
     public string OtlpEndpoint { get; init; } = "";
 
-    [Setting("HTTP headers for `OtlpEndpoint`, as `NAME=VALUE,NAME=VALUE` with URL-encoded values; if empty, "
-        + "`OTEL_EXPORTER_OTLP_HEADERS` applies", DefaultText = "")]
+    /// <summary>The HTTP headers for OTLP exports, as comma-separated <c>NAME=VALUE</c> pairs.</summary>
+    [Setting("The HTTP headers for `OtlpEndpoint`, as `NAME=VALUE,NAME=VALUE` with URL-encoded values. If it is "
+        + "empty, `OTEL_EXPORTER_OTLP_HEADERS` applies.", AllowedText = "comma-separated `NAME=VALUE`")]
     public string OtlpHeaders { get; init; } = "";
 
-    [Setting("`text` or `json`: one line a message in either")]
+    /// <summary>The log format of the server program: <c>text</c> or <c>json</c>.</summary>
+    [Setting("The log format, `text` or `json`. Both write one line per message.", AllowedText = "`text` or `json`")]
     public string LogFormat { get; init; } = TextLog;
 
-    /// <summary>From which level on messages are written, and another level for some of their categories.</summary>
-    [Setting(
-        "from which level on messages are written (`debug`, `info`, `warn`, `fail`, `crit`), then exceptions by "
-        + "category, such as `info,KvStore.Node=debug`. Changes while the node runs")]
+    /// <summary>The server program's minimum log level and overrides, such as <c>info,KvStore.Node=debug</c>.</summary>
+    [Setting("The minimum log level (`debug`, `info`, `warn`, `fail` or `crit`), optionally followed by overrides "
+        + "per category, such as `info,KvStore.Node=debug`. Reloaded when the configuration file changes.",
+        AllowedText = "`LEVEL,CATEGORY=LEVEL,…`")]
     public string LogLevels { get; init; } = "info";
 
-    [Setting("calls that take longer are written to the log, with where their time went; 0: none. Changes while the "
-        + "node runs", Min = 0, Max = 3_600_000)]
+    /// <summary>The duration in milliseconds above which a call is logged, or 0 to log none.</summary>
+    [Setting("The duration above which a call is logged with the time of each stage. 0 disables this log. Reloaded "
+        + "when the configuration file changes.", Min = 0, Max = 3_600_000)]
     public int SlowCallMilliseconds { get; init; } = 1000;
 
-    /// <summary>
-    /// For fault tests: how much faster than the machine's the node's clock runs, in parts per million; negative:
-    /// slower.
-    /// </summary>
-    [Setting("for fault tests: how much faster than the machine's the node's clock runs; negative: slower",
-        Min = -500_000, Max = 500_000)]
+    /// <summary>For fault tests only: the drift of the node's clock, in parts per million.</summary>
+    [Setting("For fault tests only. Makes the node's clock run faster than the machine's by this many parts per "
+        + "million, or slower if negative.", Min = -500_000, Max = 500_000)]
     public int TestClockRatePartsPerMillion { get; init; }
 
     /// <summary>
-    /// For fault tests: after so long the clock runs as much slower as it ran faster before, and so on. 0: the rate
-    /// never changes.
+    /// For fault tests only: the interval in milliseconds at which the drift reverses, or 0 for never.
     /// </summary>
-    [Setting("for fault tests: after so long the clock runs as much slower as it ran faster before, and so on", Min = 0,
-        Max = 3_600_000)]
+    [Setting("For fault tests only. Reverses the direction of the simulated clock drift at this interval. 0 keeps "
+        + "the drift constant.", Min = 0, Max = 3_600_000)]
     public int TestClockStrobeMilliseconds { get; init; }
 
-    /// <summary>For fault tests: how far the node's clock is ahead of the machine's at any time.</summary>
-    [Setting("for fault tests: how far the node's clock is ahead of the machine's", Min = 0, Max = 1_000_000_000)]
+    /// <summary>For fault tests only: the number of seconds by which the node's clock is ahead.</summary>
+    [Setting("For fault tests only. Sets the node's clock ahead of the machine's by this amount.",
+        Min = 0, Max = 1_000_000_000)]
     public int TestClockAheadSeconds { get; init; }
 
-    /// <summary>
-    /// What the one who wrote the settings should hear of, though the node starts; it goes to the log.
-    /// </summary>
+    /// <summary>Problems in the settings that do not prevent the start. They are logged as warnings.</summary>
     internal IReadOnlyList<string> Warnings { get; init; } = [];
 
     /// <summary>The name of a setting that is not validated, so that a test can use an out-of-range value.</summary>
     internal string? UncheckedSetting { get; init; }
 
-    /// <summary>The port that clients dial.</summary>
+    /// <summary>The port that is advertised to clients.</summary>
     internal int ClientPort =>
         int.Parse(ClientAddress.AsSpan(ClientAddress.LastIndexOf(':') + 1),
             System.Globalization.CultureInfo.InvariantCulture);
 
-    /// <summary>Where the node listens for clients.</summary>
+    /// <summary>The endpoint that the node binds for clients.</summary>
     public IPEndPoint ClientEndPoint => Parse(ClientListenAddress.Length > 0 ? ClientListenAddress : ClientAddress);
-    /// <summary>Where the node listens for other nodes.</summary>
+    /// <summary>The endpoint that the node binds for other nodes.</summary>
     public IPEndPoint PeerEndPoint => Parse(PeerListenAddress.Length > 0 ? PeerListenAddress : PeerAddress);
+    /// <summary>The endpoint that the node binds for health checks and metrics.</summary>
     public IPEndPoint HttpEndPoint => Parse(HttpAddress);
 
     /// <summary>The setting that decides where the node listens for clients.</summary>
@@ -294,7 +337,7 @@ public sealed record KvStoreServerOptions
         ClientListenAddress.Length > 0 ? nameof(ClientListenAddress) : nameof(ClientAddress);
     internal string PeerListenSetting => PeerListenAddress.Length > 0 ? nameof(PeerListenAddress) : nameof(PeerAddress);
 
-    /// <summary>What KvStore.Node is told.</summary>
+    /// <summary>Converts these settings to the options of the node runtime, without validating them.</summary>
     public NodeOptions ToNodeOptions() => new()
     {
         Id = new Raft.NodeId(Founders.Count > 0 ? NodeId : _nodeId.GetValueOrDefault()),
@@ -328,7 +371,7 @@ public sealed record KvStoreServerOptions
         BackupHistoryBytesMax = (long)BackupHistoryMebibytesMax << 20,
     };
 
-    /// <summary>A node that is dialled by a name listens on all addresses: the name's may change.</summary>
+    /// <summary>A host name binds all interfaces, because the address behind the name may change.</summary>
     private static IPEndPoint Parse(string address)
     {
         var colon = address.LastIndexOf(':');
@@ -338,20 +381,4 @@ public sealed record KvStoreServerOptions
         return new IPEndPoint(ip,
             int.Parse(address[(colon + 1)..], System.Globalization.CultureInfo.InvariantCulture));
     }
-}
-
-/// <summary>One founding node as every founder's configuration names it.</summary>
-public sealed record FounderOptions
-{
-    [Setting("a founder's id; N counts from 0. No founders: this node alone", DefaultText = "")]
-    public ulong NodeId { get; init; }
-
-    [Setting("its `ClientAddress`")]
-    public string ClientAddress { get; init; } = "";
-
-    [Setting("its `PeerAddress`")]
-    public string PeerAddress { get; init; } = "";
-
-    [Setting("where it stands; the replicas of a group are spread over zones")]
-    public string Zone { get; init; } = "";
 }

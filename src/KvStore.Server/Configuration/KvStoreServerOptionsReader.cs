@@ -4,13 +4,16 @@ using KvStore.Server.Shares;
 
 namespace KvStore.Server.Configuration;
 
-/// <summary>Reads and validates the settings of a node, before anything opens.</summary>
+/// <summary>Reads and validates the settings of a node.</summary>
 public static class KvStoreServerOptionsReader
 {
     /// <summary>
-    /// JSON file (named by --config or KVSTORE_CONFIG), then environment, then command line; the later wins.
+    /// Reads settings from the JSON file (named by <c>--config</c> or <c>KVSTORE_CONFIG</c>), the environment and the
+    /// command line, in that order. A later source overrides an earlier one.
     /// </summary>
-    /// <exception cref="ConfigurationException">The first setting that is wrong.</exception>
+    /// <exception cref="ConfigurationException">
+    /// A setting is unknown or invalid, or the file cannot be read.
+    /// </exception>
     public static KvStoreServerOptions Read(IReadOnlyList<string> arguments, System.Collections.IDictionary environment)
     {
         var source = new SettingSource();
@@ -20,6 +23,8 @@ public static class KvStoreServerOptionsReader
         return Read(source);
     }
 
+    /// <summary>Builds validated options from raw settings. Omitted settings have their defaults.</summary>
+    /// <exception cref="ConfigurationException">A setting is unknown or invalid.</exception>
     public static KvStoreServerOptions Read(SettingSource source)
     {
         ArgumentNullException.ThrowIfNull(source);
@@ -99,7 +104,7 @@ public static class KvStoreServerOptionsReader
             throw reader.Bad(nameof(options.SharesOfUsers), Share.Expected);
         if (options.Tls == TlsMode.Required) return;
         if (options is { AuditPrefixes.Length: > 0, AuditDirectory: "" })
-            throw reader.Bad(nameof(options.AuditPrefixes), "needs AuditDirectory, or Tls = required");
+            throw reader.Bad(nameof(options.AuditPrefixes), "requires AuditDirectory to be set, or Tls = required");
         var share = options switch
         {
             { ShareOperationsPerSecond: > 0 } => nameof(options.ShareOperationsPerSecond),
@@ -107,7 +112,8 @@ public static class KvStoreServerOptionsReader
             { SharesOfUsers.Length: > 0 } => nameof(options.SharesOfUsers),
             _ => null,
         };
-        if (share is not null) throw reader.Bad(share, "needs Tls = required: without it callers have no names");
+        if (share is not null) throw reader.Bad(share,
+            "requires Tls = required, because rate limits apply to authenticated users");
     }
 
     private static void Validate(KvStoreServerOptions options, SettingReader reader)
@@ -121,9 +127,9 @@ public static class KvStoreServerOptionsReader
         if (options.Founders.Count > 0)
         {
             if (options.Founders.GroupBy(f => f.NodeId).FirstOrDefault(g => g.Count() > 1) is { } twice)
-                throw reader.Bad("Founders", $"node {twice.Key} stands in it twice");
+                throw reader.Bad("Founders", $"node {twice.Key} is listed twice");
             if (options.Founders.FirstOrDefault(f => f.NodeId == options.NodeId) is not { } self)
-                throw reader.Bad("Founders", $"expected this node ({options.NodeId}) among the founders");
+                throw reader.Bad("Founders", $"expected this node ({options.NodeId}) in the list of initial members");
             if (self.ClientAddress != options.ClientAddress)
                 throw reader.Bad(nameof(options.ClientAddress),
                     $"differs from this node's address in Founders ({self.ClientAddress})");
@@ -135,7 +141,7 @@ public static class KvStoreServerOptionsReader
         if (options.Tls != TlsMode.Off)
             foreach (var (key, file) in new[] { (nameof(options.TlsAuthorityFile), options.TlsAuthorityFile),
                 (nameof(options.TlsCertificateFile), options.TlsCertificateFile) })
-                if (file.Length == 0) throw reader.Bad(key, "is missing; TLS needs it");
+                if (file.Length == 0) throw reader.Bad(key, "is required when TLS is enabled");
         if (options.OtlpEndpoint.Length > 0 && !(Uri.TryCreate(options.OtlpEndpoint, UriKind.Absolute, out var receiver)
             && receiver.Scheme is "http" or "https"))
             throw reader.Bad(nameof(options.OtlpEndpoint), "expected http://host:port or https://host:port");
@@ -154,7 +160,7 @@ public static class KvStoreServerOptionsReader
             (options.PeerListenSetting, options.PeerEndPoint), (nameof(options.HttpAddress), options.HttpEndPoint) })
             if (!IPAddress.IsLoopback(endPoint.Address))
                 throw reader.Bad(key,
-                    "connections are not encrypted, so a node binds loopback only; set Tls = required, or Insecure = true "
-                    + "to bind it all the same");
+                    "without mandatory TLS, a node binds only loopback addresses; set Tls = required, or set Insecure "
+                    + "= true to accept plain-text connections from the network");
     }
 }

@@ -19,7 +19,8 @@ internal sealed class LogLevels
     /// <summary>Null where the text is wrong, of which <paramref name="expected"/> says more.</summary>
     public static LogLevels? Parse(string text, out string expected)
     {
-        expected = "expected a level (debug, info, warn, fail or crit), then category=level, with commas between";
+        expected = "expected a level (debug, info, warn, fail or crit), optionally followed by comma-separated "
+            + "CATEGORY=LEVEL overrides";
         LogLevel? usual = null;
         var exceptions = new List<(string, LogLevel)>();
         foreach (var part in text.Split(',', StringSplitOptions.TrimEntries))

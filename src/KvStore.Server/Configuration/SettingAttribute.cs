@@ -1,18 +1,21 @@
 namespace KvStore.Server.Configuration;
 
 /// <summary>
-/// Makes a property of the options a setting: read, checked, and told of in <c>--help</c> and in the manual's table.
+/// Marks a property as a setting, which is then parsed, validated, and documented in <c>--help</c> and in the manual.
 /// </summary>
-/// <param name="meaning">What it does, as the manual says it.</param>
+/// <param name="meaning">The description, as full sentences in Markdown.</param>
 [AttributeUsage(AttributeTargets.Property)]
 internal sealed class SettingAttribute(string meaning) : Attribute
 {
     public string Meaning => meaning;
 
-    /// <summary>Bounds of a whole number, in the unit that the name ends with.</summary>
+    /// <summary>The bounds of an integer, in the unit of the setting's name.</summary>
     public int Min { get; init; } = 1;
     public int Max { get; init; } = int.MaxValue;
 
-    /// <summary>How the default is told where it is no constant, or where its value says little.</summary>
+    /// <summary>Describes a default that is computed, or whose value alone says little.</summary>
     public string? DefaultText { get; init; }
+
+    /// <summary>Describes the allowed values of a text setting.</summary>
+    public string? AllowedText { get; init; }
 }

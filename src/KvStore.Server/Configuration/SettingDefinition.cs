@@ -54,9 +54,23 @@ internal sealed class SettingDefinition
         var value => value.ToString() ?? "",
     };
 
+    /// <summary>The allowed values, as a phrase in Markdown.</summary>
+    public string AllowedText => _setting.AllowedText ?? Default switch
+    {
+        int when Max == int.MaxValue => $"{Format(Min)} or more",
+        int => $"{Format(Min)} to {Format(Max)}",
+        ulong => "1 or more",
+        double => "0 to below 0.5",
+        bool => "`true` or `false`",
+        Enum => $"`{string.Join("`, `", Choices.SkipLast(1))}` or `{Choices[^1]}`",
+        _ => IsAddress ? "`HOST:PORT`" : "any text",
+    };
+
     public object? Get(object options) => _property.GetValue(options);
 
     public void Set(object options, object value) => _property.SetValue(options, value);
+
+    private string Format(int number) => Unit?.Format(number) ?? number.ToString(CultureInfo.InvariantCulture);
 
     private static List<SettingDefinition> Of(
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] Type type, string prefix,

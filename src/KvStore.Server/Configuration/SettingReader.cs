@@ -21,7 +21,7 @@ internal sealed class SettingReader(SettingSource source)
         if (definition.Type.IsEnum) return Choice(setting, definition);
         // Only what is empty by default may be given empty.
         return setting.Value.Length > 0 || definition.Default is ""
-            ? setting.Value : throw Bad(setting, "expected a non-empty text");
+            ? setting.Value : throw Bad(setting, "expected a non-empty value");
     }
 
     private static int Integer(SettingSource.Setting setting, SettingDefinition definition)
@@ -98,7 +98,7 @@ internal sealed class SettingReader(SettingSource source)
 
     private string Instead(SettingSource.Setting setting)
     {
-        if (NearestName.Of(setting.Key, _known) is not { } meant) return "--help shows all";
+        if (NearestName.Of(setting.Key, _known) is not { } meant) return "--help lists all settings";
         var isVariable = setting.Source.StartsWith("environment", StringComparison.Ordinal);
         return $"did you mean {(isVariable ? SettingSource.EnvironmentPrefix + meant.Replace(":", "__", StringComparison.Ordinal) : meant)}?";
     }

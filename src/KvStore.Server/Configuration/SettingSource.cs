@@ -5,8 +5,8 @@ using KvStore.Protocol.Text;
 namespace KvStore.Server.Configuration;
 
 /// <summary>
-/// Settings by key, flattened ("Founders:0:NodeId"), each with where it came from. Later sources win: JSON file,
-/// environment (KVSTORE_ prefix, "__" for ":"), command line.
+/// A collection of raw settings and their origins. Keys are case-insensitive and flattened, as in
+/// <c>Founders:0:NodeId</c>. A setting that is added later overrides an earlier one. This class is not thread-safe.
 /// </summary>
 public sealed class SettingSource
 {
@@ -21,17 +21,26 @@ public sealed class SettingSource
     private readonly SortedDictionary<string, Setting> _settings = new(StringComparer.OrdinalIgnoreCase);
     private readonly List<string> _warnings = [];
 
+    /// <summary>One unparsed setting.</summary>
+    /// <param name="Key">The flattened name.</param>
+    /// <param name="Value">The value as it was written.</param>
+    /// <param name="Source">The origin, which error messages name.</param>
     public sealed record Setting(string Key, string Value, string Source);
 
+    /// <summary>All settings, sorted by key.</summary>
     public IEnumerable<Setting> All => _settings.Values;
 
-    /// <summary>What was given twice in one source: a line each, with both values.</summary>
+    /// <summary>One warning for each key that appears more than once in the same source.</summary>
     public IReadOnlyList<string> Warnings => _warnings;
 
+    /// <summary>Returns the setting with this key, or null if it is not set.</summary>
     public Setting? Find(string key) => _settings.GetValueOrDefault(key);
 
+    /// <summary>Adds or replaces a setting. Error messages name <paramref name="source"/> as its origin.</summary>
     public void Set(string key, string value, string source) => _settings[key] = new Setting(key, value, source);
 
+    /// <summary>Adds the settings of a JSON file, which may contain comments and have up to 1 MiB.</summary>
+    /// <exception cref="ConfigurationException">The file is unreadable, too large or not valid JSON.</exception>
     public void AddJsonFile(string path)
     {
         try
@@ -60,7 +69,10 @@ public sealed class SettingSource
         }
     }
 
-    /// <summary>An empty variable is as good as none.</summary>
+    /// <summary>
+    /// Adds the environment variables that start with <c>KVSTORE_</c>, where <c>__</c> replaces <c>:</c> in a key.
+    /// Empty variables, and those that Kubernetes or container links set for a service, are ignored.
+    /// </summary>
     public void AddEnvironment(IDictionary variables)
     {
         ArgumentNullException.ThrowIfNull(variables);
@@ -79,7 +91,11 @@ public sealed class SettingSource
         SetAll(ours.OrderBy(setting => setting.Source, StringComparer.Ordinal), "environment");
     }
 
-    /// <summary>"--key value" and "--key=value"; "--config FILE" is read first, wherever it stands.</summary>
+    /// <summary>
+    /// Adds arguments of the form <c>--key value</c> or <c>--key=value</c>. It skips <c>--config</c>, which
+    /// <see cref="ConfigFile"/> evaluates.
+    /// </summary>
+    /// <exception cref="ConfigurationException">An argument has neither form.</exception>
     public void AddCommandLine(IReadOnlyList<string> arguments)
     {
         ArgumentNullException.ThrowIfNull(arguments);
@@ -91,7 +107,8 @@ public sealed class SettingSource
         SetAll(settings[false].Select(pair => (pair.Key, pair.Value, CommandLine)), CommandLine);
     }
 
-    /// <summary>The file that the command line (or KVSTORE_CONFIG) names, if any.</summary>
+    /// <summary>Returns the file named by <c>--config</c>, or else by <c>KVSTORE_CONFIG</c>, or null.</summary>
+    /// <exception cref="ConfigurationException">The command line is malformed.</exception>
     public static string? ConfigFile(IReadOnlyList<string> arguments, IDictionary environment)
     {
         ArgumentNullException.ThrowIfNull(arguments);
@@ -111,7 +128,7 @@ public sealed class SettingSource
             var argument = arguments[i];
             if (!argument.StartsWith("--", StringComparison.Ordinal))
                 throw new ConfigurationException(CommandLine, argument, null,
-                    "expected --key value; --help shows all settings");
+                    "expected --key value; --help lists all settings");
             var equals = argument.IndexOf('=', StringComparison.Ordinal);
             if (equals > 0) pairs.Add((argument[2..equals], argument[(equals + 1)..]));
             else if (i + 1 < arguments.Count) pairs.Add((argument[2..], arguments[++i]));

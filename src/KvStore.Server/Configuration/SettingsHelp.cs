@@ -2,9 +2,7 @@ using System.Text;
 
 namespace KvStore.Server.Configuration;
 
-/// <summary>
-/// What the settings are, from the options type itself: for <c>--help</c> and for the manual's table.
-/// </summary>
+/// <summary>Generates <c>--help</c> and the manual's table of settings from the options type.</summary>
 internal static class SettingsHelp
 {
     private const int ColumnsMax = 100;
@@ -22,15 +20,16 @@ internal static class SettingsHelp
         var text = new StringBuilder("""
             Usage: KvStore.Server [--config FILE] [--SETTING VALUE]...
 
-            Runs one node of a KvStore cluster; without settings a single node, for clients on this machine.
-            Settings come from the JSON file, then from environment variables (KVSTORE_SETTING=VALUE, a founder's
-            as KVSTORE_Founders__0__NodeId=1), then from the command line; the later one counts.
-            Times and sizes may have a unit (100ms, 2s, 10m, 1h, 7d; 64KiB, 64MiB, 1GiB); a number alone is in the
-            unit that the name ends with.
+            Runs one node of a KvStore cluster. Without settings, it runs a single node for local clients.
+            Settings are read from the JSON configuration file, then from environment variables, then from the
+            command line. A later source overrides an earlier one. Environment variables have the form
+            KVSTORE_SETTING=VALUE, or KVSTORE_Founders__0__NodeId=1 for an item of a list.
+            Durations and sizes can have a unit (100ms, 2s, 10m, 1h, 7d; 64KiB, 64MiB, 1GiB). A number without
+            a unit uses the unit in the setting's name.
 
-              --config FILE   (KVSTORE_CONFIG)
-              --help, -h      prints this
-              --version       prints the version
+              --config FILE   Reads settings from a JSON file (default: KVSTORE_CONFIG).
+              --help, -h      Shows this help.
+              --version       Shows the version.
 
 
             """.ReplaceLineEndings("\n"));
@@ -39,25 +38,32 @@ internal static class SettingsHelp
             text.Append("  --").Append(setting.Key).Append(' ').Append(ValueOf(setting));
             if (setting.DefaultText.Length > 0) text.Append("   default: ").Append(Plain(setting.DefaultText));
             text.Append('\n');
-            AppendWrapped(text, Plain(setting.Meaning));
+            var range = setting.IsNumber ? $" Range: {setting.AllowedText}." : "";
+            AppendWrapped(text, Plain(setting.Meaning + range));
         }
 
         return text.Append(
-            "\nExit codes: 0 stopped as asked, 1 could not start or stopped by itself, 2 a setting is wrong.\n")
+            "\nExit codes:\n  0  The node stopped on request.\n  1  The node could not start, or stopped because of a "
+            + "failure.\n  2  A setting is invalid.\n")
             .ToString();
     }
 
     /// <summary>The rows of the table in docs/reference/configuration.md.</summary>
     public static string Table()
     {
-        var table = new StringBuilder("| setting | default | meaning |\n|---|---|---|\n");
-        foreach (var setting in All) table.Append($"| `{setting.Key}` | {setting.DefaultText} | {setting.Meaning} |\n");
+        var table = new StringBuilder("| setting | default | allowed values | description |\n|---|---|---|---|\n");
+        foreach (var setting in All)
+        {
+            var fallback = setting.DefaultText.Length > 0 ? setting.DefaultText : "not set";
+            table.Append($"| `{setting.Key}` | {fallback} | {setting.AllowedText} | {setting.Meaning} |\n");
+        }
+
         return table.ToString();
     }
 
     private static string ValueOf(SettingDefinition setting) => setting switch
     {
-        { IsAddress: true } => "IP:PORT",
+        { IsAddress: true } => "HOST:PORT",
         { Unit.IsTime: true } => "TIME",
         { Unit: not null } => "SIZE",
         { Type: var type } when type == typeof(bool) => "true|false",

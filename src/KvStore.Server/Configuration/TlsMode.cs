@@ -1,14 +1,14 @@
 namespace KvStore.Server.Configuration;
 
-/// <summary>Which connections a node takes.</summary>
+/// <summary>Specifies whether a node's connections use TLS.</summary>
 public enum TlsMode
 {
-    /// <summary>Plain text.</summary>
+    /// <summary>All connections use plain text.</summary>
     Off,
 
-    /// <summary>Both, on the same ports: while a running cluster changes from one to the other.</summary>
+    /// <summary>The same ports accept TLS and plain text, for migrating a running cluster.</summary>
     Optional,
 
-    /// <summary>TLS.</summary>
+    /// <summary>All connections must use TLS.</summary>
     Required,
 }

@@ -48,9 +48,9 @@ internal sealed class BoundPorts : IDisposable
         var remedy = (e.SocketErrorCode, setting) switch
         {
             (SocketError.AddressNotAvailable, nameof(KvStoreServerOptions.ClientAddress)) =>
-                $"; set ClientListenAddress to where the node is to listen, such as 0.0.0.0:{endPoint.Port}",
+                $"; set ClientListenAddress to a local address to bind, such as 0.0.0.0:{endPoint.Port}",
             (SocketError.AddressNotAvailable, nameof(KvStoreServerOptions.PeerAddress)) =>
-                $"; set PeerListenAddress to where the node is to listen, such as 0.0.0.0:{endPoint.Port}",
+                $"; set PeerListenAddress to a local address to bind, such as 0.0.0.0:{endPoint.Port}",
             (SocketError.AddressNotAvailable, _) => "; expected an address of this machine",
             _ => "",
         };

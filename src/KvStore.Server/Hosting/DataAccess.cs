@@ -19,8 +19,8 @@ internal static class DataAccess
         catch (IOException e)
         {
             throw new NodeStartException(
-                $"the data directory {directory} cannot be used: {e.Message}; all of it has to belong to the user that "
-                + "runs the node", e);
+                $"the data directory {directory} cannot be used: {e.Message}; the directory and all its files must "
+                + "belong to the user that runs the node", e);
         }
     }
 

@@ -11,13 +11,16 @@ internal static class BackupMetrics
     {
         PerHold("kvstore_backup_age_seconds",
             hold => Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeSeconds() - (long)hold.SavedSecond),
-            "Since the newest moment that `kvctl backup run` has saved, by backup and range. Bad: minutes.");
+            "Time since the newest recovery point that `kvctl backup run` has stored, by backup and range. Investigate "
+            + "if it reaches minutes.");
         PerHold("kvstore_backup_held_bytes", hold => hold.HeldBytes,
-            "History that waits to be saved, by backup and range. Bad: near `kvstore_backup_held_bytes_max`.");
+            "History retained for a continuous backup, by backup and range. Investigate if it approaches "
+            + "`kvstore_backup_held_bytes_max`.");
         PerHold("kvstore_backup_history_lost", hold => hold.IsLost ? 1 : 0,
-            "1 when history went before it was saved, by backup and range. Bad: 1; the backup has a gap.");
+            "1 if history was discarded before it was backed up, by backup and range. Investigate if it is 1, which "
+            + "means that the backup has a gap.");
         meter.CreateObservableGauge("kvstore_backup_held_bytes_max", () => node.BackupHistoryBytesMax,
-            description: "`BackupHistoryMebibytesMax`: more history of a range does not wait for a backup.");
+            description: "The maximum history that a range retains for a backup (`BackupHistoryMebibytesMax`).");
 
         void PerHold(string name, Func<HoldStatus, long> value, string description) =>
             meter.CreateObservableGauge(name,

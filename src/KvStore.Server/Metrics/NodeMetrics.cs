@@ -15,8 +15,8 @@ using ReplicaStatus = KvStore.Node.ReplicaStatus;
 namespace KvStore.Server.Metrics;
 
 /// <summary>
-/// What a node tells monitoring. Everything is read when somebody scrapes; the hot path does no more than raise
-/// counters.
+/// The node's metrics. Values are read when they are scraped, so the hot path only increments counters. A description
+/// may end with a sentence that starts with "Investigate if", which has its own column in the manual.
 /// </summary>
 internal sealed class NodeMetrics : IDisposable
 {
@@ -38,28 +38,34 @@ internal sealed class NodeMetrics : IDisposable
     {
         _node = node;
         Gauge("kvstore_ready", () => node.NotReadyReason is null ? 1 : 0,
-            "1 when the node serves. Bad: 0 for minutes; `/readyz` says why.");
+            "1 if the node is ready to serve requests. Investigate if it stays 0 for minutes; `/readyz` gives the "
+            + "reason.");
         Gauge("kvstore_wal_bytes", () => node.Status().WalBytes,
-            "Write-ahead log on disk. Bad: at `WalTargetMebibytes`; writes wait for checkpoints.");
+            "Size of the write-ahead log (WAL) on disk. Investigate if it reaches `WalTargetMebibytes`, where writes "
+            + "wait for checkpoints.");
         Gauge("kvstore_disk_free_bytes", disk.Free,
-            "Free on the data directory's file system. Bad: near `kvstore_disk_reserve_bytes`.");
+            "Free space on the file system of the data directory. Investigate if it approaches "
+            + "`kvstore_disk_reserve_bytes`.");
         Gauge("kvstore_disk_reserve_bytes", () => disk.Reserve,
-            "`DiskReserveMebibytes`: with less free than this, writes are refused.");
+            "The free space below which writes are refused (`DiskReserveMebibytes`).");
         Gauge("kvstore_watches", () => node.Watches, "Watches open on this node.");
         Gauge("kvstore_clock_wrong", () => node.HasSeenWrongClock ? 1 : 0,
-            "1 when a clock was found outside its bound since the node's start. Bad: 1; each read asks a quorum.");
+            "1 if clock drift beyond the configured bound was detected since the node started. Investigate if it is 1, "
+            + "because every linearizable read then waits for a quorum.");
         Gauges("kvstore_connections", () => ports.Select(port => Of(port.Value.Open, ("port", port.Key))),
-            "Open connections, by port. Bad: near `kvstore_connections_max`.");
+            "Open connections, by port. Investigate if it approaches `kvstore_connections_max`.");
         Gauges("kvstore_connections_max", () => ports.Select(port => Of(port.Value.Max, ("port", port.Key))),
-            "Connections that a port accepts; more are refused.");
+            "The connection limit, by port. Further connections are refused.");
         Counters("kvstore_plain_connections_total", plain.Measure,
-            "Connections taken without TLS while `Tls` is `optional`, by port. Bad: rising before that ends.");
+            "Plain-text connections accepted while `Tls` is `optional`, by port. Investigate if it still increases "
+            + "when you are about to require TLS.");
         Counters("kvstore_share_refusals_total", shares.MeasureRefusals,
-            "Calls and batches that were told to wait for their share, by user.");
+            "Calls and batches throttled by the per-user rate limit, by user.");
         Counters("kvstore_audit_lines_lost_total", () => [new(audit?.LinesLost ?? 0)],
-            "Lines that could not be written to the audit log. Bad: any.");
+            "Records that could not be written to the audit log. Investigate if it increases.");
         Gauge("kvstore_certificate_end_seconds", () => tls?.Ends.ToUnixTimeSeconds() ?? 0,
-            "When the node's certificate ends, in Unix time; 0 without one. Bad: within a month.");
+            "Expiry time of the node's certificate in Unix time, or 0 without TLS. Investigate if it is less than a "
+            + "month away.");
         DescribeReplicas();
         DescribeProcess();
         BackupMetrics.Describe(_meter, node);
@@ -67,17 +73,20 @@ internal sealed class NodeMetrics : IDisposable
         Counters("kvstore_operation_errors_total",
             () => operations.Failures.Select(
                 failed => Of(failed.Count, ("operation", failed.Operation), ("code", NameOf(failed.Code)))),
-            "Operations that failed, by operation and code. Bad: any `INTERNAL`; more than a few `UNAVAILABLE`.");
+            "Failed operations, by operation and code. Investigate if any fail with `INTERNAL`, or more than a few "
+            + "with `UNAVAILABLE`.");
         Reader = new MetricReader(_meter,
             new DurationFamily("kvstore_operation_seconds",
-                "Operations, those that failed too, by how long they took here. Bad: the 99th percentile above 0.25.",
+                "Latency of operations on this node, including failed ones, by operation. Investigate if the 99th "
+                + "percentile exceeds 0.25 s.",
                 () => operations.Durations.Select(
                     each => new MetricSeries([new("operation", each.Operation)], 0, each.Durations))),
             new DurationFamily("kvstore_log_sync_seconds",
-                "Writes of the log, by how long they took to be synced. Bad: the 99th percentile above 0.1.",
+                "Time to write and sync a batch of the WAL. Investigate if the 99th percentile exceeds 0.1 s.",
                 () => [new MetricSeries([], 0, measures.LogSyncs)]),
             new DurationFamily("kvstore_apply_seconds",
-                "Entries of callers, by how long they took from commit to applied. Bad: the 99th percentile above 0.1.",
+                "Time from the commit of a client's log entry until it is applied. Investigate if the 99th percentile "
+                + "exceeds 0.1 s.",
                 () => [new MetricSeries([], 0, measures.Applies)]));
     }
 
@@ -93,51 +102,59 @@ internal sealed class NodeMetrics : IDisposable
     public void DescribeCopies(PeerProcesses processes)
     {
         Counters("kvstore_duplicate_nodes_refused_total", () => [new(processes.Duplicates)],
-            "Connections refused because another process was already running as the same node. Bad: any.");
+            "Connections refused because another process was already running as the same node. Investigate if it "
+            + "increases.");
         Counters("kvstore_rollbacks_detected_total", () => [new(_node.Outdated.Rollbacks)],
-            "Times this node found that its data directory was rolled back to an older copy. Bad: any.");
+            "Times this node found that its data directory was rolled back to an older copy. Investigate if it "
+            + "increases.");
     }
 
     private void DescribeReplicas()
     {
         PerReplica("kvstore_replica_is_leader", r => r.Role == RaftRole.Leader ? 1 : 0,
-            "1 for each group that this node leads.");
+            "1 if this node is the leader, by group.");
         PerReplica("kvstore_replica_has_leader", r => r.Leader != NodeId.None ? 1 : 0,
-            "1 when the replica knows a leader. Bad: 0 on every node; the group's keys cannot be written.");
+            "1 if the replica knows a leader, by group. Investigate if it is 0 on every node, which means that the "
+            + "group's keys cannot be written.");
         PerReplica("kvstore_replica_term", r => (long)r.Term.Value, "Raft term, by group.");
         PerReplica("kvstore_replica_commit_index", r => (long)r.Commit.Value, "Raft commit index, by group.");
         PerReplica("kvstore_replica_applied_index", r => (long)r.Applied.Value,
-            "Applied index, by group. Bad: ever further below the commit index.");
+            "Raft applied index, by group. Investigate if it falls further and further behind the commit index.");
         PerReplica("kvstore_replica_keys", r => r.Keys, "Live keys, by group.");
         PerReplica("kvstore_replica_sessions", r => r.Sessions, "Client sessions, by group.");
         Gauges("kvstore_replica_stopped",
             () => _node.Status().Replicas.Select(r => Of(r.StoppedReason is null ? 0 : 1, GroupOf(r))),
-            "1 for each replica that stopped because of damage. Bad: 1.");
+            "1 if the replica has stopped because of corruption, by group. Investigate if it is 1.");
         Counters("kvstore_elections_won_total", () => Running().Select(r => Of(r.TimesLed, GroupOf(r))),
-            "How often this node became a group's leader. Bad: several in a quarter of an hour.");
+            "Elections that this node has won, by group. Investigate if several occur within 15 minutes.");
         PerFollower("kvstore_follower_lag_entries", follower => follower.Lag,
-            "Log entries that a follower lacks, by group and node, as its leader sees it. Bad: ever more.");
+            "Replication lag in log entries as seen by the leader, by group and follower node. Investigate if it keeps "
+            + "growing.");
         PerFollower("kvstore_follower_behind", follower => follower.IsBehind ? 1 : 0,
-            "1 when a follower is silent or seconds behind, as its leader sees it. Bad: 1 for minutes.");
+            "1 if the leader finds a follower unresponsive or seconds behind, by group and node. Investigate if it "
+            + "stays 1 for minutes.");
     }
 
     private void DescribeProcess()
     {
         Gauges("kvstore_build_info", () => [Of(1, ("version", Version()))],
-            "1, with the node's version. Bad: several versions for hours.");
+            "Always 1, with the node's release in the label `version`. Investigate if nodes report different versions "
+            + "for hours.");
         _meter.CreateObservableCounter("process_cpu_seconds_total", () => Environment.CpuUsage.TotalTime.TotalSeconds,
-            description: "User and system processor time.");
+            description: "User and system CPU time.");
         Gauge("process_resident_memory_bytes", () => Environment.WorkingSet,
-            "Resident memory. Bad: near what the machine has.");
+            "Resident memory. Investigate if it approaches the memory of the machine.");
         var start = (long)(Process.GetCurrentProcess().StartTime.ToUniversalTime() - DateTime.UnixEpoch).TotalSeconds;
         Gauge("process_start_time_seconds", () => start,
-            "When the process started, in Unix time. Bad: often another one.");
-        Gauge("process_open_fds", OpenFiles.Count, "Open files and connections. Bad: above 80 % of `process_max_fds`.");
-        Gauge("process_max_fds", OpenFiles.Max, "How many of them the process may have.");
+            "Start time of the process in Unix time. Investigate if it changes often.");
+        Gauge("process_open_fds", OpenFiles.Count,
+            "Open file descriptors, including connections. Investigate if it exceeds 80% of `process_max_fds`.");
+        Gauge("process_max_fds", OpenFiles.Max, "The limit on open file descriptors.");
         _meter.CreateObservableGauge("kvstore_time_seconds",
             () => (DateTime.UtcNow - DateTime.UnixEpoch).TotalSeconds,
-            description: "The node's Unix time. Bad: a second from its `timestamp()`; backups name moments by it.");
-        Gauge("dotnet_gc_heap_bytes", () => GC.GetTotalMemory(forceFullCollection: false), "Managed heap.");
+            description: "The node's wall clock in Unix time, which dates the recovery points of backups. Investigate "
+                + "if it differs from its `timestamp()` by a second or more.");
+        Gauge("dotnet_gc_heap_bytes", () => GC.GetTotalMemory(forceFullCollection: false), "Size of the managed heap.");
     }
 
     private static string Version() => typeof(NodeMetrics).Assembly.GetName().Version!.ToString(3);

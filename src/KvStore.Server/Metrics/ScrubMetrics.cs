@@ -10,14 +10,14 @@ internal static class ScrubMetrics
     {
         meter.CreateObservableGauge("kvstore_scrub_age_seconds",
             () => Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeSeconds() - scrubber.Status.Progress.Completed),
-            description: "Time since all stored data was last verified. Bad: twice the interval.");
+            description: "Time since all stored data was last verified. Investigate if it exceeds twice the interval.");
         meter.CreateObservableGauge("kvstore_scrub_interval_seconds",
             () => (long)scrubber.Options.Interval.TotalSeconds, description: "The value of `ScrubIntervalSeconds`.");
         meter.CreateObservableCounter("kvstore_scrub_bytes_total", () => scrubber.Status.BytesTotal,
             description: "Stored data that the scrubber has verified.");
         meter.CreateObservableCounter("kvstore_scrub_corruptions_total", () => scrubber.Status.FindingsTotal,
-            description: "Corrupt files that the scrubber has found. Bad: any.");
+            description: "Corrupt files that the scrubber has found. Investigate if it increases.");
         meter.CreateObservableGauge("kvstore_scrub_unrepaired", () => (long)scrubber.Status.Unrepaired,
-            description: "Corrupt files that have not been repaired yet. Bad: above 0 for minutes.");
+            description: "Corrupt files that have not been repaired yet. Investigate if it stays above 0 for minutes.");
     }
 }

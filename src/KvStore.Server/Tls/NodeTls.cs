@@ -32,8 +32,8 @@ internal sealed class NodeTls : IDisposable
         {
             var named = credentials.Identity;
             if (named is not { Role: CertificateIdentity.NodeRole })
-                return $"{files.Certificate} is for {named?.ToString() ?? "nobody"}: expected a node's, with the name "
-                    + "kvstore://CLUSTER/node/ID";
+                return $"{files.Certificate} is for {named?.ToString() ?? "no KvStore identity"}: expected a node "
+                    + "certificate with the URI kvstore://CLUSTER/node/ID as a subject alternative name";
             return _source?.Current.Identity is { } before && before != named
                 ? $"{files.Certificate} is for {named}, not for {before}" : null;
         }
@@ -68,8 +68,8 @@ internal sealed class NodeTls : IDisposable
     {
         if (RefuseNode(_source.Current.Certificate!, node) is not null)
             throw new NodeStartException(
-                $"this is node {node}, but its certificate is for {_source.Current.Identity}: make one with kvctl cert "
-                + $"create node {node}");
+                $"this is node {node}, but its certificate is for {_source.Current.Identity}; create the right one "
+                + $"with kvctl cert create node {node}");
     }
 
     /// <summary>For one connection that comes in.</summary>
@@ -106,14 +106,14 @@ internal sealed class NodeTls : IDisposable
     /// <summary>For connections to a node whose id is not known.</summary>
     public ClientTls ClientToAny() => new(_source, certificate =>
         CertificateIdentity.Of(certificate) is { Role: CertificateIdentity.NodeRole } named ? RefuseCluster(named)
-            : "its certificate is no node's");
+            : "its certificate is not a node certificate");
 
     /// <summary>Why a certificate that leads to the authority is not that node's; null: it is.</summary>
     public string? RefuseNode(X509Certificate2 certificate, NodeId node)
     {
         var named = CertificateIdentity.Of(certificate);
         return named == _source.Current.Identity! with { Name = node.Value.ToString(CultureInfo.InvariantCulture) }
-            ? null : $"its certificate is for {named?.ToString() ?? "nobody"}, not for node {node}";
+            ? null : $"its certificate is for {named?.ToString() ?? "no KvStore identity"}, not for node {node}";
     }
 
     /// <inheritdoc cref="CredentialSource.Look"/>
@@ -123,7 +123,8 @@ internal sealed class NodeTls : IDisposable
 
     /// <summary>An authority may sign for several clusters, and for clients without such a name.</summary>
     private string? RefuseCluster(CertificateIdentity? named) =>
-        named is null || named.Cluster == _source.Current.Identity!.Cluster ? null : $"its certificate is for {named}";
+        named is null || named.Cluster == _source.Current.Identity!.Cluster
+            ? null : $"its certificate is for {named}, which belongs to another cluster";
 }
 
 internal enum CallerCertificate

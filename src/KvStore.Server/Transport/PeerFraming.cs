@@ -37,13 +37,13 @@ internal static class PeerFraming
         var length = BinaryPrimitives.ReadInt32LittleEndian(received);
         return length is >= 0 and <= BodyBytesMax
             ? length : throw new InvalidDataException(
-                $"peer frame of {(uint)length} bytes; at most {BodyBytesMax} are allowed");
+                $"received a peer frame of {(uint)length} bytes; the limit is {BodyBytesMax}");
     }
 
     /// <exception cref="InvalidDataException">The checksum is wrong.</exception>
     public static void Verify(ReadOnlySpan<byte> header, ReadOnlySpan<byte> body)
     {
         if (BinaryPrimitives.ReadUInt32LittleEndian(header[4..]) != Crc32C.Of(body))
-            throw new InvalidDataException("peer frame with a wrong checksum");
+            throw new InvalidDataException("received a peer frame with a wrong checksum");
     }
 }

@@ -274,14 +274,14 @@ internal sealed class PeerLink
     {
         TcpTransport.SendHello(socket, tls, _transport.HelloTo(_node));
         if (!new FrameReader(socket, tls?.Stream).TryRead(out var body))
-            throw new IOException("the other side closed the connection instead of greeting");
+            throw new IOException("the peer closed the connection during the handshake");
         var answer = Hello.Parser.ParseFrom(body);
         _otherTls = answer.Tls;
         if (tls is null && answer.Tls == TlsSupport.Needed)
         {
             // Nothing else is said without TLS, and nothing else matters.
             if (_transport.Tls is not null) return;
-            throw new IOException("it takes only connections with TLS, and this node has none");
+            throw new IOException("the peer requires TLS, but this node has Tls = off");
         }
 
         if (_transport.Refusal(answer, _node) is { } refusal) throw new IOException(refusal);

@@ -7,7 +7,7 @@ internal static partial class PeerLog
     [LoggerMessage(1, LogLevel.Information, "Connected to node {Node} at {Address}.")]
     public static partial void LinkUp(ILogger logger, ulong node, string address);
 
-    [LoggerMessage(2, LogLevel.Warning, "Connection to node {Node} broke: {Reason}")]
+    [LoggerMessage(2, LogLevel.Warning, "The connection to node {Node} was lost: {Reason}")]
     public static partial void LinkBroken(ILogger logger, ulong node, string reason);
 
     [LoggerMessage(3, LogLevel.Warning, "Node {Node} cannot be reached at {Address}: {Reason}")]
@@ -16,12 +16,13 @@ internal static partial class PeerLog
     [LoggerMessage(4, LogLevel.Error, "Refused a connection from {Remote}: {Reason}")]
     public static partial void Refused(ILogger logger, string remote, string reason);
 
-    [LoggerMessage(5, LogLevel.Warning, "A connection from a peer ended: {Reason}")]
+    [LoggerMessage(5, LogLevel.Warning, "An incoming peer connection was closed: {Reason}")]
     public static partial void ReceiveEnded(ILogger logger, string reason);
 
-    [LoggerMessage(7, LogLevel.Warning, "{Remote} speaks HTTP at the port between nodes; clients use port {Port}.")]
+    [LoggerMessage(7, LogLevel.Warning,
+        "{Remote} sent an HTTP request to the peer port; clients must use port {Port}.")]
     public static partial void SpeaksHttp(ILogger logger, string remote, int port);
 
-    [LoggerMessage(6, LogLevel.Warning, "Accepting a peer failed: {Reason}")]
+    [LoggerMessage(6, LogLevel.Warning, "Accepting a peer connection failed: {Reason}")]
     public static partial void AcceptFailed(ILogger logger, string reason);
 }

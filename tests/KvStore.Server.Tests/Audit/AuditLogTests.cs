@@ -67,7 +67,8 @@ public sealed class AuditLogTests : IDisposable
         using var audit = Open(_directory);
         var obstacle = Directory.CreateDirectory(PathOf("refused") + ".1");
         Flood(audit);
-        Assert.StartsWith("A line of the audit log is lost: ", _log.Lines[0], StringComparison.Ordinal);
+        Assert.StartsWith(
+            "An audit log record could not be written and is lost: ", _log.Lines[0], StringComparison.Ordinal);
         var told = _log.Lines.Count;
         obstacle.Delete();
         Flood(audit);

@@ -11,7 +11,8 @@ namespace KvStore.Server.Tests.Configuration;
 /// <summary>The manual's table of limits is what the code has. Run with KVSTORE_REWRITE=1 to write it anew.</summary>
 public sealed class LimitsPageTests
 {
-    private const string Invalid = "`INVALID_ARGUMENT`", Exhausted = "`RESOURCE_EXHAUSTED`";
+    private const string Invalid = "The request fails with `INVALID_ARGUMENT`.";
+    private const string Exhausted = "The request fails with `RESOURCE_EXHAUSTED`.";
 
     private static readonly string Page = Path.Combine(TestPaths.Root, "docs", "reference", "limits.md");
 
@@ -19,10 +20,10 @@ public sealed class LimitsPageTests
     public void The_table_has_the_limits_of_the_code()
     {
         var text = File.ReadAllText(Page);
-        var begin = text.IndexOf("| what |", StringComparison.Ordinal);
+        var begin = text.IndexOf("| item |", StringComparison.Ordinal);
         var end = text.IndexOf("\n\n", begin, StringComparison.Ordinal) + 1;
         var expected = string.Concat(Rows().Select(row => $"| {row.What} | {row.Limit} | {row.Beyond} |\n")
-            .Prepend("| what | limit | beyond it |\n|---|---|---|\n"));
+            .Prepend("| item | limit | when exceeded |\n|---|---|---|\n"));
         if (Environment.GetEnvironmentVariable("KVSTORE_REWRITE") == "1")
             File.WriteAllText(Page, text[..begin] + expected + text[end..]);
         else Assert.Equal(expected, text[begin..end]);
@@ -32,39 +33,43 @@ public sealed class LimitsPageTests
     {
         var settings = new KvStoreServerOptions();
         var node = settings.ToNodeOptions();
-        yield return ("key", $"1 to {Count(CommandLimits.KeyBytesMax)} bytes", Invalid);
-        yield return ("value", $"{Size(settings.ValueBytesMax)} (`ValueBytesMax`, at most 3 MiB)", Invalid);
-        yield return ("one request, batch or transaction", Size(CommandLimits.BatchBytesMax), Invalid);
+        yield return ("Key size", $"1 to {Count(CommandLimits.KeyBytesMax)} bytes", Invalid);
+        yield return ("Value size", $"{Size(settings.ValueBytesMax)} (`ValueBytesMax`, at most 3 MiB)", Invalid);
+        yield return ("Size of a request, batch or transaction", Size(CommandLimits.BatchBytesMax), Invalid);
         var rest = CommandLimits.BatchBytesMax - TransactionLimits.ResponseBytesMax;
-        yield return ("answer of a transaction", $"{Size(CommandLimits.BatchBytesMax)} less {Size(rest)}", Invalid);
-        yield return ("keys that a transaction looks at", Count(TransactionLimits.KeysVisitedMax), Invalid);
-        yield return ("transactions within each other", $"{TransactionLimits.DepthMax} deep", Invalid);
-        yield return ("history",
+        yield return ("Size of a transaction's response",
+            $"{Size(CommandLimits.BatchBytesMax)} minus {Size(rest)}", Invalid);
+        yield return ("Keys examined by a transaction", Count(TransactionLimits.KeysVisitedMax), Invalid);
+        yield return ("Nesting depth of transactions", $"{TransactionLimits.DepthMax} levels", Invalid);
+        yield return ("History retention",
             $"{Count(settings.HistorySecondsKept)} s (`HistorySecondsKept`) and "
-            + $"{Count(settings.HistoryRevisionsKept)} revisions a range (`HistoryRevisionsKept`)",
-            "`COMPACTED`");
-        yield return ("time to live of a lease, and of a lock's",
+            + $"{Count(settings.HistoryRevisionsKept)} revisions per range (`HistoryRevisionsKept`)",
+            "Reads and watches of older revisions fail with `COMPACTED`.");
+        yield return ("Time to live (TTL) of a lease or lock",
             $"{Count(LeaseLimits.TimeToLiveMin.TotalSeconds)} s to {Count(LeaseLimits.TimeToLiveMax.TotalSeconds)} s",
             Invalid);
-        yield return ("leases in one keep-alive request", Count(LeaseLimits.LeasesPerCommandMax), Invalid);
-        yield return ("leases and their keys, a group",
+        yield return ("Leases per keep-alive request", Count(LeaseLimits.LeasesPerCommandMax), Invalid);
+        yield return ("Leases and their keys per group",
             $"{settings.LeaseMebibytesMax} MiB (`LeaseMebibytesMax`), "
-            + "counting 256 bytes a lease and 128 bytes + its length a key",
+            + "counting 256 bytes per lease and, per key, 128 bytes plus its length",
             Exhausted);
-        yield return ("name of a lock or election", $"1 to {Count(LockLimits.NameBytesMax)} bytes of UTF-8", Invalid);
-        yield return ("value of a claim or leader", $"{Count(LockLimits.ValueBytesMax)} bytes", Invalid);
-        yield return ("claims that wait for one lock", Count(LockLimits.WaitingMax), Exhausted);
-        yield return ("locks, a group", Size(LockLimits.TableBytesMax), Exhausted);
-        yield return ("watches, a stream", Count(WatchStream.WatchesMax), Exhausted);
-        yield return ("watches, a node", Count(node.WatchesMax), Exhausted);
-        yield return ("events that wait for their watchers, a node",
-            Size(node.WatchQueueBytesMax), "slow watches read them from the history later");
-        yield return ("writes that wait, a group",
-            $"{settings.QueueMebibytesMax} MiB (`QueueMebibytesMax`)", $"{Exhausted} at once");
-        yield return ("client sessions and their results, a group",
-            $"{settings.SessionMebibytesMax} MiB (`SessionMebibytesMax`)", "the longest unused end: `SESSION_EXPIRED`");
-        yield return ("an unused client session",
-            $"{settings.SessionTimeToLiveSeconds} s (`SessionTimeToLiveSeconds`)", "`SESSION_EXPIRED`");
+        yield return ("Name of a lock or election", $"1 to {Count(LockLimits.NameBytesMax)} bytes of UTF-8", Invalid);
+        yield return ("Value of a lock claim or election leader",
+            $"{Count(LockLimits.ValueBytesMax)} bytes", Invalid);
+        yield return ("Waiting claims per lock", Count(LockLimits.WaitingMax), Exhausted);
+        yield return ("Size of all locks per group", Size(LockLimits.TableBytesMax), Exhausted);
+        yield return ("Watches per stream", Count(WatchStream.WatchesMax), Exhausted);
+        yield return ("Watches per node", Count(node.WatchesMax), Exhausted);
+        yield return ("Queued watch events per node",
+            Size(node.WatchQueueBytesMax), "Slow watches catch up from the history later.");
+        yield return ("Queued writes per group",
+            $"{settings.QueueMebibytesMax} MiB (`QueueMebibytesMax`)", Exhausted);
+        yield return ("Client sessions and their results per group",
+            $"{settings.SessionMebibytesMax} MiB (`SessionMebibytesMax`)",
+            "The least recently used sessions expire (`SESSION_EXPIRED`).");
+        yield return ("Idle time of a client session",
+            $"{settings.SessionTimeToLiveSeconds} s (`SessionTimeToLiveSeconds`)",
+            "The session expires (`SESSION_EXPIRED`).");
     }
 
     private static string Count(double number) => number.ToString("N0", CultureInfo.InvariantCulture);

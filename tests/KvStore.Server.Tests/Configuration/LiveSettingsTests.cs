@@ -22,8 +22,8 @@ public sealed class LiveSettingsTests : IDisposable
         Assert.True(settings.LogLevels.Allows("KvStore.Node.KvNode", LogLevel.Debug));
         Assert.False(settings.LogLevels.Allows("KvStore.NodeLike", LogLevel.Information));
         Assert.Equal(
-            ["The configuration file was read again. DataGroups takes effect when the node starts the next time.",
-                "The configuration file was read again. LogLevels is warn,KvStore.Node=debug now."], _log);
+            ["The configuration file was reloaded. The change to DataGroups takes effect after a restart.",
+                "The configuration file was reloaded. LogLevels is now warn,KvStore.Node=debug."], _log);
         Assert.False(settings.Look(_log));
     }
 

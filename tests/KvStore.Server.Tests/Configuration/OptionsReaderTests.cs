@@ -50,7 +50,7 @@ public sealed class OptionsReaderTests : IDisposable
         var options = KvStoreServerOptionsReader.Read([.. named, "--Insecure", "true"], new Hashtable());
         Assert.Equal(new System.Net.IPEndPoint(System.Net.IPAddress.Any, 7101), options.ClientEndPoint);
         Assert.Equal("kv1.example:7201", options.ToNodeOptions().Founders[0].PeerAddress);
-        Assert.Contains("loopback only",
+        Assert.Contains("only loopback",
             Assert.Throws<ConfigurationException>(() => KvStoreServerOptionsReader.Read(named, new Hashtable()))
                 .Message, StringComparison.Ordinal);
     }
@@ -68,17 +68,17 @@ public sealed class OptionsReaderTests : IDisposable
     [InlineData("--DataGroup", "1", "command line: DataGroup = '1': unknown setting; did you mean DataGroups?")]
     [InlineData("--data-directory", "x",
         "command line: data-directory = 'x': unknown setting; did you mean DataDirectory?")]
-    [InlineData("--Frobnicate", "x", "command line: Frobnicate = 'x': unknown setting; --help shows all")]
+    [InlineData("--Frobnicate", "x", "command line: Frobnicate = 'x': unknown setting; --help lists all settings")]
     [InlineData("--DataGroups", "4MiB", "command line: DataGroups = '4MiB': expected a whole number from 1 to 64")]
     [InlineData("--HistorySecondsKept", "1500ms",
         "command line: HistorySecondsKept = '1500ms': expected a whole number of seconds from 1 to 31536000, or one "
         + "with a unit, such as 90s or 10m")]
-    [InlineData("--Token", "", "command line: Token = '': expected a non-empty text")]
+    [InlineData("--Token", "", "command line: Token = '': expected a non-empty value")]
     [InlineData("--ElectionTimeoutMinMilliseconds", "150",
         "command line: ElectionTimeoutMinMilliseconds = '150': expected at least twice HeartbeatMilliseconds (100)")]
     [InlineData("--PeerListenAddress", "0.0.0.0:7201",
-        "command line: PeerListenAddress = '0.0.0.0:7201': connections are not encrypted, so a node binds loopback "
-        + "only; set Tls = required, or Insecure = true to bind it all the same")]
+        "command line: PeerListenAddress = '0.0.0.0:7201': without mandatory TLS, a node binds only loopback "
+        + "addresses; set Tls = required, or set Insecure = true to accept plain-text connections from the network")]
     [InlineData("--LeaseMebibytesMax", "0",
         "command line: LeaseMebibytesMax = '0': expected a whole number of mebibytes from 1 to 65536, or one with a "
         + "unit, such as 64MiB or 1GiB")]
@@ -86,11 +86,11 @@ public sealed class OptionsReaderTests : IDisposable
         "command line: SessionMebibytesMax = 'many': expected a whole number of mebibytes from 1 to 65536, or one with "
         + "a unit, such as 64MiB or 1GiB")]
     [InlineData("--Tls", "on", "command line: Tls = 'on': expected off, optional, required")]
-    [InlineData("--Tls", "required", "configuration: TlsAuthorityFile: is missing; TLS needs it")]
+    [InlineData("--Tls", "required", "configuration: TlsAuthorityFile: is required when TLS is enabled")]
     [InlineData("--Insecure", "maybe", "command line: Insecure = 'maybe': expected true or false")]
     [InlineData("--ClientAddress", "0.0.0.0:7101",
-        "command line: ClientAddress = '0.0.0.0:7101': connections are not encrypted, so a node binds loopback only; "
-        + "set Tls = required, or Insecure = true to bind it all the same")]
+        "command line: ClientAddress = '0.0.0.0:7101': without mandatory TLS, a node binds only loopback addresses; "
+        + "set Tls = required, or set Insecure = true to accept plain-text connections from the network")]
     public void A_wrong_setting_is_refused_in_one_line_that_names_source_key_value_and_what_was_expected(string key,
         string value, string message)
     {
@@ -144,12 +144,12 @@ public sealed class OptionsReaderTests : IDisposable
 
     [Theory]
     [InlineData("KVSTORE_PORT", "7101",
-        "environment variable KVSTORE_PORT: PORT = '7101': unknown setting; --help shows all")]
+        "environment variable KVSTORE_PORT: PORT = '7101': unknown setting; --help lists all settings")]
     [InlineData("KVSTORE_DATA_DIRECTORY", "/data",
         "environment variable KVSTORE_DATA_DIRECTORY: DATA_DIRECTORY = '/data': unknown setting; did you mean "
         + "KVSTORE_DataDirectory?")]
     [InlineData("KVSTORE_SERVICE", "x",
-        "environment variable KVSTORE_SERVICE: SERVICE = 'x': unknown setting; --help shows all")]
+        "environment variable KVSTORE_SERVICE: SERVICE = 'x': unknown setting; --help lists all settings")]
     public void A_variable_that_is_no_setting_and_no_platforms_is_refused(string name, string value, string message) =>
         Assert.Equal(message,
             Assert.Throws<ConfigurationException>(
@@ -243,13 +243,13 @@ public sealed class OptionsReaderTests : IDisposable
 
     [Theory]
     [InlineData(
-        """{ "NodeId": 9, "Founders": [ { "NodeId": 1, "ClientAddress": "127.0.0.1:1", "PeerAddress": "127.0.0.1:2" } ] }""", "expected this node (9) among the founders")]
+        """{ "NodeId": 9, "Founders": [ { "NodeId": 1, "ClientAddress": "127.0.0.1:1", "PeerAddress": "127.0.0.1:2" } ] }""", "expected this node (9) in the list")]
     [InlineData("""{ "Founders": [ { "NodeId": 1, "ClientAddress": "127.0.0.1:1" } ] }""",
         "Founders:0:PeerAddress: is missing")]
     [InlineData(
         """{ "ClientAddress": "127.0.0.1:7101", "Founders": [ { "NodeId": 1, "ClientAddress": "127.0.0.1:1", "PeerAddress": "127.0.0.1:7201" } ] }""", "differs from this node's address in Founders (127.0.0.1:1)")]
     [InlineData(
-        """{ "Founders": [ { "NodeId": 1, "ClientAddress": "127.0.0.1:7101", "PeerAddress": "127.0.0.1:7201" }, { "NodeId": 1, "ClientAddress": "127.0.0.1:5", "PeerAddress": "127.0.0.1:6" } ] }""", "node 1 stands in it twice")]
+        """{ "Founders": [ { "NodeId": 1, "ClientAddress": "127.0.0.1:7101", "PeerAddress": "127.0.0.1:7201" }, { "NodeId": 1, "ClientAddress": "127.0.0.1:5", "PeerAddress": "127.0.0.1:6" } ] }""", "node 1 is listed twice")]
     public void A_list_of_founders_that_does_not_fit_is_refused(string json, string expected)
     {
         File.WriteAllText(_file, json);

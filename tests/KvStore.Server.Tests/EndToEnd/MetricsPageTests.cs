@@ -13,7 +13,7 @@ public sealed partial class MetricsPageTests(SingleNode node) : IClassFixture<Si
     {
         using var http = new HttpClient { BaseAddress = new Uri($"http://{node.Options.HttpAddress}") };
         var told = Told().Matches(await http.GetStringAsync(new Uri("/metrics", UriKind.Relative)));
-        var expected = "| metric | type | unit | tells | bad |\n|---|---|---|---|---|\n"
+        var expected = "| metric | type | description | when to investigate |\n|---|---|---|---|\n"
             + string.Concat(told.OrderBy(metric => metric.Groups["name"].Value, StringComparer.Ordinal).Select(Row));
         var page = Path.Combine(TestPaths.Root, "docs", "operating", "monitoring.md");
         var text = await File.ReadAllTextAsync(page);
@@ -31,17 +31,13 @@ public sealed partial class MetricsPageTests(SingleNode node) : IClassFixture<Si
     private static string Row(Match metric)
     {
         var name = metric.Groups["name"].Value;
-        // What a metric tells, and when that is bad.
-        var help = metric.Groups["help"].Value.Split(" Bad: ");
-        return $"| `{name}` | {metric.Groups["type"]} | {Unit().Match(name).Groups["unit"].Value} | {help[0]} | "
-            + $"{help.ElementAtOrDefault(1)} |\n";
+        var help = metric.Groups["help"].Value.Split(" Investigate if ");
+        var advice = help is [_, var condition] ? $"If {condition}" : "No threshold applies.";
+        return $"| `{name}` | {metric.Groups["type"]} | {help[0]} | {advice} |\n";
     }
 
     [GeneratedRegex("^# HELP (?<name>\\S+) (?<help>.*)\n# TYPE \\S+ (?<type>.*)$", RegexOptions.Multiline)]
     private static partial Regex Told();
-
-    [GeneratedRegex("_(?<unit>bytes|seconds|entries)(_total)?$")]
-    private static partial Regex Unit();
 
     // A histogram's series have names of their own.
     [GeneratedRegex("\\bkvstore_[a-z_]+?(?=(_bucket|_count|_sum)?\\b)")]

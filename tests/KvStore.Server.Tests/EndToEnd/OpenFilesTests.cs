@@ -43,14 +43,14 @@ public sealed class OpenFilesTests
                 }
             }
 
-            await node.SaysAsync("ClientAddress: 226 connections are open, ");
+            await node.SaysAsync("ClientAddress: the limit of 226 connections is reached, ");
             // Between nodes the oldest that has not greeted makes room for the next, so that none is refused.
             var value = new byte[512 << 10];
             for (var i = 0; i < 16; i++) await client.PutAsync("a", value);
             using var http = new HttpClient();
             Assert.Equal("ok\n", await http.GetStringAsync(new Uri($"http://127.0.0.1:{ports[2]}/readyz")));
             Assert.Single(node.Output,
-                line => line.Contains("ClientAddress: 226 connections are open", StringComparison.Ordinal));
+                line => line.Contains("ClientAddress: the limit of 226 connections is reached", StringComparison.Ordinal));
         }
         finally
         {

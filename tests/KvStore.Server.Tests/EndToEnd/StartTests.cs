@@ -42,8 +42,8 @@ public sealed class StartTests : IDisposable
     }
 
     [Theory]
-    [InlineData("ClientAddress", "; set ClientListenAddress to where the node is to listen, such as 0.0.0.0:7101")]
-    [InlineData("PeerAddress", "; set PeerListenAddress to where the node is to listen, such as 0.0.0.0:7101")]
+    [InlineData("ClientAddress", "; set ClientListenAddress to a local address to bind, such as 0.0.0.0:7101")]
+    [InlineData("PeerAddress", "; set PeerListenAddress to a local address to bind, such as 0.0.0.0:7101")]
     [InlineData("HttpAddress", "; expected an address of this machine")]
     public async Task An_address_of_another_machine_is_one_line_with_the_remedy_and_exit_code_1(string setting,
         string remedy)
@@ -67,8 +67,7 @@ public sealed class StartTests : IDisposable
         await using (var node = new ServerProgram(Arguments("--DataDirectory=~/data"), environment, _home))
         {
             await node.SaysAsync(
-                $"DataDirectory '~/data': the folder {_home}/~/data holds a node's data and is used, not "
-                + $"{_home}/user/data");
+                $"DataDirectory '~/data': the node uses {_home}/~/data instead of {_home}/user/data");
             await node.SaysAsync("data in ./~/data.");
         }
     }

@@ -64,9 +64,9 @@ public sealed class ShareAccountTests
     [InlineData("--SharesOfUsers=app=5/", Share.Expected)]
     [InlineData("--SharesOfUsers=app=5/-1", Share.Expected)]
     [InlineData("--SharesOfUsers=app=5/1,app=6/1", Share.Expected)]
-    [InlineData("--SharesOfUsers=app=5/1MiB", "needs Tls = required")]
-    [InlineData("--ShareBytesPerSecond=1MiB", "needs Tls = required")]
-    [InlineData("--AuditPrefixes=app/", "needs AuditDirectory")]
+    [InlineData("--SharesOfUsers=app=5/1MiB", "requires Tls = required")]
+    [InlineData("--ShareBytesPerSecond=1MiB", "requires Tls = required")]
+    [InlineData("--AuditPrefixes=app/", "requires AuditDirectory")]
     public void A_setting_that_could_not_work_is_refused(string setting, string why) =>
         Assert.Contains(why, Assert.Throws<ConfigurationException>(
                 () => KvStoreServerOptionsReader.Read([setting], new Dictionary<string, string>())).Message,

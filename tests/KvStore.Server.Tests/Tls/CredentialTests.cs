@@ -105,8 +105,8 @@ public sealed class CredentialTests : IDisposable
             TlsCertificateFile = other, TlsKeyFile = TestAuthority.KeyOf(other),
         };
         var refused = await Assert.ThrowsAsync<KvStore.Node.NodeStartException>(node.Of.InitializeAsync);
-        Assert.Equal("this is node 1, but its certificate is for node 2 of cluster test: make one with kvctl cert "
-            + "create node 1", refused.Message);
+        Assert.Equal("this is node 1, but its certificate is for node 2 of cluster test; create the right one with "
+            + "kvctl cert create node 1", refused.Message);
     }
 
     public void Dispose()

@@ -49,7 +49,7 @@ public sealed class PeerTlsTests : IDisposable
         using var plain = new End(2, "cluster", loggers: _log);
         secure.Start([secure]);
         plain.Start([secure, plain]);
-        _log.Await("it takes only connections with TLS, and this node has none");
+        _log.Await("the peer requires TLS, but this node has Tls = off");
     }
 
     [Fact]
@@ -71,7 +71,7 @@ public sealed class PeerTlsTests : IDisposable
         Refused(_authority.Make("server", "kvstore://test/node/2", [TestAuthority.ServerUsage]),
             "it is not for this use");
         Refused(_authority.MakeNode(3), "its certificate is for node 3 of cluster test, not for node 2");
-        Refused(_authority.Make("nobody", null), "its certificate is for nobody, not for node 2");
+        Refused(_authority.Make("nobody", null), "its certificate is for no KvStore identity, not for node 2");
 
         void Refused(string? certificate, string why)
         {

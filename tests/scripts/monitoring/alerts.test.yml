@@ -234,5 +234,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: "10.0.0.1:7301" }
             exp_annotations:
-              summary: "10.0.0.1:7301 has 384MiB of disk left: writes are refused soon."
+              summary: "10.0.0.1:7301 has 384MiB of free disk space left and will soon refuse writes."
               runbook: docs/operating/monitoring.md#kvstorediskfull
