@@ -48,6 +48,8 @@ internal enum EffectKind : byte
     StartedAbove = 50,
     VersionGiven = 51,
     HistoryHeld = 52,
+    KeyDeadline = 60,
+    LeaseEndsWithKeys = 61,
     Reconciled = 90,
 }
 

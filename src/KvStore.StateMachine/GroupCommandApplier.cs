@@ -2,6 +2,7 @@ using System.Text;
 using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
@@ -20,7 +21,7 @@ namespace KvStore.StateMachine;
 /// <see cref="CommandResult.Number"/>: the log index of a session that was opened.
 /// </summary>
 internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, SessionTable sessions, LeaseCommands leases,
-    LockCommands locks, EffectHash hash, ClusterMap? map, ulong sessionBase, UserTable users)
+    LockCommands locks, EffectHash hash, ClusterMap? map, ulong sessionBase, UserTable users, ExpiryCommands expiry)
 {
     private static readonly CommandResult Unchanged = new(CommandStatus.Ok, default);
     private static readonly CommandResult Changed = new(CommandStatus.Ok, default, Flag: true);
@@ -85,6 +86,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
                 return HoldCommands.Hold(ranges, command.HoldHistory, hash);
             case GroupCommand.CommandOneofCase.ReleaseHistory:
                 return HoldCommands.Release(ranges, command.ReleaseHistory);
+            case GroupCommand.CommandOneofCase.ExpireKeys:
+                return expiry.Expire(command.ExpireKeys, _groupTime);
             case GroupCommand.CommandOneofCase.Reconcile:
                 if (command.Reconcile.Begin is not null) Volatile.Write(ref _users, UserGap.After(_users));
                 return Reconciler.Apply(command.Reconcile, _index);

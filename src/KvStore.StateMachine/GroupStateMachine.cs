@@ -3,6 +3,7 @@ using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Placement;
@@ -28,6 +29,7 @@ public sealed class GroupStateMachine
     private readonly SessionTable _sessions;
     private readonly RangeTable _ranges;
     private readonly LeaseTable _leases;
+    private readonly EntryContext _entry = new();
     private readonly LockTable _locks;
     private readonly FenceTable _fences;
     private readonly LockCommands _lockCommands;
@@ -60,10 +62,11 @@ public sealed class GroupStateMachine
         _fences = new FenceTable(_hash);
         _fences.Restore(state);
         var attachments = new LeaseAttachments(_leases);
-        var records = new RecordWriter(_hash, attachments);
+        Expiries = new ExpirySchedule(_ranges);
+        var records = new RecordWriter(_hash, attachments, Expiries, _entry);
         _rangeCommands =
             new RangeCommandsApplier(_ranges, _sessions,
-                new CommandExecutor(records, attachments, new FenceGuard(_ranges, _locks, _fences)), _hash);
+                new CommandExecutor(records, attachments, new FenceGuard(_ranges, _locks, _fences), _entry), _hash);
         var leaseCommands = new LeaseCommands(group, _ranges, _leases, records);
         _lockCommands = new LockCommands(_ranges, _sessions, _leases, _locks, _fences);
         _reconciler = new Reconciler(_leases, leaseCommands, _locks, _fences, _rangeCommands, _hash);
@@ -71,7 +74,8 @@ public sealed class GroupStateMachine
         _groupCommands =
             new GroupCommandApplier(group, _ranges, _sessions, leaseCommands, _lockCommands, _hash,
                 state.ClusterMap is null ? null : ClusterMapRecords.FromRecord(state.ClusterMap), state.SessionBase,
-                state.Users is null ? UserTable.Empty : new UserTable(state.Users))
+                state.Users is null ? UserTable.Empty : new UserTable(state.Users),
+                new ExpiryCommands(_ranges, records))
             {
                 Reconciler = _reconciler,
             };
@@ -89,6 +93,7 @@ public sealed class GroupStateMachine
     public int Sessions => _sessions.Count;
     /// <summary>Only on the apply worker, but for its agenda.</summary>
     internal LeaseTable Leases => _leases;
+    internal ExpirySchedule Expiries { get; }
     /// <summary>Only on the apply worker, but for the pending removals.</summary>
     internal LockTable Locks => _locks;
     /// <summary>Only on the apply worker, but for what is known.</summary>
@@ -167,6 +172,7 @@ public sealed class GroupStateMachine
         Invariant.That(!payload.Malformed, "the entry's payload can be read");
         _groupTime = Math.Max(_groupTime, payload.GroupTime);
         _hash.Entry(entry.Index.Value, entry.Term.Value, _groupTime);
+        _entry.Begin(_groupTime, payload.ClusterVersion);
         _sessions.Expire(_groupTime);
         _leases.BeginEntry(_groupTime);
         _locks.ForgetEvents();
@@ -180,6 +186,7 @@ public sealed class GroupStateMachine
         if (payload.GroupCommandsCount > 0) ApplyGroupCommands(payload, entry.Index, results);
         _sessions.Evict();
         _leases.EndEntry();
+        Expiries.Publish();
         _locks.Publish();
         if (_groupCommands.TakeHashComparison()) _compared = new HashPoint(entry.Index, _hash.Value);
     }

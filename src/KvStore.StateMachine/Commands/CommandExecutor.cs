@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using KvStore.Raft;
 using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Ranges;
@@ -13,9 +14,10 @@ namespace KvStore.StateMachine.Commands;
 /// Executes one command on one range as a write transaction of its own: +1 revision when it changed something, no
 /// change otherwise. Ownership and session have been checked.
 /// </summary>
-internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments leases, FenceGuard fences)
+internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments leases, FenceGuard fences,
+    EntryContext entry)
 {
-    private readonly TransactionExecutor _transactions = new(records, leases);
+    private readonly TransactionExecutor _transactions = new(records, leases, entry);
 
     /// <summary>Most bytes of a long in decimal: 19 digits and a sign.</summary>
     private const int LongBytesMax = 20;
@@ -28,24 +30,27 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         Invariant.That(command.Kind != CommandKind.None, "the command is known to this version");
         if (command.Fence.IsPresent && fences.Refuse(range, command.Fence) is { } refused) return refused;
         if (command.Kind == CommandKind.Transaction) return _transactions.Execute(range, command.Transaction);
-        if (command.Key.Length is 0 or > CommandLimits.KeyBytesMax || !range.Descriptor.Contains(command.Key))
+        if (command.Key.Length is 0 or > CommandLimits.KeyBytesMax || !range.Descriptor.Contains(command.Key)
+            || (command.Ttl.IsPresent && command.Ttl.Refusal(command.Lease) is not null))
             return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
         return command.Kind switch
         {
             CommandKind.Put when leases.Check(range, command.Key, command.Lease) is var refusal
                 and not CommandStatus.Ok => new CommandResult(refusal, range.Revision),
-            CommandKind.Put => Put(range, command.Key, command.Value, command.Lease, version: command.Version),
+            CommandKind.Put =>
+                Put(range, command.Key, command.Value, command.Ttl, command.Lease, version: command.Version),
             CommandKind.Delete => Delete(range, command.Key),
             CommandKind.CompareAndSwap => CompareAndSwap(range, command),
-            _ => Increment(range, command.Key, command.Delta),
+            _ => Increment(range, command.Key, command.Delta, command.Ttl),
         };
     }
 
-    private CommandResult Put(HostedRange range, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value,
+    private CommandResult Put(HostedRange range, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, TtlRequest ttl,
         ulong lease = LeaseAttachments.None, bool flag = false, long number = 0, ulong version = 0)
     {
         var revision = range.Revision.Next;
-        records.Put(range, key, value, revision, OnlyRecord, lease, version);
+        var before = ttl.Keep && range.Store.TryGetNewest(key, out var state) ? state.Deadline : 0;
+        records.Put(range, key, value, revision, OnlyRecord, lease, version, ttl.Deadline(before, entry.Now));
         range.Advance(revision);
         return new CommandResult(CommandStatus.Ok, revision, flag, number);
     }
@@ -67,9 +72,13 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         if (!Matches(range, command))
         {
             KeyValue? current = range.Store.TryReadNewest(command.Key, out var found) ? found : null;
-            return new CommandResult(CommandStatus.Mismatch, range.Revision) { Current = current };
+            var remaining = KeyTtl.RemainingMilliseconds(current?.Deadline ?? 0, entry.Now);
+            return new CommandResult(CommandStatus.Mismatch, range.Revision, Number: (long)remaining)
+            {
+                Current = current,
+            };
         }
-        if (command.HasValue) return Put(range, command.Key, command.Value, flag: true);
+        if (command.HasValue) return Put(range, command.Key, command.Value, command.Ttl, flag: true);
         var deleted = Delete(range, command.Key);
         return deleted with { Flag = true };
     }
@@ -84,7 +93,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         return exists && state.Modified.Value == command.ExpectedModRevision;
     }
 
-    private CommandResult Increment(HostedRange range, ReadOnlySpan<byte> key, long delta)
+    private CommandResult Increment(HostedRange range, ReadOnlySpan<byte> key, long delta, TtlRequest ttl)
     {
         long before = 0;
         if (range.Store.TryReadNewest(key, out var found) && !TryParse(found.Value.Span, out before))
@@ -94,7 +103,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
             return new CommandResult(CommandStatus.NotANumber, range.Revision) { Current = found };
         Span<byte> digits = stackalloc byte[LongBytesMax];
         Invariant.That(Utf8Formatter.TryFormat(after, digits, out var length));
-        return Put(range, key, digits[..length], number: after);
+        return Put(range, key, digits[..length], ttl, number: after);
     }
 
     /// <summary>An optional minus and decimal digits, nothing else, within a long.</summary>

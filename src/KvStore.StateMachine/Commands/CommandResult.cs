@@ -50,7 +50,7 @@ public enum CommandStatus : byte
 
 /// <summary>
 /// What one command did. <see cref="Flag"/>: CompareAndSwap swapped, Delete existed, a transaction's compares held.
-/// <see cref="Number"/>: the incremented value.
+/// <see cref="Number"/>: the incremented value, or after a mismatch the current value's remaining TTL in ms.
 /// </summary>
 /// <remarks>
 /// What is rare is behind one reference: a result is copied several times on its way to its caller, and kept.

@@ -37,11 +37,13 @@ public static class CommandValidator
         var i = 0;
         List<WriteFence>? fences = null;
         SortedSet<LeaseId>? leases = null;
-        var (onlyStore, givesVersions) = (true, false);
+        var (onlyStore, usesTtl, givesVersions) = (true, false, false);
         foreach (var command in batch.Commands)
         {
-            if (CheckCommand(command, i, batch.Session, limits, colocation, ref leases) is { } error) return error;
+            if (CheckCommand(command, i, batch.Session, limits, colocation, ref leases, ref usesTtl) is { } error)
+                return error;
             onlyStore &= command.Kind is CommandKind.Put or CommandKind.Delete;
+            usesTtl |= command.Ttl.IsPresent;
             givesVersions |= command.Version != 0;
             if (command.Fence.IsPresent) AddFence(ref fences, command.Fence);
             if (command.Lease != 0) (leases ??= []).Add(new LeaseId(command.Lease));
@@ -50,12 +52,13 @@ public static class CommandValidator
         validated = new ValidatedCommands(rangeCommands, batch.Route, batch.Session, batch.Count)
         {
             Fences = fences, Leases = leases?.ToList(), OnlyStore = onlyStore, GivesVersions = givesVersions,
+            UsesTtl = usesTtl,
         };
         return null;
     }
 
     private static CommandRefusal? CheckCommand(scoped in CommandView command, int i, SessionId session,
-        CommandLimits limits, Colocation? colocation, ref SortedSet<LeaseId>? leases)
+        CommandLimits limits, Colocation? colocation, ref SortedSet<LeaseId>? leases, ref bool usesTtl)
     {
         if (command.Malformed) return Invalid(Text($"operations[{i}] is not well-formed protobuf"));
         switch (command.UnknownField)
@@ -79,18 +82,19 @@ public static class CommandValidator
             return Invalid(
                 CounterLimits.Exceeded(Text($"operations[{i}].put.version"), command.Version, CounterLimits.ValueMax));
         return command.Kind == CommandKind.Transaction
-            ? CheckTransaction(command, i, limits, colocation, ref leases) : CheckContent(command, i, limits);
+            ? CheckTransaction(command, i, limits, colocation, ref leases, ref usesTtl)
+            : CheckContent(command, i, limits);
     }
 
     private static CommandRefusal? CheckTransaction(scoped in CommandView command, int i, CommandLimits limits,
-        Colocation? colocation, ref SortedSet<LeaseId>? leases)
+        Colocation? colocation, ref SortedSet<LeaseId>? leases, ref bool usesTtl)
     {
         try
         {
             TransactionFields.Check(command.Transaction);
             var transaction = Transaction.Parser.ParseFrom(command.Transaction);
             TransactionRules.Check(transaction, colocation, limits.ValueBytesMax);
-            AddLeases(transaction, ref leases);
+            InspectPuts(transaction, ref leases, ref usesTtl);
             return null;
         }
         catch (TransactionRefusedException e)
@@ -99,12 +103,13 @@ public static class CommandValidator
         }
     }
 
-    private static void AddLeases(Transaction transaction, ref SortedSet<LeaseId>? leases)
+    private static void InspectPuts(Transaction transaction, ref SortedSet<LeaseId>? leases, ref bool usesTtl)
     {
         foreach (var operation in transaction.Success.Concat(transaction.Failure))
         {
+            usesTtl |= operation.Put is { TtlMs: not 0 } or { KeepTtl: true };
             if (operation.Put is { Lease: not LeaseAttachments.None } put) (leases ??= []).Add(new LeaseId(put.Lease));
-            else if (operation.Transaction is { } nested) AddLeases(nested, ref leases);
+            else if (operation.Transaction is { } nested) InspectPuts(nested, ref leases, ref usesTtl);
         }
     }
 
@@ -135,7 +140,14 @@ public static class CommandValidator
             return TooLong(Name(command.Kind, i) + ".expected", command.Expected.Length, limits.ValueBytesMax);
         if (command.HasExpected && command.HasExpectedModRevision)
             return Invalid(Text($"{Name(command.Kind, i)}: expected and expected_mod_revision exclude each other"));
-        return null;
+        return command.Ttl.IsPresent ? CheckTtl(command, i) : null;
+    }
+
+    private static CommandRefusal? CheckTtl(scoped in CommandView command, int i)
+    {
+        if (command is { Kind: CommandKind.CompareAndSwap, HasValue: false })
+            return Invalid($"{Name(command.Kind, i)}: ttl_ms and keep_ttl require new_value");
+        return command.Ttl.Refusal(command.Lease) is { } reason ? Invalid($"{Name(command.Kind, i)}.{reason}") : null;
     }
 
     private static CommandRefusal CheckUnknownBodyField(scoped in CommandView command, int i)

@@ -1,3 +1,5 @@
+using KvStore.StateMachine.Leases;
+
 namespace KvStore.StateMachine.Commands;
 
 /// <summary>
@@ -6,8 +8,17 @@ namespace KvStore.StateMachine.Commands;
 /// </summary>
 public static class CounterLimits
 {
-    /// <summary>For the sequence number of a write and the version that a put sets.</summary>
+    /// <summary>For sequence numbers, the number of a proclamation, and the version that a put sets.</summary>
     public const ulong ValueMax = long.MaxValue;
+
+    /// <summary>
+    /// For the number above which revisions, fencing tokens and client sessions continue. They stay within a signed
+    /// 64-bit integer for 2,000 years at a million per second.
+    /// </summary>
+    public const ulong StartAboveMax = (1UL << 63) - (1UL << 56);
+
+    /// <summary>For the number above which lease ids continue. It leaves each group 17 billion ids.</summary>
+    public const ulong LeaseNumberMax = (1UL << LeaseId.NumberBits) - (1UL << 34);
 
     /// <summary>The error message for a field whose value exceeds its limit.</summary>
     public static string Exceeded(string field, ulong value, ulong limit) =>

@@ -28,4 +28,6 @@ public readonly record struct ValidatedCommands
     public bool OnlyStore { get; internal init; }
     /// <summary>Some put says which version its key has afterwards.</summary>
     public bool GivesVersions { get; internal init; }
+    /// <summary>Whether any write sets or keeps a TTL.</summary>
+    public bool UsesTtl { get; internal init; }
 }

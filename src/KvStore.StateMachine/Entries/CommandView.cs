@@ -1,3 +1,5 @@
+using KvStore.StateMachine.Expiry;
+
 namespace KvStore.StateMachine.Entries;
 
 /// <summary>One <c>kvstore.statemachine.Command</c> as it lies in the entry: the spans point into its bytes.</summary>
@@ -20,6 +22,8 @@ internal ref struct CommandView
     private const uint NewValueTag = (4 << 3) | WireReader.LengthDelimited;
     private const uint ExpectedModRevisionTag = (7 << 3) | WireReader.Varint;
     private const uint DeltaTag = (3 << 3) | WireReader.Varint;
+    private const uint TtlTag = (9 << 3) | WireReader.Varint;
+    private const uint KeepTtlTag = (10 << 3) | WireReader.Varint;
 
     public CommandKind Kind { get; private set; }
     public ulong Sequence { get; private set; }
@@ -37,6 +41,8 @@ internal ref struct CommandView
     public ulong Lease { get; private set; }
     /// <summary>Of a Put: the version that the key has afterwards; 0: one more than before.</summary>
     public ulong Version { get; private set; }
+    /// <summary>Of a Put, CompareAndSwap or Increment.</summary>
+    public TtlRequest Ttl { get; private set; }
     /// <summary>The serialized <c>kvstore.statemachine.Transaction</c>, which has a view of its own.</summary>
     public ReadOnlySpan<byte> Transaction { get; private set; }
     public FenceView Fence { get; private set; }
@@ -171,6 +177,12 @@ internal ref struct CommandView
                 return true;
             case (CommandKind.Increment, DeltaTag):
                 Delta = reader.ReadZigZag();
+                return true;
+            case (not CommandKind.Delete, TtlTag):
+                Ttl = Ttl with { Milliseconds = reader.ReadVarint() };
+                return true;
+            case (not CommandKind.Delete, KeepTtlTag):
+                Ttl = Ttl with { Keep = reader.ReadVarint() != 0 };
                 return true;
             default:
                 return false;

@@ -8,6 +8,7 @@ internal ref struct EntryPayloadView
     public const uint GroupTimeTag = (1 << 3) | WireReader.Varint;
     public const uint RangeCommandsTag = (2 << 3) | WireReader.LengthDelimited;
     public const uint GroupCommandTag = (3 << 3) | WireReader.LengthDelimited;
+    public const uint ClusterVersionTag = (4 << 3) | WireReader.Varint;
     public const uint UnixSecondTag = (50 << 3) | WireReader.Varint;
 
     private ReadOnlySpan<byte> _bytes;
@@ -15,6 +16,8 @@ internal ref struct EntryPayloadView
     public ulong GroupTime { get; private set; }
     /// <summary>0: the entry names none.</summary>
     public ulong UnixSecond { get; private set; }
+    /// <summary>0 if the entry was proposed below cluster version 3.</summary>
+    public uint ClusterVersion { get; private set; }
     public int RangeCommandsCount { get; private set; }
     public int GroupCommandsCount { get; private set; }
     public bool Malformed { get; private set; }
@@ -33,6 +36,7 @@ internal ref struct EntryPayloadView
             if (tag == RangeCommandsTag) view.RangeCommandsCount++;
             if (tag == GroupCommandTag) view.GroupCommandsCount++;
             if (tag == UnixSecondTag) view.UnixSecond = reader.ReadVarint();
+            else if (tag == ClusterVersionTag) view.ClusterVersion = (uint)reader.ReadVarint();
             else reader.Skip(tag);
         }
         view.Malformed = reader.Malformed;

@@ -34,6 +34,13 @@ public sealed class EntryPayloadWriter
         WriteVarint(unixSecond);
     }
 
+    /// <summary>Records the cluster version under which the entry is proposed.</summary>
+    public void AddClusterVersion(uint version)
+    {
+        WriteVarint(EntryPayloadView.ClusterVersionTag);
+        WriteVarint(version);
+    }
+
     /// <param name="rangeCommands">Serialized <c>RangeCommands</c>, validated.</param>
     public void Add(ReadOnlySpan<byte> rangeCommands)
     {

@@ -42,6 +42,8 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
     public ulong Ticket { get; init; }
     /// <summary>The id of the user who granted it; 0: none. Apply decides nothing by it.</summary>
     public uint Granter { get; init; }
+    /// <summary>Whether the lease ends when its last key is overwritten or deleted.</summary>
+    public bool EndsWithKeys { get; init; }
     /// <summary>False after a recovery if it had a claim on a lock: it then expires at its deadline.</summary>
     public bool IsRenewable { get; set; } = true;
     /// <summary>It has left the table.</summary>

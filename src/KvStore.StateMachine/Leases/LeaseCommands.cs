@@ -55,7 +55,8 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         leases.Limit(command.TableBytesMax);
         if (!leases.HasRoom(LeaseLimits.LeaseBytes)) return Full;
         if (chosen.IsNone && !leases.HasNumbersLeft) return OutOfIds;
-        return Changed with { Number = (long)leases.Grant(chosen, command.TimeToLiveUs, command.Granter).Id.Value };
+        var lease = leases.Grant(chosen, command.TimeToLiveUs, command.Granter, command.EndsWithKeys);
+        return Changed with { Number = (long)lease.Id.Value };
     }
 
     private CommandResult KeepAlive(KeepLeasesAlive command)

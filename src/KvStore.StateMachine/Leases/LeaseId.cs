@@ -10,7 +10,7 @@ namespace KvStore.StateMachine.Leases;
 public readonly record struct LeaseId(ulong Value) : IComparable<LeaseId>
 {
     /// <summary>A group that grants 10,000 leases a second has ids for 27 years.</summary>
-    private const int NumberBits = 43;
+    internal const int NumberBits = 43;
     private const ulong GroupMax = (1UL << (63 - NumberBits)) - 1;
 
     public static readonly LeaseId None;

@@ -26,6 +26,11 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
     /// Looked up by any thread, never iterated.
     /// </summary>
     private readonly ConcurrentDictionary<LeaseId, bool> _known = new();
+    /// <summary>
+    /// Leases with <see cref="Lease.EndsWithKeys"/> that lost their last key in the current entry. They end only when
+    /// the entry does, because a transaction that has already been checked may still attach another key.
+    /// </summary>
+    private readonly List<Lease> _emptied = [];
     private LeaseAgenda _agenda = LeaseAgenda.Empty;
     private bool _agendaIsOld;
 
@@ -61,6 +66,9 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
 
     public void EndEntry()
     {
+        foreach (var lease in _emptied)
+            if (lease.Keys.Count == 0 && lease.Users.Count == 0) End(lease);
+        _emptied.Clear();
         if (_agendaIsOld) Volatile.Write(ref _agenda, BuildAgenda());
     }
 
@@ -92,13 +100,17 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
     public bool HasNumbersLeft => LeaseId.HasRoomFor(_lastNumber + 1);
 
     /// <param name="chosen">None: the next number of this group.</param>
-    public Lease Grant(LeaseId chosen, ulong timeToLive, uint granter = 0)
+    public Lease Grant(LeaseId chosen, ulong timeToLive, uint granter = 0, bool endsWithKeys = false)
     {
         var id = chosen.IsNone ? LeaseId.Given(group, ++_lastNumber) : chosen;
-        var lease = new Lease(id, timeToLive, isOwn: true) { Deadline = DeadlineOf(timeToLive), Granter = granter };
+        var lease = new Lease(id, timeToLive, isOwn: true)
+        {
+            Deadline = DeadlineOf(timeToLive), Granter = granter, EndsWithKeys = endsWithKeys,
+        };
         Insert(lease);
         hash.Change(EffectKind.LeaseGranted, id.Value, timeToLive, lease.Deadline);
         if (granter != 0) hash.Change(EffectKind.LeaseGranter, id.Value, granter, 0);
+        if (endsWithKeys) hash.Change(EffectKind.LeaseEndsWithKeys, id.Value, 0, 0);
         return lease;
     }
 
@@ -238,6 +250,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
         var lease = _leases[id];
         lease.Detach(key);
         Bytes -= Lease.BytesOf(key);
+        if (lease is { EndsWithKeys: true, Phase: LeasePhase.Live, Keys.Count: 0 }) _emptied.Add(lease);
         if (lease.Phase != LeasePhase.Ending || lease.Keys.Count > 0) return;
         _collecting.Remove(id);
         _agendaIsOld = true;
@@ -254,6 +267,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
             Lease = lease.Id.Value, TimeToLiveUs = lease.TimeToLive, DeadlineUs = lease.Deadline,
             Phase = (uint)lease.Phase, Foreign = !lease.IsOwn, Ticket = lease.Ticket, Granter = lease.Granter,
             Users = { lease.Users.Select(user => user.Value) }, NotRenewable = !lease.IsRenewable,
+            EndsWithKeys = lease.EndsWithKeys,
         }));
     }
 
@@ -269,7 +283,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
             var lease = new Lease(new LeaseId(record.Lease), record.TimeToLiveUs, !record.Foreign)
             {
                 Phase = (LeasePhase)record.Phase, Deadline = record.DeadlineUs, Ticket = record.Ticket,
-                Granter = record.Granter,
+                Granter = record.Granter, EndsWithKeys = record.EndsWithKeys,
             };
             lease.IsRenewable = !record.NotRenewable;
             foreach (var user in record.Users) lease.AddUser(new GroupId(user));

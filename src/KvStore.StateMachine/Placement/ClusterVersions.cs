@@ -24,6 +24,12 @@ public static class ClusterVersions
     /// <summary>Groups reconcile their fences and leases after a recovery from quorum loss.</summary>
     public const uint Reconciling = 3;
 
+    /// <summary>Keys can have a TTL, and a lease can end together with its last key.</summary>
+    public const uint KeyTtl = 3;
+
+    /// <summary>Entries name the cluster version, and a key's version stops at its maximum.</summary>
+    public const uint SaturatingVersions = 3;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 3;
 

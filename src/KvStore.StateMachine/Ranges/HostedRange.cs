@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
@@ -20,6 +21,9 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
 
     /// <summary>Set by <see cref="RangeTable"/> alone, which shows it to readers.</summary>
     public HeldHistory Held { get; set; } = HeldHistory.None;
+
+    /// <summary>The range's keys that have a TTL.</summary>
+    public ExpiryIndex Expiries { get; init; } = new([]);
 
     /// <summary>Its keys that are attached to leases.</summary>
     public IEnumerable<(LeaseId Lease, AttachedKey Key)> Attached()

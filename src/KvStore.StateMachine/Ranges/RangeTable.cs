@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
@@ -46,6 +47,19 @@ internal sealed class RangeTable
     public IEnumerable<(LeaseId Lease, AttachedKey Key)> Attached() =>
         _ranges.Values.OrderBy(range => range.Descriptor.Id).SelectMany(range => range.Attached());
 
+    /// <summary>
+    /// The range with the earliest key deadline, and among equals the one with the lowest id; null if no key has a TTL.
+    /// </summary>
+    public HostedRange? NextToExpire()
+    {
+        HostedRange? next = null;
+        foreach (var range in _ranges.Values)
+            if (range.Expiries.Count > 0 && (next is null || OrderOf(range).CompareTo(OrderOf(next)) < 0)) next = range;
+        return next;
+
+        static (ulong, RangeId) OrderOf(HostedRange range) => (range.Expiries.NextDeadline, range.Descriptor.Id);
+    }
+
     public bool Contains(RangeId range) => _ranges.ContainsKey(range);
 
     /// <summary>The range is meant for this group, is a proper interval and overlaps no other range here.</summary>
@@ -89,6 +103,7 @@ internal sealed class RangeTable
         {
             Range = r.Descriptor.ToRecord(), Stay = r.Store.Stay.Value, Revision = r.Revision.Value,
             CompactRevision = r.Store.CompactRevision.Value, Held = r.Held.Capture(),
+            ExpiringKeys = (ulong)r.Expiries.Count,
         });
 
     private void Restore(RangeState state)
@@ -101,7 +116,20 @@ internal sealed class RangeTable
         if (data.Revision < revision) data.Publish(revision);
         if (data.CompactRevision.Value < state.CompactRevision) data.Compact(new Revision(state.CompactRevision));
         var range = RangeRecords.FromRecord(state.Range);
-        _ranges.Add(range.Id, new HostedRange(range, data, revision) { Held = HeldHistory.From(state.Held) });
+        _ranges.Add(range.Id, new HostedRange(range, data, revision)
+        {
+            Held = HeldHistory.From(state.Held), Expiries = RestoreExpiries(data, state.ExpiringKeys),
+        });
+    }
+
+    /// <summary>Scans the key index only if the state says that some keys have a TTL.</summary>
+    private static ExpiryIndex RestoreExpiries(RangeStore store, ulong expected)
+    {
+        if (expected == 0) return new ExpiryIndex([]);
+        using var snapshot = store.Snapshot();
+        var expiries = new ExpiryIndex(snapshot.Expiring());
+        Invariant.That((ulong)expiries.Count == expected, "the records and the state agree on the keys with a TTL");
+        return expiries;
     }
 
     private void PublishOwned() =>

@@ -1,12 +1,15 @@
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Ranges;
 
 /// <summary>
-/// The one place where records are written: into the store, the running hash, and what hangs on leases.
+/// The one place where records are written: into the store, the running hash, the lease table and the expiry index.
 /// </summary>
-internal sealed class RecordWriter(EffectHash hash, LeaseAttachments leases)
+internal sealed class RecordWriter(EffectHash hash, LeaseAttachments leases, ExpirySchedule expiries,
+    EntryContext entry)
 {
     /// <param name="range">Where the key lies.</param>
     /// <param name="key">The key.</param>
@@ -15,13 +18,16 @@ internal sealed class RecordWriter(EffectHash hash, LeaseAttachments leases)
     /// <param name="sub">Which record of the revision it is.</param>
     /// <param name="lease">The lease that the key hangs on; 0: none.</param>
     /// <param name="version">That the key has afterwards; 0: one more than before.</param>
+    /// <param name="deadline">The group time at which the key expires; 0 for never.</param>
     public void Put(HostedRange range, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, Revision revision, uint sub,
-        ulong lease, ulong version = 0)
+        ulong lease, ulong version = 0, ulong deadline = 0)
     {
-        range.Store.Put(key, value, revision, sub, lease, out var before, version);
+        range.Store.Put(key, value, revision, sub, lease, out var before, version, deadline, entry.VersionOverflow);
         hash.Record(range.Store.Stay, revision, sub, key, value, lease);
         if (version != 0) hash.Change(EffectKind.VersionGiven, version, 0, 0);
+        if (deadline != 0) hash.Change(EffectKind.KeyDeadline, deadline, 0, 0);
         if (before.Lease != lease) leases.Move(range, key, before.Lease, lease);
+        if (before.Deadline != deadline) expiries.Move(range, key, before.Deadline, deadline);
     }
 
     /// <summary>False, and nothing written, when the key does not exist.</summary>
@@ -30,6 +36,7 @@ internal sealed class RecordWriter(EffectHash hash, LeaseAttachments leases)
         if (!range.Store.Delete(key, revision, sub, out var before)) return false;
         hash.Tombstone(range.Store.Stay, revision, sub, key);
         if (before.Lease != LeaseAttachments.None) leases.Move(range, key, before.Lease, LeaseAttachments.None);
+        if (before.Deadline != 0) expiries.Move(range, key, before.Deadline, 0);
         return true;
     }
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using Google.Protobuf;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -11,7 +12,7 @@ namespace KvStore.StateMachine.Transactions;
 /// Executes a transaction on one range: first everything that can refuse it, then its records, all at one revision with
 /// sub-numbers from 0. Without a record the revision stays.
 /// </summary>
-internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments leases)
+internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments leases, EntryContext entry)
 {
     public CommandResult Execute(HostedRange range, ReadOnlySpan<byte> bytes)
     {
@@ -46,7 +47,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
     {
         using var reads = new TransactionReads(range.Store, staged);
         var path = TransactionPath.Choose(transaction, new CompareEvaluation(reads));
-        var response = new TransactionRun(range, reads, staged, leases).Execute(transaction, path);
+        var response = new TransactionRun(range, reads, staged, leases, entry).Execute(transaction, path);
         return response.CalculateSize() <= TransactionLimits.ResponseBytesMax ? response : throw TooLarge();
     }
 
@@ -60,7 +61,8 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
             if (write.Put is not { Value: var put })
                 Raft.Invariant.That(records.Delete(range, write.Key.Span, revision, (uint)i),
                     "what was found is deleted");
-            else records.Put(range, write.Key.Span, put.Value.Span, revision, (uint)i, put.Lease);
+            else records.Put(range, write.Key.Span, put.Value.Span, revision, (uint)i, put.Lease,
+                deadline: put.Deadline);
         }
         range.Advance(revision);
     }

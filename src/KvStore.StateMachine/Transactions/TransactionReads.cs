@@ -17,7 +17,7 @@ internal sealed class TransactionReads(RangeStore store, StagedWrites staged,
         Visit();
         if (staged.Find(key) is not { } write) return store.TryGetNewest(key.Span, out state);
         state = write.Put is { Value: var put }
-            ? new KeyState(put.Create, put.Modified, put.Version, put.Lease) : default;
+            ? new KeyState(put.Create, put.Modified, put.Version, put.Lease) { Deadline = put.Deadline } : default;
         return !write.Deletes;
     }
 

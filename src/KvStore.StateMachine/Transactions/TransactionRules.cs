@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -99,6 +100,10 @@ internal sealed class TransactionRules
             throw TransactionRefusedException.Invalid($"value: must be empty with keep_value");
         if (put.KeepLease && put.Lease != LeaseAttachments.None)
             throw TransactionRefusedException.Invalid($"lease: must be 0 with keep_lease");
+        if (put.KeepLease && put.TtlMs != 0)
+            throw TransactionRefusedException.Invalid($"ttl_ms: must be 0 with keep_lease");
+        if (new TtlRequest(put.TtlMs, put.KeepTtl).Refusal(put.Lease) is { } reason)
+            throw TransactionRefusedException.Invalid($"{reason}");
     }
 
     private void CheckValue(ByteString value)

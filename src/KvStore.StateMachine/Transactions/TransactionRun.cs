@@ -1,5 +1,7 @@
 using Google.Protobuf;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -12,7 +14,7 @@ namespace KvStore.StateMachine.Transactions;
 /// Carries out one transaction up to the point where its records would be written: what it answers, and what it stages.
 /// </summary>
 internal sealed class TransactionRun(HostedRange range, TransactionReads reads, StagedWrites staged,
-    LeaseAttachments leases)
+    LeaseAttachments leases, EntryContext entry)
 {
     /// <summary>Protobuf's frame around a key and its value, at most.</summary>
     private const int BytesPerKeyMax = 64;
@@ -84,11 +86,12 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         if (exists && (put.KeepValue || put.ReturnPrevious)) reads.TryRead(put.Key.Memory, out previous);
         var value = put.KeepValue ? previous.Value : put.Value.Memory;
         var lease = put.KeepLease ? before.Lease : put.Lease;
+        var deadline = new TtlRequest(put.TtlMs, put.KeepTtl).Deadline(before.Deadline, entry.Now);
         staged.Add(
             new StagedWrite(put.Key.Memory,
                 new StagedPut(
                     new KeyValue(put.Key.Memory, value, exists ? before.Create : _revision, _revision,
-                        before.Version + 1, lease, Deleted: false))));
+                        before.NextVersion(entry.VersionOverflow), lease, Deleted: false) { Deadline = deadline })));
         return new TransactionPutResult
         {
             Previous = exists && put.ReturnPrevious ? ToProto(previous, keysOnly: false) : null,
@@ -145,7 +148,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
             Key = UnsafeByteOperations.UnsafeWrap(value.Key),
             Value = keysOnly ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(value.Value),
             CreateRevision = value.Create.Value, ModRevision = value.Modified.Value, Version = value.Version,
-            Lease = value.Lease,
+            Lease = value.Lease, TtlMs = KeyTtl.RemainingMilliseconds(value.Deadline, entry.Now),
         };
     }
 }

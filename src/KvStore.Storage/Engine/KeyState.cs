@@ -1,8 +1,20 @@
 namespace KvStore.Storage.Engine;
 
 /// <summary>What the index knows of a key's newest record without reading it. A deleted key is not found.</summary>
-public readonly record struct KeyState(Revision Create, Revision Modified, ulong Version, ulong Lease);
+public readonly record struct KeyState(Revision Create, Revision Modified, ulong Version, ulong Lease)
+{
+    /// <inheritdoc cref="StoredRecord.Deadline"/>
+    public ulong Deadline { get; init; }
+
+    /// <summary>The key's version after one more write.</summary>
+    public ulong NextVersion(VersionOverflow overflow) =>
+        Version == ulong.MaxValue && overflow == VersionOverflow.Saturate ? Version : unchecked(Version + 1);
+}
 
 /// <summary>One key's value at a revision.</summary>
 public readonly record struct KeyValue(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, Revision Create,
-    Revision Modified, ulong Version, ulong Lease, bool Deleted);
+    Revision Modified, ulong Version, ulong Lease, bool Deleted)
+{
+    /// <inheritdoc cref="StoredRecord.Deadline"/>
+    public ulong Deadline { get; init; }
+}

@@ -272,7 +272,7 @@ public abstract class RangeReader
                 + "has to be seeded again");
         var memory = bytes.AsMemory(StoredRecord.HeaderBytes);
         return new KeyValue(memory[..key.Length], memory[key.Length..], record.Create, record.Modified, record.Version,
-            record.Lease, record.IsTombstone);
+            record.Lease, record.IsTombstone) { Deadline = record.Deadline };
     }
 
     internal static RecordDamagedException Missing(in RecordId id) =>

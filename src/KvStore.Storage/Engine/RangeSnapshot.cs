@@ -101,7 +101,13 @@ public sealed class RangeSnapshot : IDisposable
     }
 
     /// <summary>The live keys that have a lease, in order, from the index alone.</summary>
-    public IEnumerable<(byte[] Key, ulong Lease)> Attached()
+    public IEnumerable<(byte[] Key, ulong Lease)> Attached() => KeysWith(static state => state.Lease);
+
+    /// <summary>The live keys that have a deadline, in key order, from the index alone.</summary>
+    public IEnumerable<(byte[] Key, ulong Deadline)> Expiring() => KeysWith(static state => state.Deadline);
+
+    /// <summary>The live keys for which the given field is not 0.</summary>
+    private IEnumerable<(byte[] Key, ulong Value)> KeysWith(Func<KeyState, ulong> field)
     {
         var page = new IndexPage();
         byte[]? next = [];
@@ -110,7 +116,7 @@ public sealed class RangeSnapshot : IDisposable
             next = _index.ReadAscending(next, default, Revision, page);
             ThrowIfEnded();
             for (int i = 0; i < page.Count; i++)
-                if (page[i].Lease != 0) yield return (page.Key(i).ToArray(), page[i].Lease);
+                if (field(page[i].State) is not 0 and var value) yield return (page.Key(i).ToArray(), value);
         }
         while (next is not null);
     }
@@ -219,7 +225,7 @@ public sealed class RangeSnapshot : IDisposable
     {
         var state = page[i].State;
         return new KeyValue(page.Key(i).ToArray(), default, state.Create, state.Modified, state.Version, state.Lease,
-            false);
+            false) { Deadline = state.Deadline };
     }
 
     private RecordId IdOf(in VersionSlot version) =>

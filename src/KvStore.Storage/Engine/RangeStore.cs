@@ -79,14 +79,20 @@ public sealed class RangeStore : RangeReader
         Put(key, value, revision, sub, lease, out _);
 
     /// <param name="before">The key's state before; default when it did not exist.</param>
-    /// <param name="version">Instead of the one that follows; 0: that one.</param>
+    /// <param name="version">The key's version after the write; 0 for the next version.</param>
+    /// <param name="deadline">See <see cref="StoredRecord.Deadline"/>. Must be 0 if the key has a lease.</param>
+    /// <param name="overflow">What follows the greatest version.</param>
     /// <inheritdoc cref="Put(ReadOnlySpan{byte}, ReadOnlySpan{byte}, Revision, uint, ulong)"/>
     public KeyState Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, Revision revision, uint sub, ulong lease,
-        out KeyState before, ulong version = 0)
+        out KeyState before, ulong version = 0, ulong deadline = 0, VersionOverflow overflow = VersionOverflow.Wrap)
     {
+        Invariant.That(lease == 0 || deadline == 0, "a key has a lease or a deadline, never both");
         var place = _index.Find(key);
         var create = TryGetNewest(place, out before) ? before.Create : revision;
-        var state = new KeyState(create, revision, version != 0 ? version : before.Version + 1, lease);
+        var state = new KeyState(create, revision, version != 0 ? version : before.NextVersion(overflow), lease)
+        {
+            Deadline = deadline,
+        };
         Write(key, place, value, new RecordId(Stay, revision, sub), state, RecordKind.Value);
         return state;
     }
@@ -195,8 +201,8 @@ public sealed class RangeStore : RangeReader
         _records.Append(id, record);
         _index.Add(key, place, new VersionSlot
         {
-            Modified = id.Revision.Value, Create = state.Create.Value, Version = state.Version, Lease = state.Lease,
-            Sub = id.Sub,
+            Modified = id.Revision.Value, Create = state.Create.Value, Version = state.Version,
+            LeaseOrDeadline = state.Lease | state.Deadline, HasDeadline = state.Deadline != 0, Sub = id.Sub,
             LengthAndFlag = (uint)value.Length | (kind == RecordKind.Tombstone ? 0x8000_0000 : 0),
         });
         _written = id.Revision;

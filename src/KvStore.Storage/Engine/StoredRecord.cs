@@ -11,6 +11,8 @@ public readonly ref struct StoredRecord
     internal const int HeaderBytes = 48;
     private const byte Format = 1;
     private const byte TombstoneFlag = 1;
+    /// <summary>The lease field holds a deadline. A key never has both.</summary>
+    private const byte DeadlineFlag = 2;
 
     /// <summary>The longest key that the engine takes (the API's limit is lower).</summary>
     public const int KeyBytesMax = 8 << 10;
@@ -23,11 +25,15 @@ public readonly ref struct StoredRecord
     public Revision Create => new(BinaryPrimitives.ReadUInt64LittleEndian(_bytes[16..]));
     /// <summary>The number of writes to the key since its creation, this one included.</summary>
     public ulong Version => BinaryPrimitives.ReadUInt64LittleEndian(_bytes[24..]);
-    public ulong Lease => BinaryPrimitives.ReadUInt64LittleEndian(_bytes[32..]);
+    public ulong Lease => HasDeadline ? 0 : LeaseOrDeadline;
+    /// <summary>The group time, in microseconds, at which the key's TTL elapses; 0 if the key has no TTL.</summary>
+    public ulong Deadline => HasDeadline ? LeaseOrDeadline : 0;
     public uint Sub => BinaryPrimitives.ReadUInt32LittleEndian(_bytes[40..]);
     public bool IsTombstone => (_bytes[5] & TombstoneFlag) != 0;
     public ReadOnlySpan<byte> Key => _bytes.Slice(HeaderBytes, KeyLength);
     public ReadOnlySpan<byte> Value => _bytes[(HeaderBytes + KeyLength)..];
+    internal bool HasDeadline => (_bytes[5] & DeadlineFlag) != 0;
+    internal ulong LeaseOrDeadline => BinaryPrimitives.ReadUInt64LittleEndian(_bytes[32..]);
     internal int KeyLength => BinaryPrimitives.ReadUInt16LittleEndian(_bytes[6..]);
     internal int ValueLength => _bytes.Length - HeaderBytes - KeyLength;
 
@@ -41,7 +47,7 @@ public readonly ref struct StoredRecord
         if (bytes.Length < HeaderBytes) throw Damaged(id, $"{bytes.Length} bytes are too few");
         uint stored = BinaryPrimitives.ReadUInt32LittleEndian(bytes), computed = Crc32C.Of(bytes[4..]);
         if (stored != computed) throw Damaged(id, $"checksum {computed:x8} instead of {stored:x8}");
-        if (bytes[4] != Format || (bytes[5] & ~TombstoneFlag) != 0)
+        if (bytes[4] != Format || bytes[5] is not (0 or TombstoneFlag or DeadlineFlag))
             throw Damaged(id, $"unknown format {bytes[4]}, flags {bytes[5]}");
         var record = new StoredRecord(bytes);
         long length = HeaderBytes + (long)record.KeyLength + BinaryPrimitives.ReadUInt32LittleEndian(bytes[44..]);
@@ -58,12 +64,12 @@ public readonly ref struct StoredRecord
         ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         target[4] = Format;
-        target[5] = kind == RecordKind.Tombstone ? TombstoneFlag : (byte)0;
+        target[5] = kind == RecordKind.Tombstone ? TombstoneFlag : state.Deadline != 0 ? DeadlineFlag : (byte)0;
         BinaryPrimitives.WriteUInt16LittleEndian(target[6..], checked((ushort)key.Length));
         BinaryPrimitives.WriteUInt64LittleEndian(target[8..], id.Revision.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(target[16..], state.Create.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(target[24..], state.Version);
-        BinaryPrimitives.WriteUInt64LittleEndian(target[32..], state.Lease);
+        BinaryPrimitives.WriteUInt64LittleEndian(target[32..], state.Lease | state.Deadline);
         BinaryPrimitives.WriteUInt32LittleEndian(target[40..], id.Sub);
         BinaryPrimitives.WriteUInt32LittleEndian(target[44..], (uint)value.Length);
         key.CopyTo(target[HeaderBytes..]);

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
@@ -15,6 +16,20 @@ public sealed class CounterOverflowTests
         Assert.Contains("put.version", refusal?.Message, StringComparison.Ordinal);
         put.Put.Version = CounterLimits.ValueMax;
         Assert.Null(CommandValidator.Check(Batch(put).ToByteArray(), CommandLimits.Default, out _));
+    }
+
+    /// <summary>An entry that names no cluster version may also be applied by an earlier release.</summary>
+    [Theory]
+    [InlineData(0U, 1UL)]
+    [InlineData(3U, ulong.MaxValue)]
+    public void The_entry_decides_whether_a_version_saturates(uint clusterVersion, ulong expected)
+    {
+        using var group = WithRange(out _);
+        group.Apply(new Command { Put = new Put { Key = Bytes("b"), Version = ulong.MaxValue } });
+        var writes = Batch(Put("b", "1"), Txn.Command(Txn.Of(Txn.Put("b", "2"), Txn.Get("b"))));
+        var results = group.Apply(new EntryPayload { ClusterVersion = clusterVersion, Ranges = { writes } });
+        Assert.True(group.Store.TryGetNewest("b"u8, out var state));
+        Assert.Equal((expected, expected), (state.Version, results[1].Response().Results[1].Get.Kvs[0].Version));
     }
 
     [Fact]

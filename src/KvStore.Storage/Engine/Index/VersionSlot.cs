@@ -9,7 +9,7 @@ internal struct VersionSlot
     public ulong Modified;
     public ulong Create;
     public ulong Version;
-    public ulong Lease;
+    public ulong LeaseOrDeadline;
     public uint Sub;
     /// <summary>Value length in the lower 31 bits, the tombstone flag in the highest.</summary>
     public uint LengthAndFlag;
@@ -25,18 +25,22 @@ internal struct VersionSlot
     /// </summary>
     public int Jump;
     public uint Depth;
-    private readonly uint _unused;
+    /// <summary>Whether <see cref="LeaseOrDeadline"/> is a deadline.</summary>
+    public bool HasDeadline;
 
+    public readonly ulong Lease => HasDeadline ? 0 : LeaseOrDeadline;
+    public readonly ulong Deadline => HasDeadline ? LeaseOrDeadline : 0;
     public readonly bool IsTombstone => (LengthAndFlag & 0x8000_0000) != 0;
     public readonly int ValueLength => (int)(LengthAndFlag & 0x7FFF_FFFF);
     public readonly bool IsAfter(in VersionSlot other) =>
         Modified != other.Modified ? Modified > other.Modified : Sub > other.Sub;
-    public readonly KeyState State => new(new Revision(Create), new Revision(Modified), Version, Lease);
+    public readonly KeyState State =>
+        new(new Revision(Create), new Revision(Modified), Version, Lease) { Deadline = Deadline };
 
     public static VersionSlot Of(in StoredRecord record, int lineage) => new()
     {
-        Modified = record.Modified.Value, Create = record.Create.Value, Version = record.Version, Lease = record.Lease,
-        Sub = record.Sub,
+        Modified = record.Modified.Value, Create = record.Create.Value, Version = record.Version,
+        LeaseOrDeadline = record.LeaseOrDeadline, HasDeadline = record.HasDeadline, Sub = record.Sub,
         LengthAndFlag = (uint)record.ValueLength | (record.IsTombstone ? 0x8000_0000 : 0), Lineage = lineage,
     };
 }

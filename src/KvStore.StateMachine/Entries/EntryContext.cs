@@ -1,0 +1,24 @@
+using KvStore.StateMachine.Placement;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.Entries;
+
+/// <summary>The properties of the entry being applied that its commands depend on.</summary>
+internal sealed class EntryContext
+{
+    /// <summary>The entry's group time, in microseconds.</summary>
+    public ulong Now { get; private set; }
+
+    /// <summary>
+    /// Follows from the cluster version that the entry names. A replica's own copy of the cluster map cannot decide
+    /// this, because replicas learn of an upgrade at different entries.
+    /// </summary>
+    public VersionOverflow VersionOverflow { get; private set; }
+
+    public void Begin(ulong groupTime, uint clusterVersion)
+    {
+        Now = groupTime;
+        VersionOverflow = clusterVersion >= ClusterVersions.SaturatingVersions
+            ? VersionOverflow.Saturate : VersionOverflow.Wrap;
+    }
+}

@@ -1,0 +1,22 @@
+namespace KvStore.StateMachine.Expiry;
+
+/// <summary>What a write asks for its key's TTL. The default value clears the TTL.</summary>
+/// <param name="Milliseconds">The new TTL; 0 for none.</param>
+/// <param name="Keep">Whether an existing deadline takes precedence over <paramref name="Milliseconds"/>.</param>
+internal readonly record struct TtlRequest(ulong Milliseconds, bool Keep)
+{
+    public bool IsPresent => Milliseconds != 0 || Keep;
+
+    /// <summary>Why a write with this request is invalid, beginning with the field's name; null if valid.</summary>
+    public string? Refusal(ulong lease) =>
+        Milliseconds > KeyTtl.MillisecondsMax
+            ? FormattableString.Invariant($"ttl_ms is {Milliseconds}; the limit is {KeyTtl.MillisecondsMax}")
+        : IsPresent && lease != 0 ? "lease: a key cannot have both a lease and a TTL"
+        : null;
+
+    /// <summary>The key's deadline after the write; 0 for none.</summary>
+    /// <param name="before">The key's deadline before the write; 0 for none.</param>
+    /// <param name="now">The group time of the write.</param>
+    public ulong Deadline(ulong before, ulong now) =>
+        Keep && before != 0 ? before : Milliseconds == 0 ? 0 : KeyTtl.DeadlineAfter(Milliseconds, now);
+}
