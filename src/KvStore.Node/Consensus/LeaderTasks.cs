@@ -1,3 +1,4 @@
+using KvStore.Node.Expiry;
 using KvStore.Node.Leases;
 using KvStore.Node.Locks;
 using KvStore.Node.Membership;
@@ -10,8 +11,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// The periodic work of a group's leader: history compaction, membership changes, placement, lease expiry, fence
-/// removal and reconciliation. It runs on the group's loop, and each task checks the role itself.
+/// The periodic work of a group's leader: history compaction, membership changes, placement, the expiry of leases
+/// and keys, fence removal and reconciliation. It runs on the group's loop, and each task checks the role itself.
 /// </summary>
 internal sealed class LeaderTasks
 {
@@ -25,6 +26,7 @@ internal sealed class LeaderTasks
     private readonly MemberDuties _members;
     private readonly PlacementDuties _placement;
     private readonly LeaseDuties _leases;
+    private readonly ExpiryDuties _expiry;
     private readonly FenceRemovals _fences;
     private readonly ReconciliationDuties _reconciliation;
 
@@ -37,6 +39,7 @@ internal sealed class LeaderTasks
         _members = new MemberDuties(replica, services, followers);
         _placement = new PlacementDuties(replica, services, followers);
         _leases = new LeaseDuties(replica, services.Calls);
+        _expiry = new ExpiryDuties(replica);
         _fences = new FenceRemovals(replica, services.Calls);
         _reconciliation = new ReconciliationDuties(replica, services.Calls, services.Map);
     }
@@ -47,6 +50,7 @@ internal sealed class LeaderTasks
         _members.Run(_raft, now);
         _placement.Run(_raft, _proposals, now);
         _leases.Run(_raft, _proposals, _clock, now);
+        _expiry.Run(_raft, _proposals, _clock, now);
         if (_raft.Role == RaftRole.Leader && _replica.Machine is { } machine) _fences.Run(machine.Locks.Removals, now);
         _reconciliation.Run(_raft, now);
     }

@@ -1,6 +1,7 @@
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Consensus;
 
@@ -10,7 +11,7 @@ namespace KvStore.Node.Consensus;
 /// ones wait and grow.
 /// </summary>
 internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter writer, int entryBytesMax,
-    Func<DateTimeOffset> wallClock)
+    Func<DateTimeOffset> wallClock, Func<ClusterMap?> map)
 {
     /// <summary>
     /// Entries appended by this leader and not yet committed, beyond which proposals wait: enough to overlap
@@ -75,6 +76,8 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
         FoldGroupCommands(commands, now);
         if (batches.Count == 0 && commands.Count == 0) return false;
         if (replica.Machine is { Owned.IsHeld: true }) writer.Date((ulong)wallClock().ToUnixTimeSeconds());
+        if (map() is { ClusterVersion: >= ClusterVersions.SaturatingVersions and var version })
+            writer.AddClusterVersion(version);
 
         var result = raft.Propose(writer.Finish(), now);
         foreach (var batch in batches) replica.Unqueue(batch);

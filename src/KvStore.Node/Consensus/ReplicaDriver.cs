@@ -47,7 +47,8 @@ internal sealed class ReplicaDriver
         _clock = clock;
         _times = new GroupTimes(raft, clock);
         _services = services;
-        _proposals = new(replica, services.PayloadWriter, services.Options.EntryBytesMax, services.WallClock);
+        _proposals = new(replica, services.PayloadWriter, services.Options.EntryBytesMax, services.WallClock,
+            services.Map);
         _reads = new ReadRounds(replica, services.Random.Next(), services.Options);
         _leaderTasks = new LeaderTasks(replica, raft, clock, _proposals, _followers, services);
         _messages = new RaftMessageSender(replica.Group, raft, _times, services);

@@ -100,6 +100,10 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
         if (batch.Commands.GivesVersions && map.ClusterVersion < ClusterVersions.Restoring)
             return new NodeError(NodeErrorCode.FailedPrecondition,
                 $"the cluster version is {map.ClusterVersion}: puts give versions from {ClusterVersions.Restoring} on");
+        if (batch.Commands.UsesTtl && map.ClusterVersion < ClusterVersions.KeyTtl)
+            return new NodeError(NodeErrorCode.FailedPrecondition,
+                $"a key TTL requires cluster version {ClusterVersions.KeyTtl}, but the cluster has version "
+                + $"{map.ClusterVersion}. Run kvctl cluster upgrade");
         if (Refuse(range.Group, out replica) is { } refusal) return refusal;
         if (replica!.Machine is not { } machine) return replica.NotLeaderError();
         if (machine.Reconciliation.BlocksRequests) return replica.ReconcilingError();
