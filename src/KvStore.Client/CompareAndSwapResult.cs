@@ -1,7 +1,7 @@
 namespace KvStore.Client;
 
-/// <summary>What a compare-and-swap did.</summary>
-/// <param name="Swapped">Whether the key was as expected, and so was written.</param>
-/// <param name="Revision">The revision of the write; of the range, when nothing was written.</param>
-/// <param name="Current">What is there instead, when nothing was written; null: no such key.</param>
+/// <summary>The result of a compare-and-swap or compare-and-delete.</summary>
+/// <param name="Swapped">Whether the key matched the expectation and was therefore written.</param>
+/// <param name="Revision">The revision of the write, or the range's current revision if nothing was written.</param>
+/// <param name="Current">If nothing was written, the key's current entry, or null if the key does not exist.</param>
 public readonly record struct CompareAndSwapResult(bool Swapped, ulong Revision, KvEntry? Current);

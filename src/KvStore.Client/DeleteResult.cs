@@ -1,6 +1,6 @@
 namespace KvStore.Client;
 
-/// <summary>What a delete did.</summary>
-/// <param name="Existed">Whether there was such a key.</param>
-/// <param name="Revision">The range's revision after it; unchanged when there was no such key.</param>
+/// <summary>The result of a delete.</summary>
+/// <param name="Existed">Whether the key existed.</param>
+/// <param name="Revision">The range's revision after the delete. It is unchanged if the key did not exist.</param>
 public readonly record struct DeleteResult(bool Existed, ulong Revision);

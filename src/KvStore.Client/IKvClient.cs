@@ -6,9 +6,10 @@ using KvStore.Client.Users;
 namespace KvStore.Client;
 
 /// <summary>
-/// All that <see cref="KvClient"/> does, for code that is to be tested without a cluster. What its methods give can be
-/// constructed: results, errors, <see cref="KvLease"/>, <see cref="KvLock"/>, <see cref="KvLeadership"/>,
-/// <see cref="KvWatchBatch"/> and <see cref="Transactions.KvTransaction"/>. Later versions may add members.
+/// The interface of <see cref="KvClient"/>, for code that is tested without a cluster. A fake can construct the results
+/// and exceptions, including <see cref="KvLease"/>, <see cref="KvLock"/>, <see cref="KvLeadership"/>,
+/// <see cref="KvWatchBatch"/> and <see cref="Transactions.KvTransaction"/>. Later versions may add members with default
+/// implementations.
 /// </summary>
 public interface IKvClient : IKvOperations, IAsyncDisposable, IDisposable
 {

@@ -1,8 +1,8 @@
 namespace KvStore.Client;
 
 /// <summary>
-/// What concerns the cluster rather than keys, as <see cref="KvCluster"/> has it. A stand-in need not have the members
-/// with a body.
+/// The interface of <see cref="KvCluster"/>. A fake does not have to implement the members that have a default
+/// implementation, which throws <see cref="NotSupportedException"/>.
 /// </summary>
 public interface IKvCluster
 {

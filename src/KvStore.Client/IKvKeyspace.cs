@@ -1,6 +1,6 @@
 namespace KvStore.Client;
 
-/// <summary>The operations on the keys of one keyspace, as <see cref="KvKeyspace"/> has them.</summary>
+/// <summary>The interface of <see cref="KvKeyspace"/>.</summary>
 public interface IKvKeyspace : IKvOperations
 {
     /// <summary>The keyspace's name.</summary>

@@ -3,9 +3,9 @@ using KvStore.Client.Transactions;
 namespace KvStore.Client;
 
 /// <summary>
-/// What can be done with the keys of a keyspace: of the one that <see cref="KvKeyspace"/> names, or of a client's
-/// default one (<see cref="KvClient"/>). Code that takes this interface can be tested without a cluster;
-/// <see cref="KvOperationsExtensions"/> adds the shorter ways to call it, on a stand-in too.
+/// The operations on the keys of a keyspace. <see cref="KvKeyspace"/> implements them for a named keyspace, and
+/// <see cref="KvClient"/> for its default keyspace. Code that depends on this interface can be tested without a
+/// cluster. The convenience overloads in <see cref="KvOperationsExtensions"/> work with any implementation.
 /// </summary>
 public interface IKvOperations
 {

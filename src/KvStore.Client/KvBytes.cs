@@ -4,8 +4,8 @@ using KvStore.Client.Internal;
 namespace KvStore.Client;
 
 /// <summary>
-/// A key or a value, given as bytes or as text. Text is stored as UTF-8. The bytes of arrays and memory are not copied:
-/// they must not change before the call that takes them has ended.
+/// A key or a value, created from bytes or from text. Text is stored as UTF-8. Arrays and memory are not copied, so
+/// their content must not change until the call that uses them has completed.
 /// </summary>
 public readonly struct KvBytes : IEquatable<KvBytes>
 {
@@ -15,17 +15,16 @@ public readonly struct KvBytes : IEquatable<KvBytes>
     /// <summary>The bytes.</summary>
     public ReadOnlyMemory<byte> Memory { get; }
 
-    /// <summary>The bytes, to be read at once.</summary>
+    /// <summary>The bytes as a span.</summary>
     public ReadOnlySpan<byte> Span => Memory.Span;
 
-    /// <summary>Their number.</summary>
+    /// <summary>The number of bytes.</summary>
     public int Length => Memory.Length;
 
-    /// <summary>UTF-8 bytes of a text.</summary>
+    /// <summary>Encodes text as UTF-8.</summary>
     /// <exception cref="ArgumentNullException"><paramref name="text"/> is null.</exception>
-    /// <exception cref="KvInvalidArgumentException">
-    /// It contains half of a surrogate pair, which has no UTF-8.
-    /// </exception>
+    /// <exception cref="KvInvalidArgumentException">The text contains an unpaired surrogate, which UTF-8 cannot
+    /// encode.</exception>
     public static implicit operator KvBytes(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -46,19 +45,19 @@ public readonly struct KvBytes : IEquatable<KvBytes>
     /// <summary>Wraps bytes without copying them.</summary>
     public static implicit operator KvBytes(Memory<byte> memory) => new(memory);
 
-    /// <summary>Copies the bytes, <c>"…"u8</c> among them.</summary>
+    /// <summary>Copies the bytes, for example those of a <c>"…"u8</c> literal.</summary>
     public static implicit operator KvBytes(ReadOnlySpan<byte> bytes) => new(bytes.ToArray());
 
     /// <summary>Copies the bytes.</summary>
     public static implicit operator KvBytes(Span<byte> bytes) => new(bytes.ToArray());
 
-    /// <summary>Compares the bytes.</summary>
+    /// <summary>Returns whether both values contain the same bytes.</summary>
     public static bool operator ==(KvBytes left, KvBytes right) => left.Equals(right);
 
-    /// <summary>Compares the bytes.</summary>
+    /// <summary>Returns whether the values contain different bytes.</summary>
     public static bool operator !=(KvBytes left, KvBytes right) => !left.Equals(right);
 
-    /// <summary>Compares the bytes.</summary>
+    /// <summary>Returns whether both values contain the same bytes.</summary>
     public bool Equals(KvBytes other) => Memory.Span.SequenceEqual(other.Memory.Span);
 
     /// <inheritdoc/>
@@ -72,9 +71,9 @@ public readonly struct KvBytes : IEquatable<KvBytes>
         return hash.ToHashCode();
     }
 
-    /// <summary>A copy of the bytes.</summary>
+    /// <summary>Returns a copy of the bytes.</summary>
     public byte[] ToArray() => Memory.ToArray();
 
-    /// <summary>The bytes read as UTF-8; bytes that are none become U+FFFD.</summary>
+    /// <summary>Decodes the bytes as UTF-8. Invalid sequences become U+FFFD.</summary>
     public override string ToString() => Encoding.UTF8.GetString(Memory.Span);
 }

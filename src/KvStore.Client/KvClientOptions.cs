@@ -6,34 +6,38 @@ namespace KvStore.Client;
 /// <summary>Settings of a <see cref="KvClient"/>.</summary>
 public sealed class KvClientOptions
 {
-    /// <summary>The largest time that a call may be given: 24 hours.</summary>
+    /// <summary>The longest allowed timeout: 24 hours.</summary>
     public static readonly TimeSpan TimeoutMax = TimeSpan.FromHours(24);
 
     /// <summary>
-    /// Nodes to ask for the cluster map, as <c>http://host:port</c> or <c>host:port</c>. One that answers is enough:
-    /// the map names the others. Endpoints given to
-    /// <see cref="KvClient.ConnectAsync(string, KvClientOptions?, CancellationToken)"/> come first.
+    /// The nodes from which the client fetches the cluster map, as <c>http://host:port</c>, <c>https://host:port</c> or
+    /// <c>host:port</c>. One reachable node is enough, because the map lists the others. These endpoints are added
+    /// after those passed to <see cref="KvClient.ConnectAsync(string, KvClientOptions?, CancellationToken)"/>.
     /// </summary>
     public IList<string> Endpoints { get; } = [];
 
     /// <summary>
-    /// The certificates of the authorities whose nodes are trusted, as a PEM file; null: those that the system trusts.
-    /// With this file or <see cref="CertificateFile"/>, endpoints without a scheme are <c>https</c>.
+    /// The path of a PEM file with the certificate authorities (CAs) that issue the nodes' certificates, or null to use
+    /// the system's trust store. If this file, <see cref="CertificateFile"/> or <see cref="User"/> is set, the client
+    /// uses TLS, and endpoints without a scheme default to <c>https</c>.
     /// </summary>
     public string? AuthorityFile { get; set; }
 
     /// <summary>
-    /// The client's certificate as a PEM file, followed by those between it and its authority. Taken up anew when its
-    /// content changes.
+    /// The path of a PEM file with the client certificate for mutual TLS (mTLS), followed by any intermediate
+    /// certificates. The file is reloaded when its content changes.
     /// </summary>
     public string? CertificateFile { get; set; }
 
-    /// <summary>The certificate's key as a PEM file; null: it stands in <see cref="CertificateFile"/>.</summary>
+    /// <summary>
+    /// The path of a PEM file with the certificate's private key, or null if the key is stored in
+    /// <see cref="CertificateFile"/>.
+    /// </summary>
     public string? KeyFile { get; set; }
 
     /// <summary>
-    /// The user who signs in with <see cref="Password"/>, over TLS only; null: the one that the certificate names. The
-    /// client gets and renews its token by itself.
+    /// The user that signs in with <see cref="Password"/>, which requires TLS. If null, the client certificate
+    /// identifies the user. The client obtains and renews its sign-in token automatically.
     /// </summary>
     public string? User { get; set; }
 
@@ -41,42 +45,53 @@ public sealed class KvClientOptions
     public string? Password { get; set; }
 
     /// <summary>
-    /// The time that a call may take, all attempts together. Above 0, at most 24 hours; default 10 s.
+    /// The timeout of a call, including all retries. It must be positive and at most 24 hours. The default is 10 s.
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The time for the first contact with the cluster. Above 0, at most 24 hours; default 5 s.</summary>
+    /// <summary>
+    /// The timeout of the initial connection to the cluster. It must be positive and at most 24 hours. The default is 5
+    /// s.
+    /// </summary>
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How operations travel.</summary>
+    /// <summary>How operations are sent to the nodes. The default is <see cref="KvTransport.Session"/>.</summary>
     public KvTransport Transport { get; set; }
 
-    /// <summary>The keyspace of the operations on the client itself.</summary>
+    /// <summary>
+    /// The keyspace of operations that are called directly on the client. The default is <c>default</c>.
+    /// </summary>
     public string DefaultKeyspace { get; set; } = "default";
 
     /// <summary>
-    /// The pause before the second retry of an operation; it doubles from there, with jitter. Default 10 ms.
+    /// The initial delay between retries. It doubles with each retry, and jitter shortens it by up to half. A redirect
+    /// to another node can be followed without delay. The default is 10 ms.
     /// </summary>
     public TimeSpan BackoffMin { get; set; } = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The longest pause between two retries. Default 250 ms.</summary>
+    /// <summary>
+    /// The longest delay between retries, unless the node asks for a longer one. The default is 250 ms.
+    /// </summary>
     public TimeSpan BackoffMax { get; set; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// The time after which an unanswered operation is sent to another node if another one leads its range by then.
-    /// Default 1 s.
+    /// How long the client waits for a response before it checks whether the range has a new leader, and resends the
+    /// operation there. The default is 1 s.
     /// </summary>
     public TimeSpan AttemptTimeout { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Where connection losses and the like are logged; null: nowhere.</summary>
+    /// <summary>
+    /// The factory of the client's logger, which reports lost connections and similar events. Null disables logging.
+    /// </summary>
     public ILoggerFactory? LoggerFactory { get; set; }
 
     /// <summary>
-    /// What the spans of the activity source <c>KvStore.Client</c> show of the data. Default: neither keys nor values.
+    /// Which data appears in the spans of the activity source <c>KvStore.Client</c>. By default, spans contain neither
+    /// keys nor values.
     /// </summary>
     public KvTraceContent TraceContent { get; set; }
 
-    /// <summary>The clock of deadlines and pauses.</summary>
+    /// <summary>The clock for deadlines and retry delays.</summary>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
 
     /// <summary>Maps a node's URL to the URL that is dialled. Tests use it to make addresses unreachable.</summary>

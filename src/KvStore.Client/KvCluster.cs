@@ -5,7 +5,9 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client;
 
-/// <summary>What concerns the cluster rather than keys. Thread-safe.</summary>
+/// <summary>
+/// Cluster administration: the cluster map, node status, membership, leadership and backup support. Thread-safe.
+/// </summary>
 public sealed class KvCluster : IKvCluster
 {
     private readonly Dispatcher _dispatcher;
@@ -20,13 +22,14 @@ public sealed class KvCluster : IKvCluster
         History = new HistoryCalls(client);
     }
 
-    /// <summary>What a running backup is made of.</summary>
+    /// <summary>The change logs of the ranges, which continuous backup reads.</summary>
     public IKvHistory History { get; }
 
     /// <summary>
-    /// Fetches the cluster map: nodes, groups with their leaders as the answering node believes, and ranges.
+    /// Fetches the cluster map, which lists the nodes, groups and ranges. The leaders are those known to the responding
+    /// node.
     /// </summary>
-    /// <exception cref="KvUnavailableException">No node gave it.</exception>
+    /// <exception cref="KvUnavailableException">No node returned the map.</exception>
     public async Task<KvClusterMap> MapAsync(CancellationToken cancellationToken = default)
     {
         var failures = new List<Failure>();
@@ -50,11 +53,12 @@ public sealed class KvCluster : IKvCluster
             $"cluster map: {string.Join("; ", failures.Select(f => f.Message))}", KvOutcome.NotApplied);
     }
 
-    /// <summary>Asks one node for its status.</summary>
-    /// <param name="endpoint">The node's client address: <c>127.0.0.1:7101</c> or <c>http://127.0.0.1:7101</c>.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="KvInvalidArgumentException">The endpoint is malformed.</exception>
-    /// <exception cref="KvUnavailableException">The node does not answer.</exception>
+    /// <summary>Returns the status of one node.</summary>
+    /// <param name="endpoint">The node's client address, such as <c>127.0.0.1:7101</c> or
+    /// <c>http://127.0.0.1:7101</c>.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvInvalidArgumentException">The endpoint is invalid.</exception>
+    /// <exception cref="KvUnavailableException">The node does not respond.</exception>
     public async Task<KvNodeStatus> StatusAsync(string endpoint, CancellationToken cancellationToken = default)
     {
         var address = Endpoint.Parse(endpoint).First().Address;
@@ -74,16 +78,17 @@ public sealed class KvCluster : IKvCluster
     }
 
     /// <summary>
-    /// Reads a range as it was at one moment, in key order, however long that takes: for backups. Any of its replicas
-    /// answers, and another one goes on when that fails. Until it is read, what is written over stays in that node's
-    /// memory.
+    /// Streams a consistent snapshot of a range in key order, for backups. The total duration is not limited. Any
+    /// replica can serve the stream, which resumes on another replica after a failure. The serving node keeps
+    /// overwritten values in memory until the read completes.
     /// </summary>
-    /// <param name="range">One of <see cref="KvClusterMap.Ranges"/>.</param>
-    /// <param name="revision">The moment, to go on with an earlier reading; 0: now.</param>
-    /// <param name="start">The first key; empty: from the range's first.</param>
-    /// <param name="cancellationToken">Ends the reading.</param>
-    /// <exception cref="KvCompactedException">That moment is gone from the history.</exception>
-    /// <exception cref="KvUnavailableException">No replica could go on for the client's timeout.</exception>
+    /// <param name="range">An element of <see cref="KvClusterMap.Ranges"/>.</param>
+    /// <param name="revision">The snapshot's revision, to resume an earlier read, or 0 for the current state.</param>
+    /// <param name="start">The first key, or empty to start at the beginning of the range.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <exception cref="KvCompactedException">The revision has been compacted.</exception>
+    /// <exception cref="KvUnavailableException">No replica could continue the read within the client's
+    /// timeout.</exception>
     public IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision = 0, KvBytes start = default,
         CancellationToken cancellationToken = default)
     {
@@ -92,26 +97,27 @@ public sealed class KvCluster : IKvCluster
     }
 
     /// <summary>
-    /// Lets all revisions, fencing tokens, leases and client sessions that the cluster gives out from now on be above
-    /// these numbers, with no history before: for a new cluster that takes the place of another one. May be repeated.
+    /// Makes all future revisions, fencing tokens, lease ids and client session ids greater than the given numbers, and
+    /// discards earlier history. A restore calls this so that a new cluster never reuses the numbers of the cluster
+    /// that it replaces. The call is idempotent.
     /// </summary>
-    /// <param name="number">Of revisions, fencing tokens and client sessions.</param>
-    /// <param name="leaseNumber">The lower 43 bits of a lease's id.</param>
-    /// <param name="cancellationToken">Ends the call; it may have taken effect.</param>
+    /// <param name="number">The lower bound for revisions, fencing tokens and client session ids.</param>
+    /// <param name="leaseNumber">The lower bound for the low 43 bits of lease ids.</param>
+    /// <param name="cancellationToken">Cancels the call, which may still take effect.</param>
     /// <exception cref="KvPreconditionFailedException">The cluster version is below 2.</exception>
-    /// <exception cref="KvUnavailableException">A group has no leader that could be asked.</exception>
+    /// <exception cref="KvUnavailableException">A group has no reachable leader.</exception>
     public Task StartAboveAsync(ulong number, ulong leaseNumber, CancellationToken cancellationToken = default) =>
         new RepeatedCalls(_client).CallAsync("start_above", "start above", 0, _client.Options.Timeout,
             (node, options) => new Backup.BackupClient(node).StartAboveAsync(
                 new StartAboveRequest { Number = number, LeaseNumber = leaseNumber }, options).ResponseAsync,
             cancellationToken);
 
-    /// <summary>Asks a group's leader to hand its leadership to another node.</summary>
+    /// <summary>Asks a group's leader to transfer its leadership to another node.</summary>
     /// <param name="group">The group's id.</param>
-    /// <param name="targetNode">A node with a replica of the group.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="KvNotFoundException">There is no such group or node.</exception>
-    /// <exception cref="KvUnavailableException">The group has no leader that could be asked.</exception>
+    /// <param name="targetNode">The id of a node that has a replica of the group.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvNotFoundException">The group or the node does not exist.</exception>
+    /// <exception cref="KvUnavailableException">The group has no reachable leader.</exception>
     public async Task TransferLeadershipAsync(ulong group, ulong targetNode,
         CancellationToken cancellationToken = default)
     {
@@ -137,13 +143,13 @@ public sealed class KvCluster : IKvCluster
     }
 
     /// <summary>
-    /// Gives a node that is yet to start its id, which its certificate has to name. It holds nothing until a process
-    /// with these addresses joins.
+    /// Registers a node before it starts, and returns the id that its certificate must contain. The node holds no data
+    /// until a process with these addresses joins.
     /// </summary>
-    /// <param name="clientAddress">Where it will serve clients, as <c>host:port</c>.</param>
-    /// <param name="peerAddress">Where it will serve other nodes.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="KvPreconditionFailedException">An address is none, or that of another node.</exception>
+    /// <param name="clientAddress">The address at which the node will serve clients, as <c>host:port</c>.</param>
+    /// <param name="peerAddress">The address at which the node will serve other nodes, as <c>host:port</c>.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvPreconditionFailedException">An address is invalid or belongs to another node.</exception>
     public async Task<ulong> AddNodeAsync(string clientAddress, string peerAddress,
         CancellationToken cancellationToken = default) =>
         (await CallAsync("add_node", "add node",
@@ -152,20 +158,23 @@ public sealed class KvCluster : IKvCluster
             cancellationToken).ConfigureAwait(false)).NodeId;
 
     /// <summary>
-    /// Has all replicas of a node moved to others, and lets it get no new ones until <see cref="UndrainNodeAsync"/>.
-    /// Returns when that is decided; <see cref="MapAsync"/> shows how far it is.
+    /// Starts moving all replicas of a node to other nodes. The node receives no new replicas until
+    /// <see cref="UndrainNodeAsync"/> is called. The call returns when the decision is committed, and
+    /// <see cref="MapAsync"/> shows the progress.
     /// </summary>
     /// <param name="node">The node's id.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="KvNotFoundException">There is no such node.</exception>
-    /// <exception cref="KvPreconditionFailedException">Its replicas would find no other node, or the cluster version
-    /// is 1 (<see cref="UpgradeAsync"/>): nothing has changed.</exception>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvNotFoundException">The node does not exist.</exception>
+    /// <exception cref="KvPreconditionFailedException">No other node can take the replicas, or the cluster version is 1
+    /// (see <see cref="UpgradeAsync"/>). Nothing was changed.</exception>
     public Task DrainNodeAsync(ulong node, CancellationToken cancellationToken = default) =>
         CallAsync("drain_node", $"drain node {node}",
             (members, options) => members.DrainNodeAsync(new DrainNodeRequest { NodeId = node }, options),
             cancellationToken);
 
-    /// <summary>Lets a drained node get replicas again. What was moved away stays away.</summary>
+    /// <summary>
+    /// Allows a drained node to receive replicas again. Replicas that were moved away do not move back.
+    /// </summary>
     /// <inheritdoc cref="DrainNodeAsync"/>
     public Task UndrainNodeAsync(ulong node, CancellationToken cancellationToken = default) =>
         CallAsync("undrain_node", $"undrain node {node}",
@@ -173,28 +182,29 @@ public sealed class KvCluster : IKvCluster
             cancellationToken);
 
     /// <summary>
-    /// Takes a node that was drained out of the cluster. It has left when <see cref="MapAsync"/> has it no more.
+    /// Removes a drained node from the cluster. The removal is complete when <see cref="MapAsync"/> no longer lists the
+    /// node.
     /// </summary>
     /// <param name="node">The node's id.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="KvNotFoundException">There is no such node.</exception>
-    /// <exception cref="KvPreconditionFailedException">It still holds replicas, or the cluster version is 1
-    /// (<see cref="UpgradeAsync"/>): nothing has changed.</exception>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvNotFoundException">The node does not exist.</exception>
+    /// <exception cref="KvPreconditionFailedException">The node still has replicas, or the cluster version is 1 (see
+    /// <see cref="UpgradeAsync"/>). Nothing was changed.</exception>
     public Task RemoveNodeAsync(ulong node, CancellationToken cancellationToken = default) =>
         CallAsync("remove_node", $"remove node {node}",
             (members, options) => members.RemoveNodeAsync(new RemoveNodeRequest { NodeId = node }, options),
             cancellationToken);
 
     /// <summary>
-    /// Gives up what a node holds of a group, and has it copied anew from the group's other replicas. Returns the id of
-    /// the copy when that is decided.
+    /// Discards a node's replica of a group and rebuilds it from the group's other replicas. The call returns the id of
+    /// the new replica when the decision is committed.
     /// </summary>
     /// <param name="node">The node's id.</param>
     /// <param name="group">The group's id.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="KvNotFoundException">The node has no replica of that group.</exception>
-    /// <exception cref="KvPreconditionFailedException">There is no other replica, or the group's replicas are changing:
-    /// nothing has changed.</exception>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvNotFoundException">The node has no replica of the group.</exception>
+    /// <exception cref="KvPreconditionFailedException">The group has no other replica, or its membership is changing.
+    /// Nothing was changed.</exception>
     public async Task<ulong> ReseedReplicaAsync(ulong node, ulong group,
         CancellationToken cancellationToken = default) =>
         (await CallAsync("reseed_replica", $"reseed group {group} on node {node}",
@@ -203,14 +213,15 @@ public sealed class KvCluster : IKvCluster
             cancellationToken).ConfigureAwait(false)).ReplicaId;
 
     /// <summary>
-    /// Gives the place of a node whose disk or machine is lost to the one that asks for it: started with an empty data
-    /// directory and the lost one's id. It gets new replicas for the lost ones.
+    /// Gives the identity of a node whose disk or machine is lost to a waiting replacement. The replacement must have
+    /// been started with an empty data directory and the lost node's id. It receives new replicas in place of the lost
+    /// ones.
     /// </summary>
-    /// <param name="node">The node's id.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="KvNotFoundException">There is no such node.</exception>
-    /// <exception cref="KvPreconditionFailedException">The node is alive, or nobody asks for its place: nothing has
-    /// changed.</exception>
+    /// <param name="node">The lost node's id.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvNotFoundException">The node does not exist.</exception>
+    /// <exception cref="KvPreconditionFailedException">The node is still running, or no replacement is waiting to join.
+    /// Nothing was changed.</exception>
     public Task ReplaceNodeAsync(ulong node, CancellationToken cancellationToken = default)
     {
         var request = new ReplaceNodeRequest { NodeId = node, RequestId = (ulong)Random.Shared.NextInt64() };
@@ -219,29 +230,29 @@ public sealed class KvCluster : IKvCluster
     }
 
     /// <summary>
-    /// Raises the cluster version to the newest one, and returns it. From then on no node can go back to a release that
-    /// does not know it.
+    /// Raises the cluster version to the newest supported version, and returns that version. Afterwards, no node can be
+    /// downgraded to a release that does not support it.
     /// </summary>
-    /// <exception cref="KvPreconditionFailedException">A node does not know it, or has not said so: nothing has
-    /// changed.</exception>
+    /// <exception cref="KvPreconditionFailedException">A node does not support the version, or has not reported its
+    /// support. Nothing was changed.</exception>
     public async Task<int> UpgradeAsync(CancellationToken cancellationToken = default) =>
         (int)(await CallAsync("upgrade", "upgrade",
             (members, options) => members.RaiseClusterVersionAsync(new RaiseClusterVersionRequest(), options),
             cancellationToken).ConfigureAwait(false)).ClusterVersion;
 
     /// <summary>
-    /// Lets a node go on in a group that has lost its quorum for good, without the nodes that are lost. What the node's
-    /// replica holds is the truth from then on, so it has to be the one with the newest log (by
-    /// <see cref="KvReplicaStatus.LastTerm"/>, then <see cref="KvReplicaStatus.LastIndex"/>) among those that are left.
-    /// The meta group comes first, and all survivors have to know cluster version 2.
+    /// Makes a node take over a group that has permanently lost its quorum, and excludes the lost nodes from the group.
+    /// The node's replica becomes authoritative, so choose the surviving replica with the newest log: compare
+    /// <see cref="KvReplicaStatus.LastTerm"/>, then <see cref="KvReplicaStatus.LastIndex"/>. Recover the meta group
+    /// first. All surviving nodes must support cluster version 2.
     /// </summary>
     /// <param name="endpoint">The node's client address.</param>
     /// <param name="group">The group's id.</param>
-    /// <param name="lostNodes">Their ids.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="KvPreconditionFailedException">The group has a leader or could elect one: nothing has
+    /// <param name="lostNodes">The ids of the lost nodes.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvPreconditionFailedException">The group has a leader or can still elect one. Nothing was
     /// changed.</exception>
-    /// <exception cref="KvUnavailableException">The node does not answer.</exception>
+    /// <exception cref="KvUnavailableException">The node does not respond.</exception>
     public async Task TakeOverAsync(string endpoint, ulong group, IEnumerable<ulong> lostNodes,
         CancellationToken cancellationToken = default)
     {

@@ -2,20 +2,22 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client;
 
-/// <summary>The cluster as the answering node knows it.</summary>
-/// <param name="ClusterId">Hexadecimal.</param>
-/// <param name="Revision">Grows with every change of the map.</param>
-/// <param name="ClusterVersion">The feature level that all nodes support.</param>
-/// <param name="Nodes">By id.</param>
-/// <param name="Groups">By id.</param>
-/// <param name="Ranges">By keyspace and start.</param>
+/// <summary>The layout of the cluster, as known to the responding node.</summary>
+/// <param name="ClusterId">The cluster's id in hexadecimal.</param>
+/// <param name="Revision">A number that increases with every change of the map.</param>
+/// <param name="ClusterVersion">The feature level that is enabled, which all nodes support.</param>
+/// <param name="Nodes">The nodes, ordered by id.</param>
+/// <param name="Groups">The Raft groups, ordered by id.</param>
+/// <param name="Ranges">The ranges, ordered by keyspace and start key.</param>
 public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterVersion, IReadOnlyList<KvNode> Nodes,
     IReadOnlyList<KvGroup> Groups, IReadOnlyList<KvRangePlace> Ranges)
 {
-    /// <summary>Each time that a quorum was lost for good, oldest first. Their number is the cluster's epoch.</summary>
+    /// <summary>
+    /// The recoveries from a permanent loss of quorum, oldest first. Their count is the cluster's epoch.
+    /// </summary>
     public IReadOnlyList<KvRecovery> Recoveries { get; init; } = [];
 
-    /// <summary>How many replicas a group with data is to have; 0 in cluster version 1.</summary>
+    /// <summary>The replication factor of data groups. It is 0 at cluster version 1.</summary>
     public int ReplicasPerGroup { get; init; }
 
     internal static KvClusterMap From(ClusterMap map) => new(
@@ -41,52 +43,52 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
     };
 }
 
-/// <summary>The cluster went on after it had lost a quorum: acknowledged writes may be missing.</summary>
-/// <param name="Time">By the clock of a survivor.</param>
-/// <param name="LostNodes">The nodes that were given up.</param>
+/// <summary>A recovery from a permanent loss of quorum, in which acknowledged writes may have been lost.</summary>
+/// <param name="Time">The time of the recovery, by the clock of a surviving node.</param>
+/// <param name="LostNodes">The ids of the nodes that were declared lost.</param>
 public sealed record KvRecovery(DateTimeOffset Time, IReadOnlyList<ulong> LostNodes);
 
-/// <summary>One server process.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="ClientAddress">Where it serves clients, as <c>host:port</c>.</param>
-/// <param name="PeerAddress">Where it serves other nodes.</param>
-/// <param name="Zone">What it shares fate with; may be empty.</param>
+/// <summary>A server process of the cluster.</summary>
+/// <param name="Id">The node's id.</param>
+/// <param name="ClientAddress">The address at which the node serves clients, as <c>host:port</c>.</param>
+/// <param name="PeerAddress">The address at which the node serves other nodes, as <c>host:port</c>.</param>
+/// <param name="Zone">The node's failure domain, which may be empty.</param>
 public sealed record KvNode(ulong Id, string ClientAddress, string PeerAddress, string Zone)
 {
-    /// <summary>Whether it is there to stay.</summary>
+    /// <summary>The node's membership state.</summary>
     public KvNodeState State { get; init; }
 }
 
-/// <summary>Whether a node is there to stay.</summary>
+/// <summary>The membership state of a node.</summary>
 public enum KvNodeState
 {
-    /// <summary>It may hold replicas.</summary>
+    /// <summary>The node can hold replicas.</summary>
     Active,
-    /// <summary>It gets no new replicas, and those that it has are moved away.</summary>
+    /// <summary>The node receives no new replicas, and its replicas are being moved away.</summary>
     Draining,
-    /// <summary>It is being taken out of the cluster.</summary>
+    /// <summary>The node is being removed from the cluster.</summary>
     Leaving,
-    /// <summary>It was added, and its process has not joined yet.</summary>
+    /// <summary>The node was added, but its process has not joined yet.</summary>
     Expected,
-    /// <summary>It was given up in a recovery, and nobody has its place.</summary>
+    /// <summary>The node was declared lost in a recovery and has not been replaced.</summary>
     Lost,
 }
 
-/// <summary>One Raft group.</summary>
-/// <param name="Id">Its id; 0 is the meta group.</param>
-/// <param name="Leader">The leading node as far as is known; 0: unknown.</param>
-/// <param name="Term">The Raft term of that knowledge.</param>
-/// <param name="Replicas">Its replicas.</param>
+/// <summary>A Raft group.</summary>
+/// <param name="Id">The group's id. Group 0 is the meta group.</param>
+/// <param name="Leader">The id of the last known leader node, or 0 if it is unknown.</param>
+/// <param name="Term">The Raft term in which that leader was observed.</param>
+/// <param name="Replicas">The group's current replicas.</param>
 public sealed record KvGroup(ulong Id, ulong Leader, ulong Term, IReadOnlyList<KvReplica> Replicas)
 {
-    /// <summary>The replicas that it is to have; empty when nothing is to change.</summary>
+    /// <summary>The desired replicas while a change is pending, and otherwise empty.</summary>
     public IReadOnlyList<KvReplica> Wanted { get; init; } = [];
 }
 
-/// <summary>One group's copy on one node.</summary>
-/// <param name="Id">Its id, never reused.</param>
-/// <param name="Node">The node that keeps it.</param>
-/// <param name="Kind">Whether it votes.</param>
+/// <summary>A replica of a group on one node.</summary>
+/// <param name="Id">The replica's id, which is never reused.</param>
+/// <param name="Node">The id of the node that stores the replica.</param>
+/// <param name="Kind">Whether the replica votes.</param>
 public sealed record KvReplica(ulong Id, ulong Node, KvReplicaKind Kind)
 {
     internal static KvReplica From(ReplicaDescriptor replica) =>
@@ -96,16 +98,16 @@ public sealed record KvReplica(ulong Id, ulong Node, KvReplicaKind Kind)
 /// <summary>Whether a replica votes.</summary>
 public enum KvReplicaKind
 {
-    /// <summary>It counts for quorums.</summary>
+    /// <summary>The replica votes and counts towards quorums.</summary>
     Voter,
-    /// <summary>It only follows.</summary>
+    /// <summary>The replica receives the log but does not vote.</summary>
     Learner,
 }
 
-/// <summary>One range and the group that owns it.</summary>
+/// <summary>A range and the group that owns it.</summary>
 /// <param name="Id">The range's id.</param>
-/// <param name="Epoch">Grows whenever the range changes its borders or its group.</param>
-/// <param name="Group">The owner.</param>
-/// <param name="Keyspace">The keyspace that it is a part of.</param>
-/// <param name="Keys">Its keys.</param>
+/// <param name="Epoch">The version of the range's boundaries and owner, by which nodes detect stale routes.</param>
+/// <param name="Group">The id of the owning group.</param>
+/// <param name="Keyspace">The keyspace that contains the range.</param>
+/// <param name="Keys">The interval of keys that the range covers.</param>
 public sealed record KvRangePlace(ulong Id, ulong Epoch, ulong Group, string Keyspace, KvRange Keys);

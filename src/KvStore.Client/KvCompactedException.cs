@@ -1,9 +1,9 @@
 namespace KvStore.Client;
 
-/// <summary>The revision that was asked for is gone from the history.</summary>
+/// <summary>The requested revision has been compacted, so it is no longer in the history.</summary>
 public sealed class KvCompactedException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvCompactedException(string message, KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null)
         : base(message, outcome, inner) { }
 

@@ -1,19 +1,21 @@
 namespace KvStore.Client;
 
-/// <summary>How fresh a read is.</summary>
+/// <summary>The consistency level of a read.</summary>
 public enum KvConsistency
 {
     /// <summary>
-    /// Sees every write that was acknowledged before it began. Served by the range's leader, under its lease if that
-    /// provably holds, else by a quorum round.
+    /// The read sees every write that was acknowledged before it began. The range's leader serves it locally while its
+    /// leader lease is valid, and otherwise after a quorum round.
     /// </summary>
     Linearizable = 0,
-    /// <summary>Linearizable, always by a quorum round: does not rely on clocks at all.</summary>
+    /// <summary>The read is linearizable and always uses a quorum round, so it does not depend on clocks.</summary>
     Quorum = 1,
-    /// <summary>Linearizable, the value read from any replica: takes load off the leader.</summary>
+    /// <summary>
+    /// The read is linearizable, but any replica can serve the value, which reduces the leader's load.
+    /// </summary>
     Follower = 2,
-    /// <summary>From any replica that is at most <see cref="KvReadOptions.MaxStaleness"/> behind.</summary>
+    /// <summary>Any replica that lags by at most <see cref="KvReadOptions.MaxStaleness"/> can serve the read.</summary>
     Bounded = 3,
-    /// <summary>From any replica, whatever it has.</summary>
+    /// <summary>Any replica can serve the read from its local state, with no bound on staleness.</summary>
     Stale = 4,
 }

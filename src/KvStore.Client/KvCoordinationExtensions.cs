@@ -7,7 +7,8 @@ using KvStore.Client.Transactions;
 namespace KvStore.Client;
 
 /// <summary>
-/// The calls about transactions, leases, locks, elections and recipes with the token right after what is required.
+/// Overloads for transactions, leases, locks, elections and recipes that take the cancellation token directly after the
+/// required arguments.
 /// </summary>
 public static class KvCoordinationExtensions
 {
@@ -35,7 +36,7 @@ public static class KvCoordinationExtensions
     public static Task<KvLock?> TryAcquireAsync(this IKvLocks locks, string name,
         CancellationToken cancellationToken) => locks.TryAcquireAsync(name, null, cancellationToken);
 
-    /// <summary>Who holds the lock and who waits for it.</summary>
+    /// <summary>Returns the holder of a lock and its waiters.</summary>
     /// <inheritdoc cref="KvLocks.DescribeAsync"/>
     public static Task<KvLockDescription> DescribeAsync(this IKvLocks locks, string name,
         CancellationToken cancellationToken) => locks.DescribeAsync(name, cancellationToken: cancellationToken);

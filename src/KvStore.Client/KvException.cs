@@ -3,8 +3,8 @@ using KvStore.Protocol.Text;
 namespace KvStore.Client;
 
 /// <summary>
-/// The base of all errors that operations of the SDK throw, apart from <see cref="OperationCanceledException"/> and
-/// <see cref="ObjectDisposedException"/>.
+/// The base class of the errors that the SDK's operations report. Cancellation, a disposed client and programming
+/// errors such as a null argument use the standard .NET exceptions instead.
 /// </summary>
 public abstract class KvException : Exception
 {
@@ -12,22 +12,23 @@ public abstract class KvException : Exception
         : base(ControlCharacters.Escape(message), inner) => Outcome = outcome;
 
     /// <summary>
-    /// Whether the same call may succeed later without any change. The SDK has already tried until the call's deadline.
+    /// Whether the same call may succeed later. The SDK has already retried retryable failures until the call's
+    /// deadline. Check <see cref="OutcomeUnknown"/> before repeating a write.
     /// </summary>
     public abstract bool IsTransient { get; }
 
-    /// <summary>What became of the write.</summary>
+    /// <summary>Whether the failed write may have taken effect.</summary>
     public KvOutcome Outcome { get; }
 
-    /// <summary>The write may or may not have taken effect, or may still.</summary>
+    /// <summary>True if the write may have taken effect or may still take effect.</summary>
     public bool OutcomeUnknown => Outcome == KvOutcome.Unknown;
 }
 
-/// <summary>What became of a write that failed.</summary>
+/// <summary>The outcome of a failed write.</summary>
 public enum KvOutcome
 {
-    /// <summary>It has not taken effect and never will.</summary>
+    /// <summary>The write has not taken effect and never will.</summary>
     NotApplied,
-    /// <summary>It may or may not have taken effect, or may still.</summary>
+    /// <summary>The write may have taken effect or may still take effect.</summary>
     Unknown,
 }

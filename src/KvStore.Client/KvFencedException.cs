@@ -1,9 +1,9 @@
 namespace KvStore.Client;
 
-/// <summary>The write's fencing token is not the newest any more. Nothing was applied.</summary>
+/// <summary>The write's fencing token no longer holds the lock. Nothing was applied.</summary>
 public sealed class KvFencedException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvFencedException(string message, KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null)
         : base(message, outcome, inner) { }
 

@@ -1,9 +1,9 @@
 namespace KvStore.Client;
 
-/// <summary>The revision that was asked for does not exist yet.</summary>
+/// <summary>The requested revision does not exist yet.</summary>
 public sealed class KvFutureRevisionException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvFutureRevisionException(string message, KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null)
         : base(message, outcome, inner) { }
 

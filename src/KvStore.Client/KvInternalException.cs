@@ -1,9 +1,9 @@
 namespace KvStore.Client;
 
-/// <summary>A node reported a defect or an answer could not be understood.</summary>
+/// <summary>A node reported an internal error, or the client could not parse a response.</summary>
 public sealed class KvInternalException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvInternalException(string message, KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null)
         : base(message, outcome, inner) { }
 

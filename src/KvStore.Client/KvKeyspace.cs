@@ -9,11 +9,16 @@ namespace KvStore.Client;
 
 /// <summary>The operations on the keys of one keyspace. Thread-safe.</summary>
 /// <remarks>
-/// Limits: a key has 1 to 4,096 bytes, a value at most 1 MiB unless the nodes are configured otherwise, and never more
-/// than 3 MiB. All operations throw <see cref="KvTimeoutException"/> or <see cref="KvUnavailableException"/> at their
-/// deadline, <see cref="KvResourceExhaustedException"/> when the cluster refused them until then,
-/// <see cref="KvInvalidArgumentException"/> when a limit is broken, and <see cref="KvNotFoundException"/> when there is
-/// no such keyspace. Await each returned task exactly once.
+/// <para>
+/// A key has 1 to 4,096 bytes. A value has at most 1 MiB by default, and nodes can be configured to accept up to 3 MiB.
+/// </para>
+/// <para>
+/// An operation that reaches its deadline throws <see cref="KvTimeoutException"/> or
+/// <see cref="KvUnavailableException"/>, or <see cref="KvResourceExhaustedException"/> if the cluster was rejecting it
+/// for lack of resources. An operation throws <see cref="KvInvalidArgumentException"/> if it exceeds a limit, and
+/// <see cref="KvNotFoundException"/> if the keyspace does not exist.
+/// </para>
+/// <para>Await each returned <see cref="ValueTask{TResult}"/> exactly once.</para>
 /// </remarks>
 public sealed class KvKeyspace : IKvKeyspace
 {
@@ -32,8 +37,8 @@ public sealed class KvKeyspace : IKvKeyspace
     public string Name { get; }
 
     /// <summary>Reads a key.</summary>
-    /// <returns>Null when there is no such key.</returns>
-    /// <exception cref="KvCompactedException">The asked revision is gone from the history.</exception>
+    /// <returns>The entry, or null if the key does not exist.</returns>
+    /// <exception cref="KvCompactedException">The requested revision has been compacted.</exception>
     public ValueTask<KvEntry?> GetAsync(KvBytes key, KvReadOptions? options = null,
         CancellationToken cancellationToken = default)
     {
@@ -49,8 +54,8 @@ public sealed class KvKeyspace : IKvKeyspace
         return new ValueTask<KvEntry?>(operation, version);
     }
 
-    /// <summary>Sets a key's value, whether or not there is such a key.</summary>
-    /// <exception cref="KvSessionExpiredException">Whether the write took effect cannot be known any more.</exception>
+    /// <summary>Sets a key's value, and creates the key if it does not exist.</summary>
+    /// <exception cref="KvSessionExpiredException">The client session expired, so the outcome is unknown.</exception>
     public ValueTask<PutResult> PutAsync(KvBytes key, KvBytes value, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default)
     {
@@ -60,8 +65,8 @@ public sealed class KvKeyspace : IKvKeyspace
         return new ValueTask<PutResult>(operation, version);
     }
 
-    /// <summary>Deletes a key, if there is such a key.</summary>
-    /// <exception cref="KvSessionExpiredException">Whether the write took effect cannot be known any more.</exception>
+    /// <summary>Deletes a key if it exists.</summary>
+    /// <exception cref="KvSessionExpiredException">The client session expired, so the outcome is unknown.</exception>
     public ValueTask<DeleteResult> DeleteAsync(KvBytes key, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default)
     {
@@ -70,8 +75,10 @@ public sealed class KvKeyspace : IKvKeyspace
         return new ValueTask<DeleteResult>(operation, version);
     }
 
-    /// <summary>Sets a key's value if the key is as expected; tells what is there instead if not.</summary>
-    /// <exception cref="KvSessionExpiredException">Whether the write took effect cannot be known any more.</exception>
+    /// <summary>
+    /// Sets a key's value if the key matches the expectation, and otherwise returns its current entry.
+    /// </summary>
+    /// <exception cref="KvSessionExpiredException">The client session expired, so the outcome is unknown.</exception>
     public ValueTask<CompareAndSwapResult> CompareAndSwapAsync(KvBytes key, KvExpectation expected, KvBytes value,
         KvWriteOptions? options = null, CancellationToken cancellationToken = default)
     {
@@ -83,8 +90,8 @@ public sealed class KvKeyspace : IKvKeyspace
         return new ValueTask<CompareAndSwapResult>(operation, version);
     }
 
-    /// <summary>Deletes a key if it is as expected; tells what is there instead if not.</summary>
-    /// <exception cref="KvSessionExpiredException">Whether the write took effect cannot be known any more.</exception>
+    /// <summary>Deletes a key if it matches the expectation, and otherwise returns its current entry.</summary>
+    /// <exception cref="KvSessionExpiredException">The client session expired, so the outcome is unknown.</exception>
     public ValueTask<CompareAndSwapResult> CompareAndDeleteAsync(KvBytes key, KvExpectation expected,
         KvWriteOptions? options = null, CancellationToken cancellationToken = default)
     {
@@ -97,11 +104,11 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>
-    /// Adds to a number that is stored as decimal ASCII digits. A key that does not exist counts from 0.
+    /// Atomically adds to an integer that is stored as decimal ASCII text. A missing key counts as 0.
     /// </summary>
-    /// <exception cref="KvPreconditionFailedException">The value is no 64-bit number, or the sum would be none. Nothing
-    /// was changed.</exception>
-    /// <exception cref="KvSessionExpiredException">Whether the write took effect cannot be known any more.</exception>
+    /// <exception cref="KvPreconditionFailedException">The value is not a signed 64-bit integer, or the sum would
+    /// overflow. Nothing was changed.</exception>
+    /// <exception cref="KvSessionExpiredException">The client session expired, so the outcome is unknown.</exception>
     public ValueTask<IncrementResult> IncrementAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default)
     {
@@ -112,8 +119,8 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>
-    /// Reads an interval of keys in key order, page by page as the caller enumerates. Keys of one range come from one
-    /// snapshot of it; different ranges are read one after the other.
+    /// Reads an interval of keys in key order, and fetches pages as the caller enumerates. The keys of each range come
+    /// from one snapshot. Ranges are read one after another, so a scan over several ranges is not a single snapshot.
     /// </summary>
     public IAsyncEnumerable<KvEntry> ScanAsync(KvRange range, KvScanOptions? options = null,
         CancellationToken cancellationToken = default)
@@ -123,7 +130,7 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>
-    /// Counts the keys of an interval without fetching them. <see cref="KvScanOptions.Limit"/> has no effect.
+    /// Counts the keys in an interval without fetching them. <see cref="KvScanOptions.Limit"/> is ignored.
     /// </summary>
     public Task<long> CountAsync(KvRange range, KvScanOptions? options = null,
         CancellationToken cancellationToken = default)
@@ -133,27 +140,28 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>
-    /// Watches a key, a prefix or an interval: gives what is written, in order within each range, complete and without
-    /// repetitions, all events of a revision in one batch. Goes on by itself after lost connections, leader changes and
-    /// restarts of nodes, for as long as the caller enumerates. The watch begins with the first
-    /// <see cref="IAsyncEnumerator{T}.MoveNextAsync"/>; a slow consumer holds nobody up.
+    /// Watches a key, a prefix or an interval for changes. Events arrive in revision order within each range, without
+    /// gaps or duplicates, and all events of a revision arrive in one batch. The watch resumes automatically after lost
+    /// connections, leader changes and node restarts. It starts with the first call of
+    /// <see cref="IAsyncEnumerator{T}.MoveNextAsync"/>. A slow consumer does not delay writers or other watches.
     /// </summary>
     /// <remarks>
-    /// To read a state and then follow it: take bookmarks (<see cref="KvWatchOptions.Bookmarks"/>), read after the
-    /// first one, and skip events up to each entry's mod revision.
+    /// To read the current state and then follow it, enable <see cref="KvWatchOptions.Bookmarks"/> and read the keys
+    /// after the first bookmark. Then skip each event whose revision is not greater than the
+    /// <see cref="KvEntry.ModRevision"/> that was read for its key.
     /// </remarks>
-    /// <param name="range">The keys; they may lie in several ranges.</param>
-    /// <param name="options">Null: the defaults.</param>
-    /// <param name="cancellationToken">Ends the watch with <see cref="OperationCanceledException"/>.</param>
-    /// <exception cref="KvCompactedException">History that the watch had still to tell is gone. Read the state
-    /// anew.</exception>
-    /// <exception cref="KvFutureRevisionException"><see cref="KvWatchOptions.FromRevision"/> is beyond the range's next
-    /// revision.</exception>
-    /// <exception cref="KvInvalidArgumentException">The interval is empty, an option is wrong, the token is of other
-    /// keys, or a revision was given for several ranges.</exception>
-    /// <exception cref="KvNotFoundException">There is no such keyspace.</exception>
-    /// <exception cref="KvUnavailableException">The watch could not be established within
-    /// <see cref="KvClientOptions.Timeout"/>. Afterwards it tries for ever.</exception>
+    /// <param name="range">The keys to watch, which may span several ranges.</param>
+    /// <param name="options">The options, or null for the defaults.</param>
+    /// <param name="cancellationToken">Stops the watch with <see cref="OperationCanceledException"/>.</param>
+    /// <exception cref="KvCompactedException">Undelivered events have been compacted. Read the state again and start a
+    /// new watch.</exception>
+    /// <exception cref="KvFutureRevisionException"><see cref="KvWatchOptions.FromRevision"/> is greater than the
+    /// range's next revision.</exception>
+    /// <exception cref="KvInvalidArgumentException">The interval is empty, an option is invalid, the resume token
+    /// covers other keys, or a start revision was given for several ranges.</exception>
+    /// <exception cref="KvNotFoundException">The keyspace does not exist.</exception>
+    /// <exception cref="KvUnavailableException">The watch was not established within
+    /// <see cref="KvClientOptions.Timeout"/>. An established watch reconnects indefinitely.</exception>
     public IAsyncEnumerable<KvWatchBatch> WatchAsync(KvRange range, KvWatchOptions? options = null,
         CancellationToken cancellationToken = default)
     {
@@ -164,7 +172,8 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>
-    /// Begins a transaction: conditions, and one of two lists of operations, atomically within one colocation unit.
+    /// Creates a transaction, which evaluates conditions and atomically runs one of two lists of operations within one
+    /// colocation unit.
     /// </summary>
     public KvTransaction Transaction() => new(this);
 

@@ -1,9 +1,9 @@
 namespace KvStore.Client;
 
-/// <summary>The write names a lease that is unknown or has ended. Nothing was applied.</summary>
+/// <summary>The lease does not exist, has expired or was revoked. Nothing was applied.</summary>
 public sealed class KvLeaseNotFoundException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvLeaseNotFoundException(string message, KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null)
         : base(message, outcome, inner) { }
 

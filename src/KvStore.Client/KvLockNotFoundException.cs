@@ -1,9 +1,9 @@
 namespace KvStore.Client;
 
-/// <summary>The fencing token was never given out, so no lock was ever held with it. Nothing was applied.</summary>
+/// <summary>The fencing token was never issued, so it never held a lock. Nothing was applied.</summary>
 public sealed class KvLockNotFoundException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvLockNotFoundException(string message, KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null)
         : base(message, outcome, inner) { }
 

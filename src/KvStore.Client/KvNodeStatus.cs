@@ -2,19 +2,21 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client;
 
-/// <summary>What a node says about itself.</summary>
-/// <param name="NodeId">Its id.</param>
-/// <param name="ClusterId">Hexadecimal; empty before it belongs to a cluster.</param>
-/// <param name="Version">Of the server program.</param>
-/// <param name="Ready">Whether it serves.</param>
-/// <param name="NotReadyReason">Why it does not serve; empty when it does.</param>
-/// <param name="Uptime">Since its start.</param>
-/// <param name="WalBytes">Size of its write-ahead log in bytes.</param>
-/// <param name="Replicas">Its replicas by group.</param>
+/// <summary>The status that a node reports about itself.</summary>
+/// <param name="NodeId">The node's id.</param>
+/// <param name="ClusterId">The cluster's id in hexadecimal, or empty if the node has not joined a cluster.</param>
+/// <param name="Version">The version of the server program.</param>
+/// <param name="Ready">Whether the node is ready to serve requests.</param>
+/// <param name="NotReadyReason">The reason why the node is not ready, or empty if it is ready.</param>
+/// <param name="Uptime">The time since the node started.</param>
+/// <param name="WalBytes">The size of the write-ahead log in bytes.</param>
+/// <param name="Replicas">The node's replicas, ordered by group.</param>
 public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version, bool Ready, string NotReadyReason,
     TimeSpan Uptime, long WalBytes, IReadOnlyList<KvReplicaStatus> Replicas)
 {
-    /// <summary>The newest cluster version that it knows (<see cref="KvClusterMap.ClusterVersion"/>).</summary>
+    /// <summary>
+    /// The newest cluster version that the node supports (see <see cref="KvClusterMap.ClusterVersion"/>).
+    /// </summary>
     public int NewestClusterVersion { get; init; } = 1;
 
     internal static KvNodeStatus From(StatusResponse status) => new(
@@ -31,40 +33,44 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
     };
 }
 
-/// <summary>What a node says about one of its replicas.</summary>
-/// <param name="Group">The group that it is a replica of.</param>
+/// <summary>The status that a node reports about one of its replicas.</summary>
+/// <param name="Group">The id of the replica's group.</param>
 /// <param name="Id">The replica's id.</param>
-/// <param name="Role">leader, follower, candidate, pre-candidate or stopped.</param>
-/// <param name="Term">Its Raft term.</param>
-/// <param name="Leader">The group's leading node as it believes; 0: unknown.</param>
-/// <param name="CommitIndex">Up to here the log is committed.</param>
-/// <param name="AppliedIndex">Up to here the log is applied.</param>
-/// <param name="LastIndex">The end of its log.</param>
-/// <param name="FirstIndex">The begin of its log.</param>
-/// <param name="Keys">Keys that it holds.</param>
-/// <param name="Sessions">Client sessions that it holds.</param>
-/// <param name="StateHash">Hexadecimal hash over all that was applied; replicas with the same applied index have the
-/// same.</param>
-/// <param name="StoppedReason">Why it stopped; empty when it runs.</param>
+/// <param name="Role">The Raft role: <c>leader</c>, <c>follower</c>, <c>candidate</c>, <c>pre-candidate</c> or
+/// <c>stopped</c>.</param>
+/// <param name="Term">The replica's Raft term.</param>
+/// <param name="Leader">The id of the leader node as known to the replica, or 0 if it is unknown.</param>
+/// <param name="CommitIndex">The index of the last committed log entry.</param>
+/// <param name="AppliedIndex">The index of the last applied log entry.</param>
+/// <param name="LastIndex">The index of the last entry in the log.</param>
+/// <param name="FirstIndex">The index of the first entry in the log.</param>
+/// <param name="Keys">The number of keys that the replica stores.</param>
+/// <param name="Sessions">The number of client sessions that the replica stores.</param>
+/// <param name="StateHash">A hexadecimal hash of all applied changes. Replicas of a group with the same applied index
+/// have the same hash.</param>
+/// <param name="StoppedReason">The reason why the replica stopped, or empty if it is running.</param>
 public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong Term, ulong Leader, ulong CommitIndex,
     ulong AppliedIndex, ulong LastIndex, ulong FirstIndex, ulong Keys, ulong Sessions, string StateHash,
     string StoppedReason)
 {
-    /// <summary>Of the entry at <see cref="LastIndex"/>; 0: the node runs an earlier release.</summary>
+    /// <summary>
+    /// The term of the entry at <see cref="LastIndex"/>, or 0 if the node's release does not report it.
+    /// </summary>
     public ulong LastTerm { get; init; }
 
     /// <summary>What the group still has to reconcile after a recovery; empty if nothing remains.</summary>
     public string Reconciliation { get; init; } = "";
 
     /// <summary>
-    /// A bound: the replica has applied every write that was acknowledged longer ago than this. Null if unknown.
+    /// An upper bound on the replica's lag: it has applied every write that was acknowledged longer ago than this. Null
+    /// if unknown.
     /// </summary>
     public TimeSpan? CompleteAgo { get; init; }
 
     /// <summary>An estimate of how long ago the replica was up to date; null if unknown.</summary>
     public TimeSpan? WholeAgo { get; init; }
 
-    /// <summary>In the group's busiest second since the node's start.</summary>
+    /// <summary>The number of writes in the group's busiest second since the node started.</summary>
     public ulong WritesPerSecondMax { get; init; }
 
     internal static KvReplicaStatus From(ReplicaStatus r) =>

@@ -1,25 +1,25 @@
 namespace KvStore.Client;
 
 /// <summary>
-/// The transaction's keys are not in one colocation unit: they do not share the prefix up to the first '/'. Nothing was
-/// applied.
+/// The transaction's keys are not in one colocation unit, because they do not share the prefix up to the first
+/// <c>/</c>. Nothing was applied.
 /// </summary>
 public sealed class KvNotColocatedException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvNotColocatedException(string message, KvBytes key, KvBytes otherKey,
         KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null) : base(message, outcome, inner) =>
         (Key, OtherKey) = (key, otherKey);
 
     /// <summary>
-    /// The first key, in the transaction's order, that lies elsewhere; or the start of an interval that reaches into
-    /// another unit.
+    /// The first key of the transaction that is in a different colocation unit, or the start of an interval that
+    /// extends into another unit.
     /// </summary>
     public KvBytes Key { get; }
 
     /// <summary>
-    /// What <see cref="Key"/> is not colocated with: the transaction's first key, or the exclusive end of the interval
-    /// that begins at it (empty: the end of the keyspace).
+    /// The key with which <see cref="Key"/> is not colocated: either the transaction's first key, or the exclusive end
+    /// of the interval that starts at <see cref="Key"/>. An empty end means the end of the keyspace.
     /// </summary>
     public KvBytes OtherKey { get; }
 

@@ -1,9 +1,12 @@
 namespace KvStore.Client;
 
-/// <summary>No such keyspace, node or group. (A missing key is no error: a get returns null.)</summary>
+/// <summary>
+/// A keyspace, node, group, user, role or other named object does not exist. A missing key is not an error: a get
+/// returns null.
+/// </summary>
 public sealed class KvNotFoundException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvNotFoundException(string message, KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null)
         : base(message, outcome, inner) { }
 

@@ -5,8 +5,9 @@ using KvStore.Client.Leases;
 namespace KvStore.Client;
 
 /// <summary>
-/// Shorter ways to call <see cref="IKvOperations"/>, and so <see cref="KvClient"/> and <see cref="KvKeyspace"/>: the
-/// token right after what is required, a prefix for an interval, many keys at once.
+/// Convenience overloads for <see cref="IKvOperations"/>, and therefore for <see cref="KvClient"/> and
+/// <see cref="KvKeyspace"/>. They take the cancellation token directly after the required arguments, a prefix instead
+/// of an interval, or several keys at once.
 /// </summary>
 public static class KvOperationsExtensions
 {
@@ -19,15 +20,16 @@ public static class KvOperationsExtensions
         CancellationToken cancellationToken) => keys.GetAsync(key, null, cancellationToken);
 
     /// <summary>
-    /// Reads many keys at once. Each is read for itself: for one moment's state of several keys take a transaction.
+    /// Reads several keys concurrently. The reads are independent, so use a transaction to read several keys at one
+    /// revision.
     /// </summary>
-    /// <param name="keys">Where they are.</param>
-    /// <param name="many">The keys; the same one may stand there twice.</param>
-    /// <param name="options">How each is read; null: the defaults.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <returns>One entry for each key, in the order of the keys; null where there is no such key.</returns>
-    /// <exception cref="KvException">A read failed, as <see cref="KvKeyspace.GetAsync"/> says. The first such error is
-    /// thrown.</exception>
+    /// <param name="keys">The client or keyspace.</param>
+    /// <param name="many">The keys to read, which may contain duplicates.</param>
+    /// <param name="options">The options of each read, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>One element per key, in the order of the keys. The element is null if the key does not exist.</returns>
+    /// <exception cref="KvException">A read failed as described for <see cref="KvKeyspace.GetAsync"/>. The first error
+    /// in the order of the keys is thrown.</exception>
     public static Task<IReadOnlyList<KvEntry?>> GetAsync(this IKvOperations keys, IEnumerable<KvBytes> many,
         KvReadOptions? options = null, CancellationToken cancellationToken = default)
     {
@@ -54,13 +56,13 @@ public static class KvOperationsExtensions
         CancellationToken cancellationToken) => keys.GetAsync(many, null, cancellationToken);
 
     /// <summary>Reads a key's value as UTF-8 text.</summary>
-    /// <returns>Null when there is no such key.</returns>
+    /// <returns>The value, or null if the key does not exist.</returns>
     /// <inheritdoc cref="KvKeyspace.GetAsync"/>
     public static async ValueTask<string?> GetStringAsync(this IKvOperations keys, KvBytes key,
         CancellationToken cancellationToken = default) =>
         (await keys.GetAsync(key, null, cancellationToken).ConfigureAwait(false))?.ValueText;
 
-    /// <summary>Whether there is such a key. Its value is not fetched.</summary>
+    /// <summary>Returns whether a key exists, without fetching its value.</summary>
     /// <inheritdoc cref="KvKeyspace.CountAsync"/>
     public static async Task<bool> ExistsAsync(this IKvOperations keys, KvBytes key,
         CancellationToken cancellationToken = default) =>
@@ -71,18 +73,18 @@ public static class KvOperationsExtensions
         CancellationToken cancellationToken) => keys.PutAsync(key, value, null, cancellationToken);
 
     /// <summary>
-    /// Sets a key's value for a time: the key is deleted when it is over, unless it is written again before. Takes a
-    /// lease of its own (<see cref="KvLeases.GrantUnattendedAsync"/>) and so two calls; keys that end together share a
-    /// lease cheaper.
+    /// Sets a key's value with a time to live (TTL). The key is deleted when the TTL expires, unless it is overwritten
+    /// first. This overload grants a lease for the key (<see cref="KvLeases.GrantUnattendedAsync"/>), so it makes two
+    /// calls. Keys that expire together can share one lease more cheaply.
     /// </summary>
-    /// <param name="client">Where the key is, in the default keyspace.</param>
+    /// <param name="client">The client. The key is written to its default keyspace.</param>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="timeToLive">From <see cref="KvLeases.TimeToLiveMin"/> to
+    /// <param name="timeToLive">The TTL, from <see cref="KvLeases.TimeToLiveMin"/> to
     /// <see cref="KvLeases.TimeToLiveMax"/>.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="KvException">As <see cref="KvLeases.GrantUnattendedAsync"/> and
-    /// <see cref="KvKeyspace.PutAsync"/> say.</exception>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvException">The call failed as described for <see cref="KvLeases.GrantUnattendedAsync"/> or
+    /// <see cref="KvKeyspace.PutAsync"/>.</exception>
     public static async Task<PutResult> PutAsync(this IKvClient client, KvBytes key, KvBytes value, TimeSpan timeToLive,
         CancellationToken cancellationToken = default)
     {
@@ -98,17 +100,17 @@ public static class KvOperationsExtensions
         CancellationToken cancellationToken) => keys.DeleteAsync(key, null, cancellationToken);
 
     /// <summary>
-    /// Deletes the keys of an interval. Keys with the same prefix up to and including the first <c>/</c> go at once,
-    /// atomically, if they are no more than 1,000,000; an interval with several such prefixes is deleted one after the
-    /// other, and what is written there meanwhile may be deleted or not.
+    /// Deletes the keys in an interval. Keys that share the prefix up to and including the first <c>/</c> are deleted
+    /// in one transaction, which can cover at most 1,000,000 keys. An interval with several such prefixes is deleted in
+    /// several steps, so keys that are written concurrently may or may not be deleted.
     /// </summary>
-    /// <param name="keys">Where they are.</param>
-    /// <param name="range">The interval: <see cref="KvRange.Prefix"/> for a prefix.</param>
-    /// <param name="options">How each part is written; null: the defaults.</param>
-    /// <param name="cancellationToken">Ends the call; a part may be deleted by then.</param>
-    /// <returns>How many keys there were.</returns>
-    /// <exception cref="KvException">As <see cref="Transactions.KvTransaction.CommitAsync"/> says. Keys of earlier
-    /// parts are deleted.</exception>
+    /// <param name="keys">The client or keyspace.</param>
+    /// <param name="range">The interval. Use <see cref="KvRange.Prefix"/> for a prefix.</param>
+    /// <param name="options">The options of each step, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the call. Some keys may already have been deleted.</param>
+    /// <returns>The number of deleted keys.</returns>
+    /// <exception cref="KvException">A step failed as described for
+    /// <see cref="Transactions.KvTransaction.CommitAsync"/>. The keys of earlier steps remain deleted.</exception>
     public static Task<long> DeleteAsync(this IKvOperations keys, KvRange range, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default) =>
         new IntervalDeletion(keys, options).DeleteAsync(range, cancellationToken);
@@ -140,7 +142,7 @@ public static class KvOperationsExtensions
     public static IAsyncEnumerable<KvEntry> ScanAsync(this IKvOperations keys, KvRange range,
         CancellationToken cancellationToken) => keys.ScanAsync(range, null, cancellationToken);
 
-    /// <summary>Reads the keys that begin with a prefix, all keys when it is empty; else as with an interval.</summary>
+    /// <summary>Reads the keys that start with a prefix, in key order. An empty prefix matches all keys.</summary>
     /// <inheritdoc cref="KvKeyspace.ScanAsync"/>
     public static IAsyncEnumerable<KvEntry> ScanAsync(this IKvOperations keys, KvBytes prefix,
         KvScanOptions? options = null, CancellationToken cancellationToken = default) =>
@@ -155,9 +157,7 @@ public static class KvOperationsExtensions
     public static Task<long> CountAsync(this IKvOperations keys, KvRange range, CancellationToken cancellationToken) =>
         keys.CountAsync(range, null, cancellationToken);
 
-    /// <summary>
-    /// Counts the keys that begin with a prefix, all keys when it is empty; else as with an interval.
-    /// </summary>
+    /// <summary>Counts the keys that start with a prefix. An empty prefix matches all keys.</summary>
     /// <inheritdoc cref="KvKeyspace.CountAsync"/>
     public static Task<long> CountAsync(this IKvOperations keys, KvBytes prefix, KvScanOptions? options = null,
         CancellationToken cancellationToken = default) =>
@@ -173,8 +173,8 @@ public static class KvOperationsExtensions
         CancellationToken cancellationToken) => keys.WatchAsync(range, null, cancellationToken);
 
     /// <summary>
-    /// Watches the keys that begin with a prefix, all keys when it is empty; else as with an interval. One key alone:
-    /// <see cref="KvRange.Single"/>.
+    /// Watches the keys that start with a prefix. An empty prefix matches all keys. To watch exactly one key, pass
+    /// <see cref="KvRange.Single"/> instead.
     /// </summary>
     /// <inheritdoc cref="KvKeyspace.WatchAsync"/>
     public static IAsyncEnumerable<KvWatchBatch> WatchAsync(this IKvOperations keys, KvBytes prefix,

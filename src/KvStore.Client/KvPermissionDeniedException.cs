@@ -1,9 +1,9 @@
 namespace KvStore.Client;
 
-/// <summary>The caller may not do that.</summary>
+/// <summary>The caller is not authenticated, or lacks the permission that the operation requires.</summary>
 public sealed class KvPermissionDeniedException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvPermissionDeniedException(string message, KvOutcome outcome = KvOutcome.NotApplied,
         Exception? inner = null) : base(message, outcome, inner)
     {

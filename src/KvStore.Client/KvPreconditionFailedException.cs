@@ -1,12 +1,12 @@
 namespace KvStore.Client;
 
 /// <summary>
-/// The stored state does not allow the operation, for example an increment of a value that is no number. Nothing was
-/// applied.
+/// The current state does not allow the operation, for example an increment of a value that is not a number. Nothing
+/// was applied.
 /// </summary>
 public sealed class KvPreconditionFailedException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvPreconditionFailedException(string message, KvOutcome outcome = KvOutcome.NotApplied,
         Exception? inner = null) : base(message, outcome, inner)
     {

@@ -1,22 +1,22 @@
 namespace KvStore.Client;
 
 /// <summary>
-/// An interval of keys in byte order: from <see cref="Start"/>, inclusive, to <see cref="End"/>, exclusive.
+/// An interval of keys in byte order, from <see cref="Start"/> (inclusive) to <see cref="End"/> (exclusive).
 /// </summary>
-/// <param name="Start">The first key; empty: from the first key of the keyspace.</param>
-/// <param name="End">Behind the last key; empty: to the last key of the keyspace.</param>
+/// <param name="Start">The inclusive start, or empty for the beginning of the keyspace.</param>
+/// <param name="End">The exclusive end, or empty for the end of the keyspace.</param>
 public readonly record struct KvRange(KvBytes Start, KvBytes End)
 {
     /// <summary>All keys of the keyspace.</summary>
     public static KvRange All => default;
 
-    /// <summary>All keys from one on.</summary>
+    /// <summary>Returns the interval from a key (inclusive) to the end of the keyspace.</summary>
     public static KvRange From(KvBytes start) => new(start, default);
 
-    /// <summary>One key alone.</summary>
+    /// <summary>Returns the interval that contains exactly one key.</summary>
     public static KvRange Single(KvBytes key) => new(key, new KvBytes((byte[])[.. key.Memory.Span, 0]));
 
-    /// <summary>The keys that begin with a prefix; all keys when it is empty.</summary>
+    /// <summary>Returns the interval of keys that start with a prefix. An empty prefix matches all keys.</summary>
     public static KvRange Prefix(KvBytes prefix)
     {
         var end = prefix.Memory.ToArray();

@@ -1,9 +1,9 @@
 namespace KvStore.Client;
 
-/// <summary>A part of a range as it was at one moment (<see cref="KvCluster.ReadRangeAsync"/>).</summary>
-/// <param name="Revision">The moment, as the range's revision: the same in all parts.</param>
-/// <param name="Entries">The next keys in order; none in the first part, which comes at once.</param>
-/// <param name="RangeKeys">In the first part: the keys that the whole range holds now.</param>
-/// <param name="RangeBytes">In the first part: the bytes of these keys and their values.</param>
+/// <summary>A part of the snapshot that <see cref="KvCluster.ReadRangeAsync"/> streams.</summary>
+/// <param name="Revision">The snapshot's revision, which is the same in all parts.</param>
+/// <param name="Entries">The next entries in key order. The first part arrives immediately and has none.</param>
+/// <param name="RangeKeys">In the first part, the current number of keys in the whole range.</param>
+/// <param name="RangeBytes">In the first part, the total size of those keys and their values in bytes.</param>
 public sealed record KvRangePart(ulong Revision, IReadOnlyList<KvEntry> Entries, long RangeKeys = 0,
     long RangeBytes = 0);

@@ -1,11 +1,12 @@
 namespace KvStore.Client;
 
 /// <summary>
-/// The cluster refused the call until the deadline because its queues, memory or disk are full. Nothing was applied.
+/// The cluster kept rejecting the call until its deadline, because a rate limit was reached or its queues, memory or
+/// disk are full.
 /// </summary>
 public sealed class KvResourceExhaustedException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvResourceExhaustedException(string message, KvOutcome outcome = KvOutcome.NotApplied,
         Exception? inner = null) : base(message, outcome, inner)
     {

@@ -3,9 +3,9 @@ using KvStore.Client.Internal.Watching;
 namespace KvStore.Client;
 
 /// <summary>
-/// A place in the histories of the ranges that a watch covers: a revision for each. Opaque; <see cref="ToString"/> and
-/// <see cref="Parse"/> take it to storage and back. It lasts as long as the history does: behind the compaction
-/// revision a watch that it resumes ends with <see cref="KvCompactedException"/>.
+/// An opaque position from which a watch can resume. It contains a revision for each watched range. Use
+/// <see cref="ToString"/> and <see cref="Parse"/> to store and load it. After the history at that position has been
+/// compacted, resuming throws <see cref="KvCompactedException"/>.
 /// </summary>
 public sealed class KvResumeToken
 {
@@ -13,8 +13,8 @@ public sealed class KvResumeToken
 
     internal WatchPositions Positions { get; }
 
-    /// <summary>Reads what <see cref="ToString"/> gave.</summary>
-    /// <exception cref="KvInvalidArgumentException">It is no resume token, or was damaged.</exception>
+    /// <summary>Parses the text that <see cref="ToString"/> returned.</summary>
+    /// <exception cref="KvInvalidArgumentException">The text is not a resume token, or is corrupt.</exception>
     public static KvResumeToken Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -23,6 +23,6 @@ public sealed class KvResumeToken
                 ?? throw new KvInvalidArgumentException("The text is no resume token of a watch, or was damaged."));
     }
 
-    /// <summary>Letters, digits, '-' and '_'.</summary>
+    /// <summary>Returns the token as text that consists of letters, digits, <c>-</c> and <c>_</c>.</summary>
     public override string ToString() => Positions.ToText();
 }

@@ -1,32 +1,30 @@
 namespace KvStore.Client;
 
-/// <summary>How a scan is done.</summary>
+/// <summary>Options of a scan.</summary>
 public sealed record KvScanOptions
 {
-    /// <summary>
-    /// How fresh the answer must be; all pages of a range come from the state that its first page saw.
-    /// </summary>
+    /// <summary>The consistency level. All pages of a range come from the snapshot of its first page.</summary>
     public KvConsistency Consistency { get; init; } = KvConsistency.Linearizable;
 
     /// <summary>
-    /// The greatest age of the answer, for <see cref="KvConsistency.Bounded"/>. Between 1 ms and 49 days; default 5 s.
+    /// The maximum staleness of a <see cref="KvConsistency.Bounded"/> read, from 1 ms to 49 days. The default is 5 s.
     /// </summary>
     public TimeSpan MaxStaleness { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Ascending or descending.</summary>
+    /// <summary>The order of the keys. The default is ascending.</summary>
     public KvScanOrder Order { get; init; }
 
-    /// <summary>Keys with their values, or keys alone.</summary>
+    /// <summary>Whether the scan returns values. By default it does.</summary>
     public KvScanContent Content { get; init; }
 
-    /// <summary>Keys that are fetched at a time; 0: as many as fit in 1 MiB.</summary>
+    /// <summary>The maximum number of keys per page, or 0 for as many as fit in 1 MiB.</summary>
     public int PageSize { get; init; }
 
-    /// <summary>The scan ends after so many keys; 0: no limit.</summary>
+    /// <summary>The maximum total number of keys, or 0 for no limit.</summary>
     public long Limit { get; init; }
 
     /// <summary>
-    /// The time that one page may take, all attempts together; null: <see cref="KvClientOptions.Timeout"/>.
+    /// The timeout of each page, including all retries, or null for <see cref="KvClientOptions.Timeout"/>.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
 }
@@ -40,11 +38,11 @@ public enum KvScanOrder
     Descending,
 }
 
-/// <summary>What a scan brings.</summary>
+/// <summary>The data that a scan returns.</summary>
 public enum KvScanContent
 {
     /// <summary>Keys and values.</summary>
     KeysAndValues,
-    /// <summary>Keys with their revisions; values stay empty.</summary>
+    /// <summary>Keys and their metadata, with empty values.</summary>
     KeysOnly,
 }

@@ -1,12 +1,13 @@
 namespace KvStore.Client;
 
 /// <summary>
-/// The client session of a write that was sent before ended (idle for longer than its time to live), so whether that
-/// write took effect cannot be known any more. Later writes use a new session.
+/// The client session expired while the outcome of a write was still unknown, so the client cannot determine whether
+/// the write took effect. A session expires when it is idle for longer than its time to live. Later writes use a new
+/// session.
 /// </summary>
 public sealed class KvSessionExpiredException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvSessionExpiredException(string message, KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null)
         : base(message, outcome, inner) { }
 

@@ -7,31 +7,31 @@ using Microsoft.Extensions.Options;
 namespace KvStore.Client;
 
 /// <summary>
-/// Registration of the client in a dependency injection container: as <see cref="KvClient"/> and as
-/// <see cref="IKvClient"/>, one that all share. It connects when it is first used, and is disposed with the container.
-/// <c>services.Configure&lt;KvClientOptions&gt;(…)</c> adds to its options, and a host refuses wrong ones when it
-/// starts.
+/// Registers a client for dependency injection, as a singleton of both <see cref="KvClient"/> and
+/// <see cref="IKvClient"/>. The client connects on first use and is disposed with the container.
+/// <c>services.Configure&lt;KvClientOptions&gt;(…)</c> also applies to it, and the host validates the options at
+/// startup.
 /// </summary>
 public static class KvStoreClientServices
 {
     /// <summary>
-    /// Adds a <see cref="KvClient"/> that all share. It connects when it is first used, and is disposed with the
-    /// container.
+    /// Adds a singleton <see cref="KvClient"/>, which connects on first use and is disposed with the container.
     /// </summary>
-    /// <param name="services">Where to add it.</param>
-    /// <param name="endpoints">As for
+    /// <param name="services">The service collection.</param>
+    /// <param name="endpoints">The endpoints, as for
     /// <see cref="KvClient.ConnectAsync(string, KvClientOptions?, CancellationToken)"/>.</param>
-    /// <param name="configure">Changes the options.</param>
+    /// <param name="configure">An optional callback that sets the options.</param>
     public static IServiceCollection AddKvStoreClient(this IServiceCollection services, string endpoints,
         Action<KvClientOptions>? configure = null) =>
         services.AddKvStoreClient(WithEndpoints(endpoints, configure));
 
-    /// <summary>The same, with endpoints and options taken from other services.</summary>
+    /// <summary>Adds a singleton <see cref="KvClient"/> whose endpoints and options depend on other services.</summary>
     public static IServiceCollection AddKvStoreClient(this IServiceCollection services,
         Action<IServiceProvider, KvClientOptions> configure) => Add(services, null, configure);
 
     /// <summary>
-    /// The same, with the endpoints among the options: <c>AddKvStoreClient(o => o.Endpoints.Add("127.0.0.1:7101"))</c>.
+    /// Adds a singleton <see cref="KvClient"/> whose endpoints are set in its options: <c>AddKvStoreClient(o =>
+    /// o.Endpoints.Add("127.0.0.1:7101"))</c>.
     /// </summary>
     public static IServiceCollection AddKvStoreClient(this IServiceCollection services,
         Action<KvClientOptions> configure)
@@ -41,13 +41,17 @@ public static class KvStoreClientServices
         return Add(services, null, null);
     }
 
-    /// <summary>The same, with all options from <c>services.Configure&lt;KvClientOptions&gt;(…)</c>.</summary>
+    /// <summary>
+    /// Adds a singleton <see cref="KvClient"/> that takes all options from
+    /// <c>services.Configure&lt;KvClientOptions&gt;(…)</c>.
+    /// </summary>
     public static IServiceCollection AddKvStoreClient(this IServiceCollection services) => Add(services, null, null);
 
     /// <summary>
-    /// The same, from configuration: <c>AddKvStoreClient(configuration.GetSection("KvStore"))</c>. Settings are named
-    /// as the properties of <see cref="KvClientOptions"/>; <c>Endpoints</c> is a text or a list, times are
-    /// <c>00:00:05</c>, <c>5s</c> or <c>250ms</c>. Others in the section are passed over.
+    /// Adds a singleton <see cref="KvClient"/> that takes its options from configuration:
+    /// <c>AddKvStoreClient(configuration.GetSection("KvStore"))</c>. Settings have the names of the properties of
+    /// <see cref="KvClientOptions"/>. <c>Endpoints</c> is a string or a list, and durations are written like
+    /// <c>00:00:05</c>, <c>5s</c> or <c>250ms</c>. Other settings in the section are ignored.
     /// </summary>
     public static IServiceCollection AddKvStoreClient(this IServiceCollection services, IConfiguration configuration)
     {
@@ -56,14 +60,14 @@ public static class KvStoreClientServices
     }
 
     /// <summary>
-    /// Adds a client beside others, which asks for it by its name: <c>[FromKeyedServices("orders")] KvClient
+    /// Adds a named client as a keyed service, which is injected with <c>[FromKeyedServices("orders")] KvClient
     /// client</c>. Its options have the same name: <c>services.Configure&lt;KvClientOptions&gt;("orders", …)</c>.
     /// </summary>
-    /// <param name="services">Where to add it.</param>
-    /// <param name="name">The service's key.</param>
-    /// <param name="endpoints">As for
+    /// <param name="services">The service collection.</param>
+    /// <param name="name">The service key.</param>
+    /// <param name="endpoints">The endpoints, as for
     /// <see cref="KvClient.ConnectAsync(string, KvClientOptions?, CancellationToken)"/>.</param>
-    /// <param name="configure">Changes the options.</param>
+    /// <param name="configure">A callback that sets the options.</param>
     public static IServiceCollection AddKeyedKvStoreClient(this IServiceCollection services, string name,
         string endpoints, Action<KvClientOptions>? configure = null) =>
         Add(services, Named(name), WithEndpoints(endpoints, configure));
@@ -78,9 +82,10 @@ public static class KvStoreClientServices
     }
 
     /// <inheritdoc cref="AddKeyedKvStoreClient(IServiceCollection, string, string, Action{KvClientOptions}?)"/>
-    /// <param name="services">Where to add it.</param>
-    /// <param name="name">The service's key.</param>
-    /// <param name="configuration">As for <see cref="AddKvStoreClient(IServiceCollection, IConfiguration)"/>.</param>
+    /// <param name="services">The service collection.</param>
+    /// <param name="name">The service key.</param>
+    /// <param name="configuration">The settings, as for
+    /// <see cref="AddKvStoreClient(IServiceCollection, IConfiguration)"/>.</param>
     public static IServiceCollection AddKeyedKvStoreClient(this IServiceCollection services, string name,
         IConfiguration configuration)
     {

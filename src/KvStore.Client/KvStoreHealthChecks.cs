@@ -4,28 +4,29 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace KvStore.Client;
 
-/// <summary>Health checks of the cluster, as its clients see it.</summary>
+/// <summary>Health checks that test the cluster through a client.</summary>
 public static class KvStoreHealthChecks
 {
-    /// <summary>The key that the check reads. It need not exist.</summary>
+    /// <summary>The key that the check reads. It does not have to exist.</summary>
     public const string Key = "health";
 
     /// <summary>
-    /// Adds a check of the name <c>kvstore</c>: <see cref="AddKvStoreClient"/> with its defaults. A node inside the
-    /// application has a check of its own, <c>AddKvStoreNode()</c>.
+    /// Adds a health check named <c>kvstore</c>, like <see cref="AddKvStoreClient"/> with its defaults. An embedded
+    /// node has a separate check, <c>AddKvStoreNode()</c>.
     /// </summary>
     public static IHealthChecksBuilder AddKvStore(this IHealthChecksBuilder builder) => builder.AddKvStoreClient();
 
     /// <summary>
-    /// Adds a check that reads a key from the cluster, linearizably: healthy is who can reach a leader with a quorum.
+    /// Adds a health check that performs a linearizable read of <see cref="Key"/>. The check is healthy if the client
+    /// can reach the leader of that key's range and the leader has a quorum.
     /// </summary>
-    /// <param name="builder">What <c>AddHealthChecks()</c> gives.</param>
-    /// <param name="name">The check's name.</param>
-    /// <param name="client">The name of a client that was added by <c>AddKeyedKvStoreClient</c>; null: the one without
-    /// a name.</param>
-    /// <param name="failureStatus">What a failure means; null: unhealthy.</param>
-    /// <param name="tags">To choose checks by.</param>
-    /// <param name="timeout">After which the read has failed; null: 2 s.</param>
+    /// <param name="builder">The builder that <c>AddHealthChecks()</c> returns.</param>
+    /// <param name="name">The name of the check.</param>
+    /// <param name="client">The name of a client that <c>AddKeyedKvStoreClient</c> added, or null for the unnamed
+    /// client.</param>
+    /// <param name="failureStatus">The status to report on failure, or null for unhealthy.</param>
+    /// <param name="tags">Tags for filtering health checks.</param>
+    /// <param name="timeout">The timeout of the read, or null for 2 s.</param>
     public static IHealthChecksBuilder AddKvStoreClient(this IHealthChecksBuilder builder, string name = "kvstore",
         string? client = null, HealthStatus? failureStatus = null, IEnumerable<string>? tags = null,
         TimeSpan? timeout = null)

@@ -1,12 +1,11 @@
 namespace KvStore.Client;
 
 /// <summary>
-/// The call's deadline passed while an attempt was under way. A write may have taken effect when
-/// <see cref="KvException.OutcomeUnknown"/> is set.
+/// The call timed out. If <see cref="KvException.OutcomeUnknown"/> is true, the write may have taken effect.
 /// </summary>
 public sealed class KvTimeoutException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvTimeoutException(string message, KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null)
         : base(message, outcome, inner) { }
 

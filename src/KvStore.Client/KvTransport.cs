@@ -1,12 +1,15 @@
 namespace KvStore.Client;
 
-/// <summary>How operations travel to the nodes. Both ways have the same guarantees.</summary>
+/// <summary>How operations are sent to the nodes. Both transports have the same guarantees.</summary>
 public enum KvTransport
 {
-    /// <summary>Batched on one bidirectional stream per node: the fast way.</summary>
+    /// <summary>
+    /// Operations are batched on one bidirectional stream per node, which gives the highest throughput.
+    /// </summary>
     Session,
     /// <summary>
-    /// One gRPC call per operation: for comparison, debugging, and programs that do one operation and end.
+    /// Each operation is a separate gRPC call. This suits debugging, comparisons, and programs that exit after one
+    /// operation.
     /// </summary>
     Unary,
 }

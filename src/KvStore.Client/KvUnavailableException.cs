@@ -1,12 +1,12 @@
 namespace KvStore.Client;
 
 /// <summary>
-/// No node could serve the call before its deadline: no connection, or the range has no leader. The message says what
-/// was last heard.
+/// No node could serve the call before its deadline, because no node was reachable or the range had no leader. The
+/// message includes the last error.
 /// </summary>
 public sealed class KvUnavailableException : KvException
 {
-    /// <summary>As the SDK throws it; for tests of code that has to cope with it.</summary>
+    /// <summary>Creates the exception, for example in a test of code that handles it.</summary>
     public KvUnavailableException(string message, KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null)
         : base(message, outcome, inner) { }
 

@@ -3,18 +3,20 @@ using KvStore.Client.Internal.Watching;
 namespace KvStore.Client;
 
 /// <summary>
-/// Events of one range in order. All events of a revision are in the same batch; a batch may hold several revisions.
+/// Events of one range, in revision order. All events of a revision are in the same batch, and a batch may contain
+/// several revisions.
 /// </summary>
 public sealed class KvWatchBatch
 {
     private readonly WatchPositions _positions;
 
     /// <summary>
-    /// A batch that no cluster told, for tests of code that watches. Its <see cref="ResumeToken"/> names no place.
+    /// Creates a batch for tests of code that consumes a watch. Its <see cref="ResumeToken"/> contains no position.
     /// </summary>
-    /// <param name="events">In order of revisions.</param>
-    /// <param name="rangeId">The range that they are from.</param>
-    /// <param name="revision">Up to which the range has been told; 0: that of the last event.</param>
+    /// <param name="events">The events in revision order.</param>
+    /// <param name="rangeId">The id of the events' range.</param>
+    /// <param name="revision">The revision up to which events have been delivered, or 0 for that of the last
+    /// event.</param>
     public KvWatchBatch(IReadOnlyList<KvWatchEvent> events, ulong rangeId = 1, ulong revision = 0)
         : this(events, rangeId, revision != 0 || events.Count == 0 ? revision : events[^1].Revision,
             WatchPositions.Empty("default"))
@@ -29,20 +31,22 @@ public sealed class KvWatchBatch
         _positions = positions;
     }
 
-    /// <summary>In order of revisions. Empty in a bookmark (<see cref="KvWatchOptions.Bookmarks"/>).</summary>
+    /// <summary>
+    /// The events in revision order. The list is empty in a bookmark (see <see cref="KvWatchOptions.Bookmarks"/>).
+    /// </summary>
     public IReadOnlyList<KvWatchEvent> Events { get; }
 
     /// <summary>
-    /// The range that the events are from. Revisions of different ranges do not compare, and batches of different
-    /// ranges come in any order.
+    /// The id of the events' range. Revisions of different ranges are not comparable, and batches of different ranges
+    /// arrive in any order.
     /// </summary>
     public ulong RangeId { get; }
 
     /// <summary>
-    /// All events of the watch in this range up to this revision were in this batch or in earlier ones.
+    /// The revision up to which this batch and earlier ones have delivered all of the watch's events in this range.
     /// </summary>
     public ulong Revision { get; }
 
-    /// <summary>From where a later watch goes on behind this batch, without a gap or a repetition.</summary>
+    /// <summary>The position after this batch, from which a new watch can resume without gaps or duplicates.</summary>
     public KvResumeToken ResumeToken => new(_positions);
 }

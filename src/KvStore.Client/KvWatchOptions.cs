@@ -1,32 +1,35 @@
 namespace KvStore.Client;
 
-/// <summary>Settings of one watch.</summary>
+/// <summary>Options of a watch.</summary>
 public sealed class KvWatchOptions
 {
     /// <summary>
-    /// The first revision that is wanted; 0, the default: from now, that is of what is written after the watch was
-    /// established. It is a revision of one range, so the watched interval must lie in one. Excludes
-    /// <see cref="ResumeFrom"/>.
+    /// The first revision to deliver. The default of 0 delivers the writes that follow the establishment of the watch.
+    /// Revisions belong to one range, so any other value requires an interval within one range. This option cannot be
+    /// combined with <see cref="ResumeFrom"/>.
     /// </summary>
     public ulong FromRevision { get; set; }
 
     /// <summary>
-    /// Goes on behind the batch that gave the token; the interval must be that watch's or a part of it.
+    /// Resumes after the batch that supplied the token. The interval must be the same as that of the original watch, or
+    /// a part of it.
     /// </summary>
     public KvResumeToken? ResumeFrom { get; set; }
 
-    /// <summary>Which writes are told; default: all.</summary>
+    /// <summary>The kinds of events to deliver. By default, all are delivered.</summary>
     public KvWatchKinds Kinds { get; set; } = KvWatchKinds.All;
 
-    /// <summary>Whether events tell what the key was before; default: they do not.</summary>
+    /// <summary>Whether events include the key's previous entry. By default they do not.</summary>
     public KvWatchPrevious Previous { get; set; }
 
-    /// <summary>Whether batches without events tell how far the watch is; default: they do not.</summary>
+    /// <summary>
+    /// Whether the watch delivers bookmarks, which are empty batches that report its progress. By default it does not.
+    /// </summary>
     public KvWatchBookmarks Bookmarks { get; set; }
 
     /// <summary>
-    /// Bytes of events that may wait here for the consumer, beside one batch; at least 1. When it is slower than the
-    /// writers for long, the watch pauses at the nodes and reads their history afterwards. Default 4 MiB.
+    /// The size of the client's event buffer in bytes, which can be exceeded by one batch. It must be at least 1, and
+    /// the default is 4 MiB. When the buffer is full, the watch pauses, and later catches up from the nodes' history.
     /// </summary>
     public int BufferBytes { get; set; } = 4 << 20;
 
@@ -43,37 +46,38 @@ public sealed class KvWatchOptions
     }
 }
 
-/// <summary>Which writes a watch tells of.</summary>
+/// <summary>The kinds of events that a watch delivers.</summary>
 [Flags]
 public enum KvWatchKinds
 {
-    /// <summary>None, which is refused.</summary>
+    /// <summary>No events. A watch rejects this value.</summary>
     None = 0,
-    /// <summary>Values that were set.</summary>
+    /// <summary>Events for keys that were written.</summary>
     Puts = 1,
-    /// <summary>Keys that were deleted.</summary>
+    /// <summary>Events for keys that were deleted.</summary>
     Deletes = 2,
-    /// <summary>Both.</summary>
+    /// <summary>Events for both puts and deletes.</summary>
     All = Puts | Deletes,
 }
 
-/// <summary>Whether a watch's events tell what the key was before.</summary>
+/// <summary>Whether the events of a watch include the key's previous entry.</summary>
 public enum KvWatchPrevious
 {
-    /// <summary>They do not.</summary>
+    /// <summary>Events omit the previous entry.</summary>
     Omit,
-    /// <summary>They do.</summary>
+    /// <summary>Events include the previous entry.</summary>
     Include,
 }
 
-/// <summary>Whether a watch gives batches without events.</summary>
+/// <summary>Whether a watch delivers bookmarks (progress notifications), which are batches without events.</summary>
 public enum KvWatchBookmarks
 {
-    /// <summary>It does not.</summary>
+    /// <summary>The watch delivers no bookmarks.</summary>
     Skip,
     /// <summary>
-    /// One as soon as the watch is established everywhere, from where on nothing is missed, and then now and then while
-    /// nothing happens, so that a stored resume token does not grow old. A bookmark is never ahead of an event.
+    /// The watch delivers a bookmark for each range as soon as it is established on all ranges, and misses no later
+    /// event. It then delivers bookmarks periodically while it is idle, which keeps a stored resume token current. A
+    /// bookmark for a revision arrives only after all events up to that revision.
     /// </summary>
     Deliver,
 }

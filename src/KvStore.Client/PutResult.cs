@@ -1,5 +1,5 @@
 namespace KvStore.Client;
 
-/// <summary>What a put did.</summary>
-/// <param name="Revision">The revision of the write, the key's new mod revision.</param>
+/// <summary>The result of a put.</summary>
+/// <param name="Revision">The revision of the write, which is the key's new <see cref="KvEntry.ModRevision"/>.</param>
 public readonly record struct PutResult(ulong Revision);
