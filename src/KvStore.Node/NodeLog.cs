@@ -6,10 +6,11 @@ namespace KvStore.Node;
 /// <summary>Every log message of the node.</summary>
 internal static partial class NodeLog
 {
-    [LoggerMessage(1, LogLevel.Critical, "Worker {Worker} failed; the node stops")]
+    [LoggerMessage(1, LogLevel.Critical, "Worker {Worker} failed, so the node is stopping")]
     public static partial void Failed(ILogger logger, Exception exception, string worker);
 
-    [LoggerMessage(2, LogLevel.Error, "Worker {Worker} failed after the node had failed")]
+    [LoggerMessage(2, LogLevel.Error,
+        "Worker {Worker} also failed while the node was stopping after an earlier failure")]
     public static partial void FailedAgain(ILogger logger, Exception exception, string worker);
 
     [LoggerMessage(3, LogLevel.Information, "Node {Node} opened {Directory}: cluster {Cluster}, {Groups} groups")]
@@ -27,7 +28,7 @@ internal static partial class NodeLog
     public static partial void ReplicaCreated(ILogger logger, GroupId group, ReplicaId replica, string directory);
 
     [LoggerMessage(7, LogLevel.Information,
-        "Group {Group}: checkpoint at index {Index} is complete; the log is kept from index {First}")]
+        "Group {Group}: checkpoint at index {Index} is complete; the log is retained from index {First}")]
     public static partial void Checkpointed(ILogger logger, GroupId group, LogIndex index, LogIndex first);
 
     [LoggerMessage(8, LogLevel.Information,
@@ -35,7 +36,8 @@ internal static partial class NodeLog
     public static partial void SnapshotStarted(ILogger logger, GroupId group, LogIndex index, ReplicaId replica,
         NodeId node);
 
-    [LoggerMessage(9, LogLevel.Information, "Group {Group}: the snapshot for replica {Replica} ended: {Outcome}")]
+    [LoggerMessage(9, LogLevel.Information,
+        "Group {Group}: the snapshot transfer to replica {Replica} has finished: {Outcome}")]
     public static partial void SnapshotEnded(ILogger logger, GroupId group, ReplicaId replica, string outcome);
 
     [LoggerMessage(10, LogLevel.Information, "Group {Group}: installed a snapshot at index {Index}")]
@@ -47,55 +49,59 @@ internal static partial class NodeLog
     [LoggerMessage(11, LogLevel.Warning, "Group {Group}: refused a snapshot chunk: {Reason}")]
     public static partial void SnapshotRefused(ILogger logger, GroupId group, string reason);
 
-    [LoggerMessage(12, LogLevel.Error, "Group {Group}: the state hash at index {Index} differs from replica {Other}'s")]
+    [LoggerMessage(12, LogLevel.Error,
+        "Group {Group}: the state hash at index {Index} differs from that of replica {Other}")]
     public static partial void HashDiffers(ILogger logger, GroupId group, LogIndex index, ReplicaId other);
 
     [LoggerMessage(13, LogLevel.Warning, "Dropped a message of group {Group} from node {Node}: {Reason}")]
     public static partial void MessageRefused(ILogger logger, GroupId group, NodeId node, string reason);
 
     [LoggerMessage(14, LogLevel.Warning,
-        "Group {Group}: the log that ended at {Last} lies behind the installed snapshot at {Index} and is discarded")]
+        "Group {Group}: discarding the log, which ends at index {Last} and is superseded by the snapshot that was "
+        + "installed at index {Index}")]
     public static partial void LogDiscarded(ILogger logger, GroupId group, LogIndex last, LogIndex index);
 
-    [LoggerMessage(15, LogLevel.Information, "First contact with node {Node}: its incarnation is recorded")]
+    [LoggerMessage(15, LogLevel.Information,
+        "First contact with node {Node}: recorded the id of its data directory (incarnation)")]
     public static partial void PeerRecorded(ILogger logger, NodeId node);
 
-    [LoggerMessage(16, LogLevel.Warning, "Group {Group}: no checkpoint for want of room: {Reason}")]
+    [LoggerMessage(16, LogLevel.Warning, "Group {Group}: a checkpoint was postponed for lack of disk space: {Reason}")]
     public static partial void CheckpointRefused(ILogger logger, GroupId group, string reason);
 
     [LoggerMessage(17, LogLevel.Warning,
-        "Group {Group}: this node's clock has counted {Ours} ms at most while that of node {Node} counted {Theirs}: "
-        + "one of them stood still or runs outside ClockDriftMaxFraction. Until it is restarted this node asks a "
-        + "quorum for every linearizable read, as with LeaseReads = false")]
+        "Group {Group}: this node's clock advanced by at most {Ours} ms while the clock of node {Node} advanced by "
+        + "{Theirs} ms. One of the clocks was paused or drifts by more than ClockDriftMaxFraction. Until it is "
+        + "restarted, this node confirms every linearizable read with a quorum, as with LeaseReads = false")]
     public static partial void ClockWrong(ILogger logger, GroupId group, double ours, double theirs, NodeId node);
 
     [LoggerMessage(18, LogLevel.Warning, "Group {Group}: no leader for {Seconds:0.#} s")]
     public static partial void Leaderless(ILogger logger, GroupId group, double seconds);
 
     [LoggerMessage(19, LogLevel.Warning,
-        "Still no leader in groups {Groups}, in the first for {MinutesCount:0} minutes; {CampaignsCount} elections "
-        + "failed since the last such line")]
+        "Still no leader in groups {Groups}, for up to {MinutesCount:0} minutes; {CampaignsCount} elections have "
+        + "failed since the last report")]
     public static partial void StillLeaderless(ILogger logger, string groups, double minutesCount, int campaignsCount);
 
     [LoggerMessage(
-        20, LogLevel.Information, "Group {Group}: replica {Replica} was removed from the group; its files go")]
+        20, LogLevel.Information, "Group {Group}: replica {Replica} was removed from the group; deleting its files")]
     public static partial void ReplicaRemoved(ILogger logger, GroupId group, ReplicaId replica);
 
-    [LoggerMessage(
-        22, LogLevel.Warning, "Group {Group}: the log that the stopped replica {Replica} keeps is forgotten, since it "
-            + "would fill the disk: a restart does not bring the replica back")]
+    [LoggerMessage(22, LogLevel.Warning,
+        "Group {Group}: discarding log entries of the stopped replica {Replica}, because they would fill the disk. "
+        + "A restart will no longer recover this replica")]
     public static partial void LogOfStopped(ILogger logger, GroupId group, ReplicaId replica);
 
     [LoggerMessage(40, LogLevel.Warning,
-        "{Setting} was fixed at the first start: {First} stays, {Now} in the configuration changes nothing")]
+        "{Setting} was fixed at the first start: the value {First} remains in effect, and {Now} in the configuration "
+        + "is ignored")]
     public static partial void SettingIsFixed(ILogger logger, string setting, string first, string now);
 
     [LoggerMessage(41, LogLevel.Warning,
-        "PeerAddress of node {Node} was {First} at the first start and is {Now} in the configuration: the cluster "
-        + "stays the same, and the new address is dialled")]
+        "PeerAddress of node {Node} was {First} at the first start and is {Now} in the configuration. The cluster id "
+        + "is unchanged, and the new address is used")]
     public static partial void PeerMoved(ILogger logger, NodeId node, string first, string now);
 
     [LoggerMessage(42, LogLevel.Error,
-        "The cluster map does not take this node's addresses, and clients are sent to its old ones: {Reason}")]
+        "The cluster rejected this node's new addresses, so clients are still directed to the old ones: {Reason}")]
     public static partial void AddressRefused(ILogger logger, string reason);
 }

@@ -39,7 +39,7 @@ internal static class ConfigurationEncoding
         if (bytes.Length < 2) throw new FormatException($"A configuration of {bytes.Length} bytes is too short.");
         if (bytes[0] != FormatVersion)
             throw new FormatException(
-                $"Configuration format {bytes[0]} is not known; this version reads {FormatVersion}.");
+                $"Configuration format {bytes[0]} is not supported; this release reads format {FormatVersion}.");
         if ((bytes[1] & ~AutoLeaveFlag) != 0)
             throw new FormatException($"Configuration flags {bytes[1]} are not known.");
         var rest = bytes[2..];

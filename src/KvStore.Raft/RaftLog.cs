@@ -237,7 +237,7 @@ internal sealed class RaftLog
         {
             stored = _source.Read(from, LogIndex.Min(to.Next, _ring.First), bytesMax);
             Invariant.That(stored.Count > 0 && stored[0].Index == from,
-                "the log source holds what the core no longer does");
+                "the log source has the entries that are no longer in memory");
             from = stored[^1].Index.Next;
             if (from < _ring.First || from > to) return stored;
             for (var i = 0; i < stored.Count; i++) bytes += stored[i].Size;

@@ -56,7 +56,7 @@ public sealed record RaftOptions
     /// <exception cref="ArgumentException">A setting is out of range or contradicts another one.</exception>
     public void Validate()
     {
-        Require(Self != ReplicaId.None, "Self is no replica (0)");
+        Require(Self != ReplicaId.None, "Self must not be 0");
         Require(HeartbeatInterval > TimeSpan.Zero, $"HeartbeatInterval {HeartbeatInterval} is not positive");
         Require(ElectionTimeoutMin > HeartbeatInterval,
             $"ElectionTimeoutMin {ElectionTimeoutMin} is not greater than HeartbeatInterval {HeartbeatInterval}");

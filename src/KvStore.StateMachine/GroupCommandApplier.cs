@@ -97,8 +97,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
             default:
                 if ((leases.Apply(command) ?? locks.Apply(command)) is { } result) return result;
                 throw new InvariantViolationException(
-                    "an entry holds a group command that this version does not know: the node is older than the "
-                    + "cluster version");
+                    "a log entry contains a group command that this release does not support: the node is older than "
+                    + "the cluster version and must be upgraded");
         }
     }
 

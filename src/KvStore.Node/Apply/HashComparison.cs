@@ -53,9 +53,9 @@ internal sealed class HashComparison(GroupReplica replica, ILogger logger)
         {
             if (hash == own) continue;
             NodeLog.HashDiffers(logger, replica.Group, index, other);
-            Alarm = $"the state hash at index {index} differs from replica {other}'s";
+            Alarm = $"the state hash at index {index} differs from that of replica {other}";
             if (hashes.Values.Count(value => value == hash) > voters / 2)
-                return $"its state hash at index {index} differs from the majority's";
+                return $"its state hash at index {index} differs from that of the majority";
         }
         return null;
     }

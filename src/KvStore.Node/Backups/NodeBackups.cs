@@ -22,14 +22,16 @@ internal sealed class NodeBackups(KvNode node)
         MonotonicTime deadline)
     {
         RequireName(hold.Name);
-        MapOf(ClusterVersions.HoldingHistory, "backups run");
+        MapOf(ClusterVersions.HoldingHistory, "continuous backup");
         var result = await ProposeAsync(group, new GroupCommand { HoldHistory = hold }, deadline);
         return result.Status switch
         {
             CommandStatus.Ok => (result.Revision, (ulong)result.Number),
             CommandStatus.FailedPrecondition => throw Refusal((HoldRefusal)result.Number, hold.Name),
-            CommandStatus.EpochNotMatch => throw Error(NodeErrorCode.Unavailable, "the range is not in its group yet"),
-            _ => throw Error(NodeErrorCode.FutureRevision, $"saved_revision: the range is at {result.Revision}"),
+            CommandStatus.EpochNotMatch => throw Error(NodeErrorCode.Unavailable,
+                "the range has not been created in its group yet; try again"),
+            _ => throw Error(NodeErrorCode.FutureRevision,
+                $"saved_revision is greater than the current revision of the range, {result.Revision}"),
         };
     }
 
@@ -38,7 +40,8 @@ internal sealed class NodeBackups(KvNode node)
     {
         RequireName(name);
         var command = new GroupCommand { ReleaseHistory = new ReleaseHistory { Name = name } };
-        var results = await ProposeToAllAsync(MapOf(ClusterVersions.HoldingHistory, "backups run"), command, deadline);
+        var map = MapOf(ClusterVersions.HoldingHistory, "continuous backup");
+        var results = await ProposeToAllAsync(map, command, deadline);
         return results.Any(result => result.Flag);
     }
 
@@ -52,17 +55,19 @@ internal sealed class NodeBackups(KvNode node)
 
     public async Task StartAboveAsync(ulong number, ulong leaseNumber, MonotonicTime deadline)
     {
-        var map = MapOf(ClusterVersions.Restoring, "backups are restored");
+        var map = MapOf(ClusterVersions.Restoring, "restoring a backup");
         var command = new GroupCommand { StartAbove = new StartAbove { Number = number, LeaseNumber = leaseNumber } };
         if ((await ProposeToAllAsync(map, command, deadline)).Any(result => result.Status != CommandStatus.Ok))
-            throw Error(NodeErrorCode.InvalidArgument, "number, lease_number: there is no room above it");
+            throw Error(NodeErrorCode.InvalidArgument,
+                "number or lease_number is too large: the counters would overflow");
     }
 
     private ClusterMap MapOf(uint version, string what) =>
         node.Map is not { } map ? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet")
         : map.ClusterVersion >= version ? map
         : throw Error(NodeErrorCode.FailedPrecondition,
-            $"the cluster version is {map.ClusterVersion}; {what} from version {version} on: kvctl cluster upgrade");
+            $"the cluster version is {map.ClusterVersion}, but {what} requires version {version}: "
+            + "run kvctl cluster upgrade");
 
     private async Task<List<CommandResult>> ProposeToAllAsync(ClusterMap map, GroupCommand command,
         MonotonicTime deadline)
@@ -86,16 +91,21 @@ internal sealed class NodeBackups(KvNode node)
     private static void RequireName(string name)
     {
         if (name.Length is 0 or > NameLengthMax || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
-            throw Error(NodeErrorCode.InvalidArgument, $"name: takes 1 to {NameLengthMax} letters, digits, - and _");
+            throw Error(NodeErrorCode.InvalidArgument,
+                $"name must consist of 1 to {NameLengthMax} letters, digits, hyphens or underscores");
     }
 
     private static NodeException Refusal(HoldRefusal why, string name) => why switch
     {
-        HoldRefusal.Unknown => Error(NodeErrorCode.NotFound, $"backup '{name}' was stopped, or runs to another place"),
-        HoldRefusal.Lost => Error(NodeErrorCode.Compacted, $"history is gone that backup '{name}' had not saved"),
+        HoldRefusal.Unknown => Error(NodeErrorCode.NotFound,
+            $"backup '{name}' was stopped, or now writes to another location"),
+        HoldRefusal.Lost => Error(NodeErrorCode.Compacted,
+            $"history that backup '{name}' had not saved yet has been compacted"),
         HoldRefusal.Replaced =>
             Error(NodeErrorCode.FailedPrecondition, $"a backup that was started later has taken the name '{name}'"),
-        _ => Error(NodeErrorCode.FailedPrecondition, $"{HeldHistory.HoldsMax} backups run already: stop one"),
+        _ => Error(NodeErrorCode.FailedPrecondition,
+            $"the limit of {HeldHistory.HoldsMax} continuous backups has been reached: "
+            + "stop one with kvctl backup stop"),
     };
 
     private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));

@@ -83,7 +83,7 @@ internal sealed class GroupCalls : NodeWorker
     {
         foreach (var call in _calls.Values.Where(call => call.SentTo == node).ToList())
             Refused(call,
-                new NodeError(NodeErrorCode.Unavailable, $"the connection to node {node} broke")
+                new NodeError(NodeErrorCode.Unavailable, $"the connection to node {node} was lost")
                 {
                     OutcomeUnknown = true,
                 });
@@ -181,7 +181,8 @@ internal sealed class GroupCalls : NodeWorker
         {
             _frames.To(from).Replies.Add(
                 CallRecords.Reply(call.CallId, LogIndex.None, default,
-                    new NodeError(NodeErrorCode.InvalidArgument, "the command is not known to this node")));
+                    new NodeError(NodeErrorCode.InvalidArgument,
+                        "this node does not support the command; it may run an earlier release")));
             return;
         }
         var deadline = _time.Now + TimeSpan.FromMilliseconds(call.TimeoutMs);
@@ -205,14 +206,16 @@ internal sealed class GroupCalls : NodeWorker
     }
 
     private static NodeError InTime(OutgoingCall call) => new(NodeErrorCode.DeadlineExceeded,
-        call.LastError is { } last ? $"not answered in time; before that: {last.Message}" : "not answered in time")
+        call.LastError is { } last
+            ? $"the group did not respond before the deadline; the last error was: {last.Message}"
+            : "the group did not respond before the deadline")
         {
             OutcomeUnknown = call.MayBeProposed,
         };
 
     private static NodeError Leaderless(OutgoingCall call) =>
         new(NodeErrorCode.Unavailable,
-            $"group {call.Group} has no leader that this node knows of{(call.MayBeProposed ? "" : "; nothing was proposed")}")
+            $"group {call.Group} has no known leader{(call.MayBeProposed ? "" : "; nothing was proposed")}")
         {
             OutcomeUnknown = call.MayBeProposed, RetryAfter = RetryAfterMax,
         };

@@ -173,11 +173,13 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     {
         ProposeStatus.NotLeader => replica.NotLeaderError(),
         ProposeStatus.Transferring =>
-            new NodeError(NodeErrorCode.NotLeader, $"group {replica.Group} is handing leadership to another node")
+            new NodeError(NodeErrorCode.NotLeader,
+                $"group {replica.Group} is transferring its leadership to another node")
             {
                 RetryAfter = TimeSpan.FromMilliseconds(10),
             },
-        _ => new NodeError(NodeErrorCode.ResourceExhausted, $"group {replica.Group} has too many uncommitted bytes")
+        _ => new NodeError(NodeErrorCode.ResourceExhausted,
+            $"group {replica.Group} is overloaded: too many bytes are waiting to be committed; try again later")
         {
             RetryAfter = TimeSpan.FromMilliseconds(100),
         },

@@ -125,7 +125,7 @@ internal sealed class ReplicaLoop : NodeWorker
                 break;
             case LoopInputKind.ForgetReplica: driver.Forget(); break;
             case LoopInputKind.StopReplica: driver.Stop(driver.Replica.StoppedError()); break;
-            default: throw new InvalidOperationException($"loop input {input.Kind} is not known");
+            default: throw new InvalidOperationException($"unknown loop input {input.Kind}");
         }
     }
 

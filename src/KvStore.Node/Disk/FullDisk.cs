@@ -11,7 +11,8 @@ internal static class FullDisk
     /// <summary>What callers are told meanwhile.</summary>
     public static NodeError Error(NodeId node) =>
         new(NodeErrorCode.ResourceExhausted,
-            $"the disk of node {node} is nearly full: writes are refused until there is room, reads go on")
+            $"the disk of node {node} is nearly full: writes are refused until space is freed, but reads are still "
+            + "served")
         {
             RetryAfter = TimeSpan.FromSeconds(1),
         };

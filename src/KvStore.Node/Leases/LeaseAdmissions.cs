@@ -58,7 +58,7 @@ internal sealed class LeaseAdmissions(GroupCalls calls, Func<ClusterMap?> map)
             if (error is not null) Finish(group, lease, error);
             else if (result.Status == CommandStatus.ResourceExhausted)
                 Finish(group, lease,
-                    new NodeError(NodeErrorCode.ResourceExhausted, $"lease: the table of group {group} is full")
+                    new NodeError(NodeErrorCode.ResourceExhausted, $"lease: the lease table of group {group} is full")
                     {
                         RetryAfter = TimeSpan.FromSeconds(1),
                     });

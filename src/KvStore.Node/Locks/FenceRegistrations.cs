@@ -51,7 +51,7 @@ internal sealed class FenceRegistrations(Func<NodeView> view, GroupCalls calls, 
             case Place.None:
                 completed(
                     new NodeError(NodeErrorCode.ResourceExhausted,
-                        $"{WaitingMax} writes already wait for the registration of their fences")
+                        $"{WaitingMax} writes are already waiting for their fences to be registered; try again later")
                     {
                         RetryAfter = TimeSpan.FromMilliseconds(100),
                     });
@@ -124,11 +124,10 @@ internal sealed class FenceRegistrations(Func<NodeView> view, GroupCalls calls, 
             case CommandStatus.LockNotFound:
                 Finish(replica, fence,
                     new NodeError(NodeErrorCode.LockNotFound,
-                        $"fence: token {fence.Token} was never given out, so lock '{fence.Lock}' was never held with "
-                        + "it; nothing changed"));
+                        $"fence: token {fence.Token} was never issued for lock '{fence.Lock}'; nothing changed"));
                 break;
             default:
-                Finish(replica, fence, Unavailable(fence, $"the lock's home says {answer}"));
+                Finish(replica, fence, Unavailable(fence, $"the group that owns the lock answered {answer}"));
                 break;
         }
     }

@@ -141,14 +141,14 @@ public sealed class NodeLocks
         if (RefuseHere(acquisition.Lock, out home) is { } error) return error;
         if (acquisition.Lease.IsNone)
             return new NodeError(NodeErrorCode.InvalidArgument,
-                "lease: a lock is acquired under a lease, and none is named");
+                "lease: a lease is required to acquire a lock");
         if (acquisition.Value.Length > LockLimits.ValueBytesMax)
             return new NodeError(NodeErrorCode.InvalidArgument,
                 $"value: {acquisition.Value.Length} bytes; the limit is {LockLimits.ValueBytesMax}");
         if (acquisition.Lease.Owner == home || _replicas.View.Map?.Find(acquisition.Lease.Owner) is null) return null;
         return new NodeError(NodeErrorCode.LeaseElsewhere,
-            $"lease {acquisition.Lease} belongs to group {acquisition.Lease.Owner}, lock '{acquisition.Lock}' to group "
-            + $"{home}: grant the lease near the lock");
+            $"lease {acquisition.Lease} belongs to group {acquisition.Lease.Owner}, but lock '{acquisition.Lock}' "
+            + $"belongs to group {home}: grant the lease near the lock");
     }
 
     private NodeError? Refuse(string name, out GroupId home)

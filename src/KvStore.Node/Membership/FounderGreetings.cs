@@ -88,7 +88,8 @@ internal sealed class FounderGreetings
         if (_silent.Count > 0)
         {
             _awaited =
-                $"waits for the founders {string.Join(", ", _silent)}, who have to know this one before it votes";
+                $"waiting for the initial members {string.Join(", ", _silent)}, which must acknowledge this node "
+                + "before it can vote";
             return;
         }
         _allAnswered = true;

@@ -41,16 +41,16 @@ internal sealed class KnownVersions(NodeId self, TimeSpan silenceMax)
                 : ClusterVersions.TooOld(map.ClusterVersion);
         }
         if (change.RaiseClusterVersion > ClusterVersions.Newest)
-            return $"cluster version {change.RaiseClusterVersion} is not known; the newest one is "
+            return $"cluster version {change.RaiseClusterVersion} is not supported; the newest supported version is "
                 + $"{ClusterVersions.Newest}";
         foreach (var node in members.Where(node => node != self))
         {
             if (!_known.TryGetValue(node, out var known))
-                return $"node {node} has not said which cluster version it knows";
+                return $"node {node} has not reported which cluster version it supports yet; check that it is running";
             if (known.Version < change.RaiseClusterVersion)
-                return $"node {node} knows cluster version {known.Version} only: it runs an earlier release";
+                return $"node {node} supports only cluster version {known.Version}: upgrade that node first";
             if (change.RaiseClusterVersion > map.ClusterVersion && now - known.SaidAt > silenceMax)
-                return $"node {node} does not answer: it may come back with an earlier release";
+                return $"node {node} does not respond and might restart with an earlier release: start it first";
         }
         return null;
     }

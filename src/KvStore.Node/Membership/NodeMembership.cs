@@ -55,7 +55,7 @@ public sealed class NodeMembership
     internal string? NotReadyReason => State switch
     {
         MembershipState.Bootstrapping => _refusal ?? _greetings.Awaited,
-        MembershipState.AwaitingReplacement => _refusal ?? "the node waits to replace a lost node",
+        MembershipState.AwaitingReplacement => _refusal ?? "the node is waiting to replace a lost node",
         MembershipState.Removed => "this node was removed from the cluster",
         _ => null,
     };
@@ -121,8 +121,8 @@ public sealed class NodeMembership
     {
         if (lastLost <= _directory.Identity.JoinedAfter.GetValueOrDefault() || !_registry.View.Replicas.Any()) return;
         _failure.Report("peers", new NodeStartException(
-            $"the cluster has gone on without the data in {_directory.Path}: start this node with an empty data "
-            + $"directory, then kvctl node replace {_options.Id}"));
+            $"the data in {_directory.Path} is obsolete, because the cluster was recovered without this node or has "
+            + $"replaced it: start this node with an empty data directory, then run kvctl node replace {_options.Id}"));
     });
 
     /// <summary>Without a map, the node knows only the initial members. A joining node knows no other node.</summary>

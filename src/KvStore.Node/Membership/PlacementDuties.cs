@@ -58,10 +58,11 @@ internal sealed class PlacementDuties(GroupReplica replica, DriverServices servi
             return null;
         if (followers.LeadsFor(now) < services.Options.ElectionTimeoutMax)
             return new NodeError(NodeErrorCode.Unavailable,
-                "the leader of the meta group is new and does not know yet who is alive");
+                "the leader of the meta group was just elected and does not know yet which nodes are alive; try again");
         if (SilenceOf(map, node.Id, now) < services.Options.ElectionTimeoutMax)
             return new NodeError(NodeErrorCode.FailedPrecondition,
-                $"node {node.Id} is alive: what has lost its disk is silent. Drain and remove a node that is to go");
+                $"node {node.Id} is alive, and only a node that has lost its data can be replaced. To retire a running "
+                + "node, drain and remove it");
         // Its place is given by a command alone: a directory that is only not there at the moment would lose it.
         return change.AddNode is null ? null
             : new NodeError(NodeErrorCode.NotFound, $"node {node.Id} was wiped: kvctl node replace {node.Id}");

@@ -228,7 +228,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     {
         var map = replicas.View.Map ?? throw new NodeException(Unready());
         var range = map.Find(route.Range)
-            ?? throw new NodeException(new NodeError(NodeErrorCode.EpochNotMatch, $"range {route.Range} is not known"));
+            ?? throw new NodeException(new NodeError(NodeErrorCode.EpochNotMatch,
+                $"range {route.Range} is not in this node's cluster map"));
         return Find(range.Group);
     }
 

@@ -38,7 +38,7 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
         if (_arrived.Count >= WaitingMax)
             waiter.Fail(
                 new NodeError(NodeErrorCode.ResourceExhausted,
-                    $"{WaitingMax} reads already wait in group {replica.Group}")
+                    $"group {replica.Group} is overloaded: {WaitingMax} reads are already waiting; try again later")
                 {
                     RetryAfter = TimeSpan.FromMilliseconds(100),
                 });
@@ -81,8 +81,8 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
                 if (!waiter.IsDone)
                     waiter.Fail(
                         Unanswered(
-                            $"the replica of group {replica.Group} on this node is behind: it has applied "
-                            + $"{replica.Applied} of {waiter.Index}"));
+                            $"the replica of group {replica.Group} on this node is behind: it has applied entry "
+                            + $"{replica.Applied}, but the read requires entry {waiter.Index}"));
         }
     }
 
@@ -107,7 +107,7 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
         if (state.Failed)
         {
             var error = replica.View.Leader == NodeId.None
-                ? new NodeError(NodeErrorCode.Unavailable, $"group {replica.Group} has no leader that this node knows")
+                ? new NodeError(NodeErrorCode.Unavailable, $"group {replica.Group} has no known leader")
                 {
                     RetryAfter = TimeSpan.FromMilliseconds(50),
                 }

@@ -18,7 +18,8 @@ internal static class Ownership
         var current = owned is not null && (known is null || owned.Descriptor.Epoch > known.Epoch)
             ? owned.Descriptor : known;
         var message = current is null
-            ? $"range {route.Range} is not known" : $"range {route.Range} has epoch {current.Epoch}, not {route.Epoch}";
+            ? $"range {route.Range} is not in this node's cluster map"
+            : $"range {route.Range} has epoch {current.Epoch}, not {route.Epoch}";
         return new NodeError(NodeErrorCode.EpochNotMatch, message)
         {
             Range = current, Keyspace = current is null ? null : map?.Find(current.Keyspace)?.Name,

@@ -16,7 +16,7 @@ internal static class Readiness
         foreach (var group in map.Groups)
         {
             if (group.Replicas.All(replica => replica.Node != self)) continue;
-            if (view.Find(group.Id) is not { } local) return $"the replica of group {group.Id} is being made";
+            if (view.Find(group.Id) is not { } local) return $"the replica of group {group.Id} is being created";
             if (local.StoppedReason is { } stopped) return $"the replica of group {group.Id} has stopped: {stopped}";
             if (local.View.Leader == NodeId.None) return $"group {group.Id} has no leader";
             if (local.Machine is not { } machine) return $"the replica of group {group.Id} is switching to a snapshot";

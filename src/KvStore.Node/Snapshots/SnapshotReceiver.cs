@@ -59,7 +59,8 @@ internal sealed class SnapshotReceiver
         if (ChunkChecksum.Of(chunk) != chunk.Crc)
         {
             // The sender sends again what is not acknowledged.
-            NodeLog.SnapshotRefused(_logger, group, $"chunk {chunk.Number} of stream {chunk.StreamId} is damaged");
+            NodeLog.SnapshotRefused(_logger, group,
+                $"chunk {chunk.Number} of stream {chunk.StreamId} fails its checksum");
             return;
         }
         var stream = _streams.TryGetValue(group, out var known) ? known.Stream : null;
@@ -125,7 +126,8 @@ internal sealed class SnapshotReceiver
     private bool HasRoom(GroupId group, long bytes)
     {
         if (_room.TryFit(bytes)) return true;
-        NodeLog.SnapshotRefused(_logger, group, $"the disk has no room for {(bytes >> 20) + 1} MiB beside its reserve");
+        NodeLog.SnapshotRefused(_logger, group,
+            $"the snapshot needs {(bytes >> 20) + 1} MiB of free disk space in addition to DiskReserveMebibytes");
         return false;
     }
 

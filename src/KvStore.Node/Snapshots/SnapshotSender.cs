@@ -116,7 +116,7 @@ internal sealed class SnapshotSender
         if (!_streams.TryGetValue(key, out var found) || found.Stream.StreamId != acknowledgement.StreamId) return;
         if (acknowledgement.Failed)
         {
-            if (acknowledgement.Held) End(key, SnapshotOutcome.Sent, "the follower holds it already");
+            if (acknowledgement.Held) End(key, SnapshotOutcome.Sent, "the follower already has this state");
             else End(key, SnapshotOutcome.Failed, "the follower refused it");
             return;
         }

@@ -25,7 +25,7 @@ internal static class ChecksummedText
             throw new InvalidDataException("the checksum does not match");
         var lines = text[..end].Split('\n', StringSplitOptions.RemoveEmptyEntries);
         if (lines.Length == 0 || lines[0] != firstLine)
-            throw new InvalidDataException($"it does not begin with '{firstLine}'");
+            throw new InvalidDataException($"the first line is not '{firstLine}'");
         return [.. lines.Skip(1).Select(line => line.Split(' '))];
     }
 

@@ -51,11 +51,11 @@ internal sealed class DataDirectory : IDisposable
     {
         if (fileSystem.FileExists(path))
             throw new NodeStartException(
-                $"the data directory {path} is a file: move it away, or give this node another directory");
+                $"the data directory {path} is a file: move the file, or configure another directory");
         fileSystem.CreateDirectory(path);
         var held = fileSystem.TryLock($"{path}/LOCK")
             ?? throw new NodeStartException(
-                $"the data directory {path} is in use by another process: stop it, or give this node another "
+                $"the data directory {path} is in use by another process: stop that process, or configure another "
                 + "directory");
         // IDENTITY and PEERS as they are read next must stay, though the process that renamed them into place may have
         // failed to sync the directory.
@@ -70,8 +70,8 @@ internal sealed class DataDirectory : IDisposable
         {
             if (!identity.HasPlace)
                 throw new NodeStartException(
-                    $"the data directory {path} is of a node that has not joined its cluster yet: start it with "
-                    + "'join', or remove it");
+                    $"the data directory {path} belongs to a node that has not joined its cluster yet: start the node "
+                    + "with 'join', or delete the directory");
             if (options.Id != NodeId.None && identity.Node != options.Id)
                 throw new NodeStartException(
                     $"the data directory {path} belongs to node {identity.Node}, not to node {options.Id}: correct the "
@@ -81,7 +81,9 @@ internal sealed class DataDirectory : IDisposable
         RefuseLeftovers(path, fileSystem);
         if (options.Id == NodeId.None) options = options.Of(new NodeId(1));
         if (options.Founders.All(founder => founder.Id != options.Id))
-            throw new NodeStartException($"node {options.Id} is not in 'founders'");
+            throw new NodeStartException(
+                $"node {options.Id} is not in 'founders': correct the node id, or use 'join' to add the node to a "
+                + "running cluster");
         identity =
             new NodeIdentity(ClusterId.Compute(options.Token, options.Founders), options.Id,
                 NodeIdentity.DrawIncarnation(random));
@@ -95,8 +97,8 @@ internal sealed class DataDirectory : IDisposable
         if (fileSystem.List(path).FirstOrDefault(name => name is "wal" or "groups" && !IsNewVolume($"{path}/{name}"))
             is { } left)
             throw new NodeStartException(
-                $"the data directory {path} holds '{left}' but no IDENTITY: put that file back if it is "
-                + "this node's, else give the node a directory of its own");
+                $"the data directory {path} contains '{left}' but no IDENTITY: restore that file if the data belongs "
+                + "to this node, or configure another directory");
 
         bool IsNewVolume(string child) => fileSystem.DirectoryExists(child) && fileSystem.List(child) is ["lost+found"];
     }
@@ -128,7 +130,8 @@ internal sealed class DataDirectory : IDisposable
 
         GroupId Parse(string name) => ulong.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
             ? new GroupId(id)
-            : throw new NodeStartException($"{path}/{name} is no group's directory: move it away");
+            : throw new NodeStartException(
+                $"{path}/{name} is not the directory of a group: move it out of the data directory");
     }
 
     /// <summary>

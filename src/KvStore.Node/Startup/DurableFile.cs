@@ -15,7 +15,7 @@ internal static class DurableFile
         var bytes = new byte[file.Length];
         var read = file.ReadAt(bytes, 0);
         return read == bytes.Length
-            ? bytes : throw new IOException($"{path}: {bytes.Length} bytes long, but only {read} could be read");
+            ? bytes : throw new IOException($"{path} is {bytes.Length} bytes long, but only {read} could be read");
     }
 
     public static void Write(IFileSystem fileSystem, string directory, string name, ReadOnlySpan<byte> content)

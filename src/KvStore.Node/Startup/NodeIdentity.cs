@@ -59,7 +59,8 @@ public sealed record NodeIdentity(ReadOnlyMemory<byte> ClusterId, NodeId Node, R
             or IndexOutOfRangeException or OverflowException or ArgumentException)
         {
             throw new NodeStartException(
-                $"{path} is damaged ({damage.Message}): replace this node by a fresh one (kvctl node replace)", damage);
+                $"{path} is corrupted ({damage.Message}): start this node with an empty data directory, then run kvctl "
+                + "node replace", damage);
         }
     }
 

@@ -44,8 +44,8 @@ public sealed class PeerIdentities
             or OverflowException or ArgumentException)
         {
             throw new NodeStartException(
-                $"{path} is damaged ({damage.Message}): delete it only if no node of this cluster was ever wiped",
-                damage);
+                $"{path} is corrupted ({damage.Message}): delete the file, but only if no node of this cluster was "
+                + "ever wiped", damage);
         }
     }
 
@@ -59,8 +59,9 @@ public sealed class PeerIdentities
         ReplicaId said = default)
     {
         if (!clusterId.SequenceEqual(_self.ClusterId.Span))
-            return $"node {peer} is of another cluster: compare 'token' and 'founders' of both configurations";
-        if (peer == _self.Node) return $"another process calls itself node {peer}: give it an id of its own";
+            return $"node {peer} belongs to another cluster: compare 'token' and 'founders' in both configurations";
+        if (peer == _self.Node)
+            return $"another process also identifies itself as node {peer}: give each node a unique id";
         if (incarnation.Length != NodeIdentity.IncarnationBytes)
             return $"node {peer} sent an incarnation of {incarnation.Length} bytes instead of "
                 + $"{NodeIdentity.IncarnationBytes}";

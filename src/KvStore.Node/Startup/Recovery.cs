@@ -12,7 +12,7 @@ namespace KvStore.Node.Startup;
 /// </summary>
 internal static class Recovery
 {
-    private const string Replace = "replace this node by a fresh one (kvctl node replace)";
+    private const string Replace = "start this node with an empty data directory, then run kvctl node replace";
 
     /// <param name="directory">The node's.</param>
     /// <param name="wal">As it was opened.</param>
@@ -37,8 +37,8 @@ internal static class Recovery
         recovered.AddRange(RecoverAll(found.Where(log => log.Group != GroupId.Meta)));
         foreach (var log in logs.Values.Where(log => log.IsUsed).OrderBy(log => log.Group))
             throw new NodeStartException(
-                $"the WAL holds group {log.Group}, but {directory.Group(log.Group)} is missing: put it back, or "
-                + $"{Replace}");
+                $"the WAL contains group {log.Group}, but {directory.Group(log.Group)} is missing: restore that "
+                + $"directory, or {Replace}");
         if (recovered.Any(replica => replica.LogIsDiscarded)) ResetLogs(wal, recovered, logger);
         foreach (var removed in recovered.Where(replica => replica.IsRemoved)) FinishRemoval(directory, wal, removed);
         return
@@ -108,7 +108,7 @@ internal static class Recovery
         }
         store.Dispose();
         if (log.IsUsed)
-            return Damaged(directory, log, $"{path} holds no checkpoint, though the replica has a log");
+            return Damaged(directory, log, $"{path} contains no checkpoint, although the replica has a log");
         // The crash came before the first checkpoint of a new replica, which has never voted or stored anything: it is
         // made anew.
         services.FileSystem.DeleteDirectory(path);
@@ -124,15 +124,17 @@ internal static class Recovery
     private static RecoveredReplica Check(string path, GroupStore store, GroupState state, WalGroupRecovery log)
     {
         var applied = new LogIndex(state.AppliedIndex);
-        if (state.GroupId != log.Group.Value) return Damaged($"{path} holds group {state.GroupId}");
+        if (state.GroupId != log.Group.Value) return Damaged($"{path} contains the data of group {state.GroupId}");
         if (applied > LogIndex.None && log.HardState.Term == Term.None)
             return Damaged(
-                $"{path} has applied entry {applied}, but the WAL knows no term of group {log.Group}: its votes are "
-                + "lost");
+                $"{path} has applied entry {applied}, but the WAL has no term for group {log.Group}: the replica's "
+                + "votes are lost");
         if (applied < log.CompactedIndex)
         {
             // The replica had stopped, and what it kept of the log would have filled the disk.
-            return Damaged($"{path} has applied entry {applied}, and what follows is gone up to {log.CompactedIndex}");
+            return Damaged(
+                $"{path} has applied entry {applied}, but the entries from there up to {log.CompactedIndex} are no "
+                + "longer in the WAL");
         }
 
         var fits = log.Last >= applied && log.TermAt(applied) == new Term(state.AppliedTerm);
@@ -140,8 +142,8 @@ internal static class Recovery
             return new RecoveredReplica(log.Group, store, state, log, null);
         if (state.Installed) return new RecoveredReplica(log.Group, store, state, log, null) { LogIsDiscarded = true };
         return Damaged(
-            $"{path} has applied entry {applied} of term {state.AppliedTerm}, which the WAL does not hold (its log "
-            + $"ends at {log.Last})");
+            $"{path} has applied entry {applied} of term {state.AppliedTerm}, which is not in the WAL (the log ends at "
+            + $"entry {log.Last})");
 
         RecoveredReplica Damaged(string what)
         {

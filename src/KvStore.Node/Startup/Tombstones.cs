@@ -33,7 +33,8 @@ internal sealed class Tombstones
             or OverflowException or ArgumentException)
         {
             throw new NodeStartException(
-                $"{path} is damaged ({damage.Message}): replace this node by a fresh one (kvctl node replace)", damage);
+                $"{path} is corrupted ({damage.Message}): start this node with an empty data directory, then run kvctl "
+                + "node replace", damage);
         }
     }
 

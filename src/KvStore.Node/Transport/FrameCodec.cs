@@ -40,7 +40,7 @@ internal static class FrameCodec
     public static RaftMessage Decode(GroupMessage message)
     {
         if (message.Kind is < (uint)MessageKind.AppendEntries or > (uint)MessageKind.Removed)
-            throw new FormatException($"message kind {message.Kind} is not known");
+            throw new FormatException($"unknown message kind {message.Kind}");
         if (message.From == 0 || message.To == 0) throw new FormatException("a message has no sender or no receiver");
         return new RaftMessage
         {
@@ -78,9 +78,10 @@ internal static class FrameCodec
         {
             var entry = message.Entries[i];
             if (entry.Kind is < (uint)EntryKind.Normal or > (uint)EntryKind.ConfigurationChange)
-                throw new FormatException($"entry kind {entry.Kind} at index {entry.Index} is not known");
+                throw new FormatException($"unknown entry kind {entry.Kind} at index {entry.Index}");
             if (entry.Index != message.Index + 1 + (ulong)i)
-                throw new FormatException($"entry {entry.Index} does not follow on {message.Index + (ulong)i}");
+                throw new FormatException(
+                    $"entry {entry.Index} does not directly follow entry {message.Index + (ulong)i}");
             entries[i] =
                 new Entry(new Term(entry.Term), new LogIndex(entry.Index), (EntryKind)entry.Kind, entry.Payload.Memory);
         }

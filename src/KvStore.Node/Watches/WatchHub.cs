@@ -58,7 +58,8 @@ internal sealed class WatchHub : NodeWorker
         {
             Interlocked.Decrement(ref _count);
             throw new NodeException(
-                new NodeError(NodeErrorCode.ResourceExhausted, $"this node has {_options.WatchesMax} watches already")
+                new NodeError(NodeErrorCode.ResourceExhausted,
+                    $"this node has reached its limit of {_options.WatchesMax} watches")
                 {
                     RetryAfter = TimeSpan.FromSeconds(1),
                 });
@@ -228,8 +229,9 @@ internal sealed class WatchHub : NodeWorker
         {
             EndAll(feed,
                 new NodeError(NodeErrorCode.Unavailable,
-                    $"this node has known no leader of group {replica.Group} for "
-                    + $"{_options.WatchLeaderlessMax.TotalSeconds:0.#} s, so nothing new may reach it"));
+                    $"this node has seen no leader of group {replica.Group} for "
+                    + $"{_options.WatchLeaderlessMax.TotalSeconds:0.#} s and may be missing events; resume the watch "
+                    + "on another node"));
             return null;
         }
         if (replica.Machine is not { } machine)
@@ -273,7 +275,7 @@ internal sealed class WatchHub : NodeWorker
         {
             EndAll(feed,
                 new NodeError(NodeErrorCode.Unavailable,
-                    $"range {feed.Range.Id} cannot be read here: {failure.Message}"));
+                    $"range {feed.Range.Id} cannot be read on this node: {failure.Message}"));
             return true;
         }
     }
@@ -317,7 +319,8 @@ internal sealed class WatchHub : NodeWorker
     }
 
     private static NodeError Compacted(Revision asked, Revision compacted) =>
-        new(NodeErrorCode.Compacted, $"revision {asked} has been compacted; a watch may begin at {compacted.Next}")
+        new(NodeErrorCode.Compacted,
+            $"revision {asked} has been compacted; the oldest revision that can be watched is {compacted.Next}")
         {
             CompactRevision = compacted,
         };

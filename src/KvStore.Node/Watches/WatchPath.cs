@@ -17,9 +17,9 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
     {
         if (query.From is { Value: 0 }) throw Bad("from_revision: revisions begin at 1");
         if (query.Kinds == WatchKinds.None)
-            throw Bad("filter: puts and deletes are both left out, so there is nothing to watch");
+            throw Bad("filter: puts and deletes are both excluded, so there is nothing to watch");
         if (!query.End.IsEmpty && query.Start.Span.SequenceCompareTo(query.End.Span) >= 0)
-            throw Bad("end: lies before start, or the interval is empty");
+            throw Bad("end: must be greater than start");
         var map = replicas.View.Map
             ?? throw new NodeException(
                 new NodeError(NodeErrorCode.Unavailable, "this node has no cluster map yet")
@@ -28,14 +28,16 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
                 });
         var known = map.Find(query.Route.Range)
             ?? throw new NodeException(
-                new NodeError(NodeErrorCode.EpochNotMatch, $"range {query.Route.Range} is not known"));
+                new NodeError(NodeErrorCode.EpochNotMatch,
+                    $"range {query.Route.Range} is not in this node's cluster map"));
         var owned = await OwnedAsync(query.Route, cancellationToken);
         if (!Lies(query, owned.Descriptor))
             throw Bad(
-                $"start, end: the interval crosses a border of range {owned.Descriptor.Id}; watch each range by "
-                + "itself");
+                $"start, end: the interval crosses a boundary of range {owned.Descriptor.Id}; watch each range "
+                + "separately");
         var replica = replicas.View.Find(known.Group) ?? throw new NodeException(
-            new NodeError(NodeErrorCode.Unavailable, $"the replica of group {known.Group} has just left this node"));
+            new NodeError(NodeErrorCode.Unavailable,
+                $"the replica of group {known.Group} has just been removed from this node"));
         return hub.Open(query, sink, replica, owned);
     }
 

@@ -96,10 +96,11 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
                 RetryAfter = TimeSpan.FromMilliseconds(100),
             };
         if (map.Find(route.Range) is not { } range)
-            return new NodeError(NodeErrorCode.EpochNotMatch, $"range {route.Range} is not known");
+            return new NodeError(NodeErrorCode.EpochNotMatch, $"range {route.Range} is not in this node's cluster map");
         if (batch.Commands.GivesVersions && map.ClusterVersion < ClusterVersions.Restoring)
             return new NodeError(NodeErrorCode.FailedPrecondition,
-                $"the cluster version is {map.ClusterVersion}: puts give versions from {ClusterVersions.Restoring} on");
+                $"the cluster version is {map.ClusterVersion}, but a put with an explicit version requires cluster "
+                + $"version {ClusterVersions.Restoring}: run kvctl cluster upgrade");
         if (batch.Commands.UsesTtl && map.ClusterVersion < ClusterVersions.KeyTtl)
             return new NodeError(NodeErrorCode.FailedPrecondition,
                 $"a key TTL requires cluster version {ClusterVersions.KeyTtl}, but the cluster has version "
@@ -115,7 +116,8 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
         return replica.TryQueue(batch, options.QueueBytesMax)
             ? null
             : new NodeError(NodeErrorCode.ResourceExhausted,
-                $"{options.QueueBytesMax} bytes of writes already wait in group {replica.Group}")
+                $"group {replica.Group} is overloaded: its write queue has reached the limit of "
+                + $"{options.QueueBytesMax} bytes; try again later")
             {
                 RetryAfter = TimeSpan.FromMilliseconds(100),
             };

@@ -33,7 +33,7 @@ public static class CommandValidator
         var batch = RangeCommandsView.Read(rangeCommands.Span);
         if (batch.Malformed) return Invalid("the batch is not well-formed protobuf");
         if (batch.UnknownField != 0) return Unknown("the batch", batch.UnknownField);
-        if (batch.Count == 0) return Invalid("operations: the batch holds none");
+        if (batch.Count == 0) return Invalid("operations: the batch is empty");
         var i = 0;
         List<WriteFence>? fences = null;
         SortedSet<LeaseId>? leases = null;
@@ -65,11 +65,12 @@ public static class CommandValidator
         {
             case 0: break;
             case GetField or ScanField:
-                return Invalid(Text($"operations[{i}] is a read: a batch holds either only writes or no writes"));
-            case OpenSessionField: return Invalid(Text($"operations[{i}].open_session: not in a batch of writes"));
+                return Invalid(Text($"operations[{i}] is a read: a batch cannot mix reads and writes"));
+            case OpenSessionField:
+                return Invalid(Text($"operations[{i}].open_session is not allowed in a batch of writes"));
             default: return Unknown(Text($"operations[{i}]"), command.UnknownField);
         }
-        if (command.Kind == CommandKind.None) return Invalid(Text($"operations[{i}] holds no operation"));
+        if (command.Kind == CommandKind.None) return Invalid(Text($"operations[{i}] contains no operation"));
         if (command.UnknownBodyField != 0) return CheckUnknownBodyField(command, i);
         if (command.Fence.IsPresent && CheckFence(command.Fence, i) is { } error) return error;
         if (command.Sequence != 0 && session.IsNone)
@@ -139,7 +140,7 @@ public static class CommandValidator
         if (command.Expected.Length > limits.ValueBytesMax)
             return TooLong(Name(command.Kind, i) + ".expected", command.Expected.Length, limits.ValueBytesMax);
         if (command.HasExpected && command.HasExpectedModRevision)
-            return Invalid(Text($"{Name(command.Kind, i)}: expected and expected_mod_revision exclude each other"));
+            return Invalid(Text($"{Name(command.Kind, i)}: expected and expected_mod_revision are mutually exclusive"));
         return command.Ttl.IsPresent ? CheckTtl(command, i) : null;
     }
 
@@ -165,7 +166,7 @@ public static class CommandValidator
         };
         return known is null
             ? Unknown(Name(command.Kind, i), command.UnknownBodyField)
-            : Invalid(Text($"{Name(command.Kind, i)}.{known}: within a batch the batch's own counts; leave it out"));
+            : Invalid(Text($"{Name(command.Kind, i)}.{known} must not be set on an operation in a batch"));
     }
 
     private static string Name(CommandKind kind, int i) => kind switch

@@ -46,7 +46,7 @@ internal sealed record HeldHistory
     /// <summary>When a revision after <see cref="Floor"/> was proposed, or <see cref="Undated"/>.</summary>
     public ulong SecondOf(Revision revision)
     {
-        Invariant.That(revision > Floor, "only what is held is dated");
+        Invariant.That(revision > Floor, "only revisions under a retention hold have a timestamp");
         return Marks[MarkAtOrBefore(Marks, new Revision(revision.Value - 1))].Second;
     }
 

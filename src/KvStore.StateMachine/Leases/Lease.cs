@@ -66,7 +66,7 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
 
     public void Detach(in AttachedKey key)
     {
-        Invariant.That(_keys is not null && _keys.Remove(key), "what is detached was attached");
+        Invariant.That(_keys is not null && _keys.Remove(key), "a detached key was attached to the lease");
         Bytes -= BytesOf(key);
     }
 

@@ -49,7 +49,7 @@ internal static class ClusterMapChanges
     private static MapChange RaiseVersion(ClusterMap map, uint version)
     {
         Invariant.That(version <= ClusterVersions.Newest,
-            "the cluster version rises to one that this node knows: else the node is of an earlier release");
+            "this release supports the new cluster version (if it does not, upgrade the node)");
         return version <= map.ClusterVersion ? MapChange.None() : MapChange.To(map.Next(clusterVersion: version));
     }
 }

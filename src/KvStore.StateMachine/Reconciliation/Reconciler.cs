@@ -57,7 +57,7 @@ internal sealed class Reconciler(LeaseTable leases, LeaseCommands leaseCommands,
                 break;
             default:
                 throw new InvariantViolationException(
-                    "an entry holds a reconciliation step that this release does not know");
+                    "a log entry contains a reconciliation step that this release does not support: upgrade the node");
         }
         hash.Change(EffectKind.Reconciled, (ulong)command.StepCase, (ulong)_awaited.Count, (ulong)_unverified.Count);
         Publish();

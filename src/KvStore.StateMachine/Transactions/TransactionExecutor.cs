@@ -60,7 +60,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
             var write = staged.InOrder[i];
             if (write.Put is not { Value: var put })
                 Raft.Invariant.That(records.Delete(range, write.Key.Span, revision, (uint)i),
-                    "what was found is deleted");
+                    "a key that the transaction found can be deleted");
             else records.Put(range, write.Key.Span, put.Value.Span, revision, (uint)i, put.Lease,
                 deadline: put.Deadline);
         }

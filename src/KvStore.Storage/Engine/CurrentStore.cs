@@ -23,15 +23,19 @@ internal static class CurrentStore
             // left must not be deleted as a leftover.
             if (!fileSystem.DirectoryExists($"{directory}/{First}")
                 && fileSystem.List(directory).Any(entry => NumberOf(entry) > 0))
-                throw new StoreDamagedException($"{directory}/{FileName}", "is missing, though there is a store");
+                throw new StoreDamagedException($"{directory}/{FileName}",
+                    "the file is missing, although a store exists");
             return First;
         }
 
         var name = Encoding.ASCII.GetString(content);
-        if (NumberOf(name) == 0) throw new StoreDamagedException($"{directory}/{FileName}", $"names '{name}'");
+        if (NumberOf(name) == 0)
+            throw new StoreDamagedException($"{directory}/{FileName}",
+                $"the file contains '{name}', which is not the name of a store");
         // It is written only when the store is complete: an empty one must not be made in its place.
         if (!fileSystem.DirectoryExists($"{directory}/{name}"))
-            throw new StoreDamagedException($"{directory}/{name}", "is missing, though CURRENT names it");
+            throw new StoreDamagedException($"{directory}/{name}",
+                "the directory is missing, although CURRENT refers to it");
         return name;
     }
 

@@ -41,7 +41,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
     {
         // FASTER would delete log files if this returned.
         if (Interlocked.CompareExchange(ref _commit, Committing, Idle) != Idle)
-            throw new IOException($"{directory}: checkpoint {logToken} was given up");
+            throw new IOException($"{directory}: checkpoint {logToken} was abandoned");
         Commit(logToken, commitMetadata);
         Volatile.Write(ref _commit, Idle);
     }
@@ -51,7 +51,8 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
         base.CommitLogCheckpoint(logToken, commitMetadata);
         if (!base.GetLogCheckpointMetadata(logToken, null, false, -1).AsSpan(0, commitMetadata.Length).SequenceEqual(
             commitMetadata))
-            throw new IOException($"{directory}: the metadata of checkpoint {logToken} does not read back");
+            throw new IOException(
+                $"{directory}: the metadata of checkpoint {logToken} failed verification after it was written");
         foreach (var folder in (string[])[$"{LogFolder}/{logToken}", LogFolder])
             fileSystem.SyncDirectory($"{directory}/{folder}");
         SealedFile.Write(fileSystem, directory, FasterManifest.StateFileOf(logToken), State.Span);
@@ -98,9 +99,9 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
     private void VerifyRead(FasterManifest manifest)
     {
         if (FasterManifest.Read(fileSystem, directory) != manifest)
-            throw new IOException($"{directory}/{FasterManifest.FileName} does not read back");
+            throw new IOException($"{directory}/{FasterManifest.FileName} failed verification after it was written");
         if (!SealedFile.Read(fileSystem, directory, manifest.StateFile).AsSpan().SequenceEqual(State.Span))
-            throw new IOException($"{directory}/{manifest.StateFile} does not read back");
+            throw new IOException($"{directory}/{manifest.StateFile} failed verification after it was written");
     }
 
     /// <summary>Deletes the checkpoints and state files that the manifest does not name.</summary>

@@ -146,7 +146,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
                 if (!isReclaimed && attempt < ReadAttempts) continue;
                 if (!isReclaimed)
                     _readFailure ??=
-                        $"{e.Message}, at offset {at}, {ReadAttempts} times; the replica has to be seeded again";
+                        $"{e.Message}, at offset {at}, after {ReadAttempts} attempts; the replica must be rebuilt";
                 // Zeros are no record.
                 buffer.Clear();
                 return length;

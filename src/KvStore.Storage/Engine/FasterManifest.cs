@@ -33,12 +33,14 @@ internal sealed record FasterManifest(Guid Log, long HashBuckets, long Records, 
         if (SealedFile.Read(fileSystem, directory, FileName) is not { } content) return null;
         var path = $"{directory}/{FileName}";
         if (content.Length == FirstFormatBytes)
-            throw new StoreDamagedException(path, $"has format 1, and this version reads format {Format} only");
+            throw new StoreDamagedException(path,
+                $"the file has format 1, but this release reads only format {Format}");
         if (content.Length != ContentBytes)
-            throw new StoreDamagedException(path, $"holds {content.Length} bytes instead of {ContentBytes}");
+            throw new StoreDamagedException(path,
+                $"the content is {content.Length} bytes long instead of {ContentBytes}");
         if (content[0] != Format)
             throw new StoreDamagedException(path,
-                $"has format {content[0]}, and this version reads format {Format} only");
+                $"the file has format {content[0]}, but this release reads only format {Format}");
         var manifest = new FasterManifest(new Guid(content.AsSpan(TokenAt, BucketsAt - TokenAt), bigEndian: true),
             BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(BucketsAt)),
             BinaryPrimitives.ReadInt64LittleEndian(content.AsSpan(RecordsAt)),
@@ -47,7 +49,7 @@ internal sealed record FasterManifest(Guid Log, long HashBuckets, long Records, 
         return manifest is { HashBuckets: > 0 and <= CountMax, Records: >= 0 and <= CountMax }
             && long.IsPow2(manifest.HashBuckets) ? manifest
             : throw new StoreDamagedException(path,
-                $"has {manifest.HashBuckets} buckets for {manifest.Records} records");
+                $"the file has invalid counts: {manifest.HashBuckets} hash buckets for {manifest.Records} records");
     }
 
     public void Write(IFileSystem fileSystem, string directory) =>

@@ -60,7 +60,7 @@ internal sealed class FasterRecordStore : IRecordStore
         var manifest = FasterManifest.Read(fileSystem, directory);
         if (manifest is not null)
             RecoveredState = SealedFile.Read(fileSystem, directory, manifest.StateFile)
-                ?? throw new StoreDamagedException($"{directory}/{manifest.StateFile}", "is missing");
+                ?? throw new StoreDamagedException($"{directory}/{manifest.StateFile}", "the file is missing");
         // Recovery waits for pages that it writes.
         _pages = new StorePages(pages, FasterSizes.HeldPagesMax(options)) { IsHurrying = true };
         _device = new FasterDevice(fileSystem, $"{directory}/{FasterLogFiles.LogName}", _pages);
@@ -290,7 +290,8 @@ internal sealed class FasterRecordStore : IRecordStore
             // Not fatal: nothing was begun. The caller keeps its log and tries again later.
             Volatile.Write(ref _checkpointing, 0);
             completed(
-                new DiskFullException($"{_directory}: less than {needed} bytes are free; no checkpoint is begun"));
+                new DiskFullException(
+                    $"{_directory}: less than {needed} bytes are free, so the checkpoint was not started"));
             return true;
         }
 
@@ -395,7 +396,7 @@ internal sealed class FasterRecordStore : IRecordStore
         // FASTER believes what its metadata says, whatever it is.
         if (_checkpoints.MetadataChecksum(manifest.Log) != manifest.MetadataChecksum)
             throw new StoreDamagedException(_checkpoints.MetadataPath(manifest.Log),
-                "is not what MANIFEST was written for");
+                "the file does not match the checksum in MANIFEST");
         try
         {
             // Without the index of a checkpoint: the hash table is filled from the log, in the size that suits what the
@@ -407,7 +408,7 @@ internal sealed class FasterRecordStore : IRecordStore
             // FASTER has no exception of its own for damage: whatever stops it here means that the files are not what
             // was written.
             throw new StoreDamagedException($"{_directory}/cpr-checkpoints/{manifest.Log}",
-                $"cannot be recovered: {e.Message}");
+                $"the checkpoint cannot be recovered: {e.Message}");
         }
     }
 
@@ -426,7 +427,7 @@ internal sealed class FasterRecordStore : IRecordStore
             failure = _device.Failure
                 ?? (e is TimeoutException
                     ? new TimeoutException(
-                        $"{_directory}: the checkpoint was not done after {_options.CheckpointTimeout}", e) : e);
+                        $"{_directory}: the checkpoint did not complete within {_options.CheckpointTimeout}", e) : e);
             _failure = failure;
             _checkpoints.GiveUp();
         }

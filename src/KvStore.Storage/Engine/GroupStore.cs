@@ -73,7 +73,7 @@ public sealed class GroupStore : IDisposable
     /// </summary>
     public RangeStore CreateRange(RangeDescription description)
     {
-        Invariant.That(!_ranges.ContainsKey(description.Stay), "a stay is never reused");
+        Invariant.That(!_ranges.ContainsKey(description.Stay), "a range incarnation is never reused");
         var range =
             new RangeStore(_records, description with { Revision = Revision.Zero }, new KeyIndex(new IndexTables()));
         _ranges = new SortedDictionary<Stay, RangeStore>(_ranges) { { description.Stay, range } };
@@ -210,7 +210,7 @@ public sealed class GroupStore : IDisposable
         }
         catch (EndOfStreamException)
         {
-            throw new StoreDamagedException(directory, "has a checkpoint whose state is malformed");
+            throw new StoreDamagedException(directory, "the state in the checkpoint is malformed");
         }
     }
 
@@ -223,7 +223,8 @@ public sealed class GroupStore : IDisposable
             foreach (var range in ranges)
                 if (range.Description.LineageOf(id) >= 0 && id.Revision <= range.Revision
                     && range.TryGetNewest(key, out var newest) && newest.Modified < id.Revision)
-                    throw new StoreDamagedException(directory, $"has lost the record of revision {id.Revision}");
+                    throw new StoreDamagedException(directory,
+                        $"the store has lost the record of revision {id.Revision}");
         }
     }
 
@@ -246,7 +247,8 @@ public sealed class GroupStore : IDisposable
         var ranges = new SortedDictionary<Stay, RangeStore>();
         foreach (var (description, recovery) in indexes)
             if (!ranges.TryAdd(description.Stay, new RangeStore(records, description, recovery.Finish())))
-                throw new StoreDamagedException(directory, $"lists stay {description.Stay.Value} twice");
+                throw new StoreDamagedException(directory,
+                    $"the checkpoint lists range incarnation {description.Stay.Value} twice");
         RefuseLostRecords(directory, records, ranges.Values);
         foreach (var (description, keys, bytes) in stored)
         {
@@ -254,8 +256,8 @@ public sealed class GroupStore : IDisposable
             var range = ranges[description.Stay];
             if (range.Keys != keys || range.Bytes != bytes)
                 throw new StoreDamagedException(directory,
-                    $"holds {range.Keys} keys with {range.Bytes} bytes of stay {description.Stay.Value} instead of "
-                    + $"{keys} with {bytes}");
+                    $"range incarnation {description.Stay.Value} has {range.Keys} keys with {range.Bytes} bytes "
+                    + $"instead of {keys} keys with {bytes} bytes");
         }
 
         return ranges;

@@ -42,7 +42,8 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
         using var reader = new BinaryReader(new MemoryStream(bytes));
         var format = reader.ReadByte();
         if (format != Format)
-            throw new InvalidDataException($"format {format} of the store's state is not known to this version");
+            throw new InvalidDataException(
+                $"the store's state has format {format}, which this release does not support");
         var ranges = new List<StoredRange>();
         for (var left = reader.ReadInt32(); left > 0; left--)
         {

@@ -152,7 +152,7 @@ internal sealed class MemoryRecordStore : IRecordStore
             var manifest = SealedFile.Verify(_fileSystem, $"{_directory}/{ManifestFile}");
             var data = UncachedReads.ReadAll(_fileSystem, PathOf(_generation));
             if (data.Length < _dataBytes || Crc32C.Of(data.AsSpan(0, (int)_dataBytes)) != _dataChecksum)
-                throw new CorruptFileException(PathOf(_generation), "checksum does not match");
+                throw new CorruptFileException(PathOf(_generation), "the checksum does not match");
             return manifest.Length + data.Length;
         }
     }
@@ -241,15 +241,15 @@ internal sealed class MemoryRecordStore : IRecordStore
         _dataChecksum = BinaryPrimitives.ReadUInt32LittleEndian(manifest.AsSpan(16));
         RecoveredState = manifest[ManifestHeaderBytes..];
         var path = PathOf(_generation);
-        if (!_fileSystem.FileExists(path)) throw new StoreDamagedException(path, "is missing");
+        if (!_fileSystem.FileExists(path)) throw new StoreDamagedException(path, "the file is missing");
         var buffer = ArrayPool<byte>.Shared.Rent(checked((int)_dataBytes));
         try
         {
             var data = buffer.AsSpan(0, (int)_dataBytes);
             using (var file = _fileSystem.Open(path, FileOpen.ReadOnly))
                 if (file.ReadAt(data, 0) != data.Length)
-                    throw new StoreDamagedException(path, $"is shorter than {data.Length} bytes");
-            if (Crc32C.Of(data) != _dataChecksum) throw new StoreDamagedException(path, "checksum does not match");
+                    throw new StoreDamagedException(path, $"the file is shorter than {data.Length} bytes");
+            if (Crc32C.Of(data) != _dataChecksum) throw new StoreDamagedException(path, "the checksum does not match");
             Load(data);
         }
         finally

@@ -268,14 +268,15 @@ public abstract class RangeReader
         var record = StoredRecord.Parse(bytes, id);
         if (!record.Key.SequenceEqual(key))
             throw new RecordDamagedException(
-                $"record (stay {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) is of another key; the replica "
-                + "has to be seeded again");
+                $"record (range incarnation {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) belongs to another "
+                + "key; the replica must be rebuilt");
         var memory = bytes.AsMemory(StoredRecord.HeaderBytes);
         return new KeyValue(memory[..key.Length], memory[key.Length..], record.Create, record.Modified, record.Version,
             record.Lease, record.IsTombstone) { Deadline = record.Deadline };
     }
 
     internal static RecordDamagedException Missing(in RecordId id) =>
-        new($"record (stay {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) is in the index but not in the "
-            + "store; the replica has to be seeded again");
+        new(
+            $"record (range incarnation {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) is in the index but not "
+            + "in the store; the replica must be rebuilt");
 }

@@ -42,7 +42,8 @@ internal static class SealedFile
         if (!fileSystem.FileExists(path)) return null;
         using var file = fileSystem.Open(path, FileOpen.ReadOnly);
         var bytes = new byte[file.Length];
-        if (file.ReadAt(bytes, 0) != bytes.Length) throw new StoreDamagedException(path, "cannot be read to its end");
+        if (file.ReadAt(bytes, 0) != bytes.Length)
+            throw new StoreDamagedException(path, "the file cannot be read completely");
         return ProblemOf(bytes) is { } problem
             ? throw new StoreDamagedException(path, problem) : bytes[HeaderBytes..^TrailerBytes];
     }
@@ -58,11 +59,12 @@ internal static class SealedFile
 
     private static string? ProblemOf(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length < HeaderBytes + TrailerBytes) return $"has {bytes.Length} bytes";
-        if (BinaryPrimitives.ReadUInt64LittleEndian(bytes) != Magic) return "does not begin with the magic number";
+        if (bytes.Length < HeaderBytes + TrailerBytes) return $"the file is only {bytes.Length} bytes long";
+        if (BinaryPrimitives.ReadUInt64LittleEndian(bytes) != Magic)
+            return "the file does not begin with the magic number";
         if (BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]) != bytes.Length - HeaderBytes - TrailerBytes)
-            return "has another length than it says";
+            return "the length of the file does not match its header";
         return BinaryPrimitives.ReadUInt32LittleEndian(bytes[^TrailerBytes..]) == Crc32C.Of(bytes[..^TrailerBytes])
-            ? null : "checksum does not match";
+            ? null : "the checksum does not match";
     }
 }

@@ -6,8 +6,10 @@ namespace KvStore.Storage.Engine;
 /// A file of a group's store is missing or damaged; the message names it and the remedy. Only this replica stops.
 /// </summary>
 public sealed class StoreDamagedException(string path, string what)
-    : IOException($"{path}: {what}; keep its directory, without which the node does not start. "
-        + $"Repair: the cluster copies it anew; where it does not, {WalFormat.RepairCommand}")
+    : IOException(
+        $"{path}: {what}. Do not delete the group's directory, because the node cannot start without it. The cluster "
+        + "rebuilds the replica automatically; if it does not, start the node with an empty data directory and run "
+        + $"{WalFormat.RepairCommand}")
 {
     public string Path { get; } = path;
 }

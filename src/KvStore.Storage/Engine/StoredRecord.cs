@@ -44,7 +44,7 @@ public readonly ref struct StoredRecord
     /// <exception cref="RecordDamagedException">They do not hold.</exception>
     public static StoredRecord Parse(ReadOnlySpan<byte> bytes, in RecordId id)
     {
-        if (bytes.Length < HeaderBytes) throw Damaged(id, $"{bytes.Length} bytes are too few");
+        if (bytes.Length < HeaderBytes) throw Damaged(id, $"it is only {bytes.Length} bytes long");
         uint stored = BinaryPrimitives.ReadUInt32LittleEndian(bytes), computed = Crc32C.Of(bytes[4..]);
         if (stored != computed) throw Damaged(id, $"checksum {computed:x8} instead of {stored:x8}");
         if (bytes[4] != Format || bytes[5] is not (0 or TombstoneFlag or DeadlineFlag))
@@ -78,8 +78,9 @@ public readonly ref struct StoredRecord
     }
 
     private static RecordDamagedException Damaged(in RecordId id, string what) =>
-        new($"record (stay {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) is damaged: {what}; the replica has "
-            + "to be seeded again");
+        new(
+            $"record (range incarnation {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) is corrupted: {what}; "
+            + "the replica must be rebuilt");
 }
 
 /// <summary>What a record says of its key.</summary>

@@ -11,7 +11,7 @@ public static class FileSystems
         if (OperatingSystem.IsLinux() && Environment.Is64BitProcess) return new PosixFileSystem();
         if (OperatingSystem.IsWindows()) return new ManagedFileSystem();
         throw new PlatformNotSupportedException(
-            "KvStore stores data on 64-bit Linux or on Windows only: elsewhere .NET does not report a failing fsync. "
-            + "Use the container image.");
+            "KvStore can store data only on 64-bit Linux and on Windows, because .NET does not report a failed fsync "
+            + "on other platforms. Use the container image.");
     }
 }

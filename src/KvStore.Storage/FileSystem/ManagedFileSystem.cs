@@ -17,7 +17,7 @@ public sealed class ManagedFileSystem : IFileSystem
             FileOpen.CreateNew => (System.IO.FileMode.CreateNew, FileAccess.ReadWrite),
             FileOpen.OpenOrCreate => (System.IO.FileMode.OpenOrCreate, FileAccess.ReadWrite),
             FileOpen.ReadOnly => (System.IO.FileMode.Open, FileAccess.Read),
-            _ => throw new ArgumentOutOfRangeException(nameof(mode), mode, "unknown way to open a file"),
+            _ => throw new ArgumentOutOfRangeException(nameof(mode), mode, "unknown file open mode"),
         };
         return new ManagedFile(path, File.OpenHandle(path, fileMode, access, FileShare.ReadWrite | FileShare.Delete));
     });

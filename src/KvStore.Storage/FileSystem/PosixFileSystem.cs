@@ -21,7 +21,7 @@ public sealed class PosixFileSystem : IFileSystem
             FileOpen.CreateNew => Libc.OpenReadWrite | Libc.OpenCreate | Libc.OpenExclusive,
             FileOpen.OpenOrCreate => Libc.OpenReadWrite | Libc.OpenCreate,
             FileOpen.ReadOnly => Libc.OpenReadOnly,
-            _ => throw new ArgumentOutOfRangeException(nameof(mode), mode, "unknown way to open a file"),
+            _ => throw new ArgumentOutOfRangeException(nameof(mode), mode, "unknown file open mode"),
         };
         return new PosixFile(path, OpenHandle(path, flags));
     }

@@ -84,8 +84,9 @@ internal sealed class LogReader(Wal wal, GroupId group, uint seed) : ILogSource
         Entry? entry = at + location.Bytes <= read.Length
             ? EntryCodec.TryRead(read.Slice(at, location.Bytes), group, index, seed) : null;
         return entry ?? throw new WalCorruptionException(
-            $"The WAL is damaged at offset {location.Offset} of '{file.File.Path}': entry {index} of group "
-            + $"{group} does not match its checksum. Repair: {WalFormat.RepairCommand}",
+            $"The WAL is corrupted at offset {location.Offset} of '{file.File.Path}': entry {index} of group {group} "
+            + "does not match its checksum. To repair the node, start it with an empty data directory and run "
+            + $"{WalFormat.RepairCommand}",
             file.File.Path, location.Offset);
     }
 }

@@ -48,11 +48,11 @@ internal sealed class SegmentScan
         if (!BatchHeader.TryReadOwner(content, out ulong owner, out ushort version)) return;
         if (owner != walId)
             throw new WalCorruptionException(
-                $"'{Path}' belongs to the WAL {owner:x16}, not to {walId:x16}: the files of two nodes were mixed. "
-                + $"Repair: {WalFormat.RepairCommand}", Path, 0);
+                $"'{Path}' belongs to the WAL {owner:x16}, not to {walId:x16}: the files of two nodes were mixed. To "
+                + $"repair the node, start it with an empty data directory and run {WalFormat.RepairCommand}", Path, 0);
         if (version != WalFormat.Version)
             throw new WalCorruptionException(
-                $"'{Path}' has WAL format version {version}; this build reads version {WalFormat.Version}", Path, 0);
+                $"'{Path}' has WAL format version {version}; this release reads version {WalFormat.Version}", Path, 0);
     }
 
     private void ReadBatches(ReadOnlySpan<byte> content, uint seed)

@@ -227,7 +227,7 @@ internal sealed class VoteFile : IDisposable
         if (length == 0 || length % (2 * VoteSlot.Bytes) != 0)
             throw Damage(
                 string.Create(CultureInfo.InvariantCulture,
-                    $"its length of {length} bytes is no multiple of two slots"), 0);
+                    $"its length of {length} bytes is not a multiple of the size of two slots"), 0);
         _slots = new VoteSlot[length / (2 * VoteSlot.Bytes)];
         for (int slot = 0; slot < _slots.Length; slot++)
         {
@@ -291,10 +291,11 @@ internal sealed class VoteFile : IDisposable
         _file.ReadAt(_block, offset);
         return VoteSlot.TryReadOwner(_block) is { } owner && owner != _walId
             ? Damage($"it belongs to the WAL {owner:x16}, not to {_walId:x16}", offset)
-            : Damage(string.Create(CultureInfo.InvariantCulture, $"both copies of slot {slot} are damaged"), offset);
+            : Damage(string.Create(CultureInfo.InvariantCulture, $"both copies of slot {slot} are invalid"), offset);
     }
 
     private WalCorruptionException Damage(string what, long offset) => new(
-        $"The vote record '{_file.Path}' is damaged at offset {offset}: {what}. This replica might vote twice in a "
-        + $"term, so the node does not start. Repair: {WalFormat.RepairCommand}", _file.Path, offset);
+        $"The vote file '{_file.Path}' is corrupted at offset {offset}: {what}. This replica might vote twice in a "
+        + "term, so the node does not start. To repair the node, start it with an empty data directory and run "
+        + $"{WalFormat.RepairCommand}", _file.Path, offset);
 }

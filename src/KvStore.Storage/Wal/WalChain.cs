@@ -38,7 +38,8 @@ internal sealed class WalChain
         }
         ulong floor = whole[^1].Batches[^1].Header.Floor;
         if (floor > whole[^1].Segment)
-            throw Damage(whole[^1].Path, whole[^1].Batches[^1].Offset, $"the floor {floor} lies above its own segment");
+            throw Damage(whole[^1].Path, whole[^1].Batches[^1].Offset,
+                $"a batch names {floor} as the oldest required segment, which is newer than its own segment");
         List<SegmentScan> live = whole.FindAll(scan => scan.Segment >= floor);
         WalChain chain = new(live, [.. scans.Except(live)]);
         chain.RefuseHoles(floor, directory);
@@ -58,14 +59,14 @@ internal sealed class WalChain
         ulong expected = floor;
         foreach (SegmentScan scan in Live)
         {
-            if (scan.Segment < expected) throw Damage(scan.Path, 0, $"segment {scan.Segment} stands in two files");
+            if (scan.Segment < expected) throw Damage(scan.Path, 0, $"segment {scan.Segment} is stored in two files");
             if (scan.Segment > expected) throw Missing(expected, directory);
             expected++;
         }
         for (int i = 1; i < Live.Count; i++)
             if (Live[i - 1].LastSequence + 1 != Live[i].FirstSequence)
                 throw Damage(Live[i - 1].Path, Live[i - 1].End,
-                    $"batch {Live[i - 1].LastSequence + 1} is damaged, and later batches follow it");
+                    $"batch {Live[i - 1].LastSequence + 1} is invalid, although later batches follow it");
     }
 
     private void RefuseGap(IReadOnlyList<SegmentScan> scans, ulong sequenceSynced, string directory)
@@ -77,22 +78,24 @@ internal sealed class WalChain
             bool headLost = witness.Batches.Count == 0 && witness.EvidenceOffset > 0;
             (string file, long offset) = Live.Count == 0 || headLost ? (witness.Path, 0) : (Newest.Path, Newest.End);
             throw Damage(file, offset, string.Create(CultureInfo.InvariantCulture,
-                $"batch {next} is damaged, and batch {witness.EvidenceSequence} follows it at offset {witness.EvidenceOffset} of '{witness.Path}'"));
+                $"batch {next} is invalid, although batch {witness.EvidenceSequence} follows it at offset "
+                + $"{witness.EvidenceOffset} of '{witness.Path}'"));
         }
         if (sequenceSynced >= next)
             throw Damage(Live.Count == 0 ? directory : Newest.Path, Live.Count == 0 ? 0 : Newest.End,
-                $"it ends before batch {next}, but the vote record was written after batch {sequenceSynced} was "
-                + "synced");
+                $"it ends before batch {next}, but the vote file was written after batch {sequenceSynced} was synced");
     }
 
     private WalCorruptionException Missing(ulong segment, string directory)
     {
         SegmentScan? suspect = Stale.Find(scan => scan.Batches.Count == 0);
         return Damage(suspect?.Path ?? directory, 0,
-            $"segment {segment} is missing" + (suspect is null ? "" : ": this file does not start with a whole batch"));
+            $"segment {segment} is missing"
+            + (suspect is null ? "" : ": this file does not start with a complete batch"));
     }
 
     private static WalCorruptionException Damage(string file, long offset, string what) => new(
-        $"The WAL is damaged at offset {offset} of '{file}': {what}. Acknowledged writes may be lost here, so the node "
-        + $"does not start. Repair: {WalFormat.RepairCommand}", file, offset);
+        $"The WAL is corrupted at offset {offset} of '{file}': {what}. Acknowledged writes may be lost here, so the "
+        + "node does not start. To repair the node, start it with an empty data directory and run "
+        + $"{WalFormat.RepairCommand}", file, offset);
 }

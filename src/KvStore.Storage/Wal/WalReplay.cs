@@ -26,7 +26,8 @@ internal sealed class WalReplay(string directory)
             if (log.FirstIndex <= log.CompactedIndex.Next) continue;
             throw new WalCorruptionException(
                 $"The WAL in '{directory}' lacks entries {log.CompactedIndex.Next} to {log.FirstIndex.Previous} of "
-                + $"group {log.Group}. The node does not start. Repair: {WalFormat.RepairCommand}", directory, 0);
+                + $"group {log.Group}. The node does not start. To repair the node, start it with an empty data "
+                + $"directory and run {WalFormat.RepairCommand}", directory, 0);
         }
     }
 
@@ -44,8 +45,9 @@ internal sealed class WalReplay(string directory)
         catch (InvalidDataException malformed)
         {
             throw new WalCorruptionException(
-                $"The WAL is damaged at offset {batch.Offset} of '{file.Path}': {malformed.Message}. The node does not "
-                + $"start. Repair: {WalFormat.RepairCommand}", file.Path, batch.Offset);
+                $"The WAL is corrupted at offset {batch.Offset} of '{file.Path}': {malformed.Message}. The node does "
+                + "not start. To repair the node, start it with an empty data directory and run "
+                + $"{WalFormat.RepairCommand}", file.Path, batch.Offset);
         }
     }
 
@@ -73,7 +75,7 @@ internal sealed class WalReplay(string directory)
     private void ApplyEntries(ref RecordReader record, BatchDescriptor batch)
     {
         if (record.EntryCount == 0 || record.Index == LogIndex.None)
-            throw new InvalidDataException("a record of entries has no entries or no index");
+            throw new InvalidDataException("an entries record is empty or has no index");
         GroupLog log = LogOf(record.Group);
         if (!Outlines.TryGetValue(record.Group, out LogOutline? outline))
             Outlines.Add(record.Group, outline = new LogOutline());

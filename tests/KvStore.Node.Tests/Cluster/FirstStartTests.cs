@@ -61,7 +61,7 @@ public class FirstStartTests
         cluster.Nodes[0].Start();
         cluster.Nodes[1].Start();
         cluster.RunFor(TimeSpan.FromSeconds(5));
-        Assert.Equal("waits for the founders 3, who have to know this one before it votes",
+        Assert.Equal("waiting for the initial members 3, which must acknowledge this node before it can vote",
             cluster.Nodes[0].Node.NotReadyReason);
         Assert.Empty(cluster.Nodes[0].Node.Status().Replicas);
         cluster.Nodes[2].Start();

@@ -92,7 +92,7 @@ public class JoinTests
 
         var incarnation = ByteString.CopyFrom(wiped.Node.Identity.Incarnation.Span);
         Assert.Equal("node 3 was wiped: kvctl node replace 3", Refusal(cluster, 3, incarnation));
-        Assert.StartsWith("node 2 is alive:", Refusal(cluster, 2, incarnation), StringComparison.Ordinal);
+        Assert.StartsWith("node 2 is alive,", Refusal(cluster, 2, incarnation), StringComparison.Ordinal);
         Change(cluster, new ChangeClusterMap { ReplaceNode = new() { NodeId = 3, Incarnation = incarnation } });
         cluster.RunUntil(() => wiped.Node.Status().Replicas.Any(), JoinTime);
         Assert.All(wiped.Node.Status().Replicas, replica => Assert.True(replica.Replica > lost));

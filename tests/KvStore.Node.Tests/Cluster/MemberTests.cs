@@ -51,16 +51,17 @@ public class MemberTests
         Assert.Equal(
             "the cluster version is 1; nodes and replicas change from version 2 on: kvctl cluster upgrade",
             Refusal(cluster, new ChangeClusterMap { RemoveNode = 1 }));
-        Assert.Equal("node 3 knows cluster version 1 only: it runs an earlier release", Refusal(cluster, raise));
+        Assert.Equal("node 3 supports only cluster version 1: upgrade that node first", Refusal(cluster, raise));
         Assert.Equal(
-            $"cluster version 99 is not known; the newest one is {ClusterVersions.Newest}",
+            $"cluster version 99 is not supported; the newest supported version is {ClusterVersions.Newest}",
             Refusal(cluster, new ChangeClusterMap { RaiseClusterVersion = 99 }));
 
         isOld = false;
         cluster.RunFor(TimeSpan.FromSeconds(1));
         cluster.Nodes[2].Kill();
         cluster.RunFor(TimeSpan.FromSeconds(2));
-        Assert.Equal("node 3 does not answer: it may come back with an earlier release", Refusal(cluster, raise));
+        Assert.Equal("node 3 does not respond and might restart with an earlier release: start it first",
+            Refusal(cluster, raise));
         cluster.Nodes[2].Start();
         cluster.WaitUntilReady();
         Change(cluster, raise);

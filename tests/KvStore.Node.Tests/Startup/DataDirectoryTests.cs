@@ -70,7 +70,7 @@ public class DataDirectoryTests
     {
         var disk = new MemoryFileSystem();
         disk.CreateDirectory("/data/wal");
-        Assert.Contains("no IDENTITY: put that file back",
+        Assert.Contains("no IDENTITY: restore that file",
             Assert.Throws<NodeStartException>(() => DataDirectory.Open(Options, disk, new SeededRandom(1))).Message,
             StringComparison.Ordinal);
     }
@@ -87,7 +87,7 @@ public class DataDirectoryTests
         Assert.Equal("node 2 was wiped: kvctl node replace 2",
             peers.Refuse(new NodeId(2), self.ClusterId.Span, second));
         Assert.Contains("another cluster", peers.Refuse(new NodeId(2), new byte[32], first), StringComparison.Ordinal);
-        Assert.Contains("calls itself node 1", peers.Refuse(new NodeId(1), self.ClusterId.Span, first),
+        Assert.Contains("itself as node 1", peers.Refuse(new NodeId(1), self.ClusterId.Span, first),
             StringComparison.Ordinal);
         Assert.Contains("3 bytes", peers.Refuse(new NodeId(3), self.ClusterId.Span, new byte[3]),
             StringComparison.Ordinal);

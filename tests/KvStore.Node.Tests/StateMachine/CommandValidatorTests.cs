@@ -56,14 +56,14 @@ public sealed class CommandValidatorTests
             new Command { CompareAndSwap = new CompareAndSwap { Key = Key, NewValue = Zeros((1 << 20) + 1) } } },
         { "operations[1].compare_and_swap.expected is 1048577 bytes long; the limit is 1048576",
             new Command { CompareAndSwap = new CompareAndSwap { Key = Key, Expected = Zeros((1 << 20) + 1) } } },
-        { "operations[1].compare_and_swap: expected and expected_mod_revision exclude each other",
+        { "operations[1].compare_and_swap: expected and expected_mod_revision are mutually exclusive",
             new Command
             {
                 CompareAndSwap = new CompareAndSwap { Key = Key, Expected = Key, ExpectedModRevision = 1 },
             } },
         { "operations[1].sequence is 5, but the batch names no client session",
             new Command { Put = new Put { Key = Key }, Sequence = 5 } },
-        { "operations[1] holds no operation", new Command() },
+        { "operations[1] contains no operation", new Command() },
     };
 
     [Theory]
@@ -76,20 +76,20 @@ public sealed class CommandValidatorTests
 
     [Theory]
     // get
-    [InlineData("operations[0] is a read: a batch holds either only writes or no writes", "2A021200")]
+    [InlineData("operations[0] is a read: a batch cannot mix reads and writes", "2A021200")]
     // scan
-    [InlineData("operations[0] is a read: a batch holds either only writes or no writes", "2A023A00")]
-    [InlineData("operations[0].open_session: not in a batch of writes", "2A024200")]
+    [InlineData("operations[0] is a read: a batch cannot mix reads and writes", "2A023A00")]
+    [InlineData("operations[0].open_session is not allowed in a batch of writes", "2A024200")]
     [InlineData("operations[0]: field 15 is not known to this node (the caller may be newer)", "2A027801")]
     [InlineData("operations[0].put: field 15 is not known to this node (the caller may be newer)",
         "2A071A0512016B7801")]
-    [InlineData("operations[0].put.keyspace: within a batch the batch's own counts; leave it out",
+    [InlineData("operations[0].put.keyspace must not be set on an operation in a batch",
         "2A081A060A017812016B")]
-    [InlineData("operations[0].put.write_id: within a batch the batch's own counts; leave it out",
+    [InlineData("operations[0].put.write_id must not be set on an operation in a batch",
         "2A071A0512016B2A00")]
-    [InlineData("operations[0].delete.route: within a batch the batch's own counts; leave it out",
+    [InlineData("operations[0].delete.route must not be set on an operation in a batch",
         "2A07220512016B1A00")]
-    [InlineData("operations[0].compare_and_swap.route: within a batch the batch's own counts; leave it out",
+    [InlineData("operations[0].compare_and_swap.route must not be set on an operation in a batch",
         "2A072A0512016B2A00")]
     [InlineData("operations[0].fence.lock is not UTF-8", "2A0C1A0312016B5A050A01FF1001")]
     // though another name follows
@@ -99,7 +99,7 @@ public sealed class CommandValidatorTests
     [InlineData("the batch: field 15 is not known to this node (the caller may be newer)", "7801")]
     [InlineData("operations[0] is not well-formed protobuf", "2A021AFF")]
     [InlineData("the batch is not well-formed protobuf", "2AFF")]
-    [InlineData("operations: the batch holds none", "")]
+    [InlineData("operations: the batch is empty", "")]
     public void Bytes_that_no_write_batch_may_hold_are_refused(string message, string hex) =>
         AssertRefused(message, Convert.FromHexString(hex));
 

@@ -23,7 +23,7 @@ public sealed class StartTests : IDisposable
     {
         await File.WriteAllTextAsync($"{_home}/data", "");
         await RefusedAsync(
-            $"the data directory {_home}/data is a file: move it away, or give this node another directory");
+            $"the data directory {_home}/data is a file: move the file, or configure another directory");
     }
 
     [Fact]

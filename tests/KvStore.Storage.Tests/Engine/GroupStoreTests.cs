@@ -267,7 +267,7 @@ public sealed class GroupStoreTests
                 entry => entry.StartsWith("store-", StringComparison.Ordinal));
         twins.FileSystem.DeleteFile($"{twins.Directory}/CURRENT");
         var refusal = Assert.Throws<StoreDamagedException>(() => twins.Open());
-        Assert.Contains("keep its directory", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("Do not delete the group's directory", refusal.Message, StringComparison.Ordinal);
         Assert.True(twins.FileSystem.DirectoryExists($"{twins.Directory}/{name}"));
     }
 

@@ -177,7 +177,7 @@ public sealed class RecordStoreTests
             twins.LogSyncsMayEnd.Reset();
             var failure = GroupStoreTests.TryCheckpoint(store, "second");
             twins.LogSyncsMayEnd.Set();
-            Assert.Contains("was not done after", Assert.IsType<TimeoutException>(failure).Message,
+            Assert.Contains("did not complete within", Assert.IsType<TimeoutException>(failure).Message,
                 StringComparison.Ordinal);
             Assert.Throws<IOException>(() => range.Put("b"u8, ""u8, new Revision(3), 0, 0));
         }
@@ -254,8 +254,8 @@ public sealed class RecordStoreTests
         // The first format did not begin with its number.
         SealedFile.Write(twins.FileSystem, log, FasterManifest.FileName, format == 1 ? content[1..] : content);
         var refusal = Assert.Throws<StoreDamagedException>(() => twins.Open().Dispose());
-        Assert.Contains($"{log}/MANIFEST: has format {format}, and this version reads format 2 only", refusal.Message,
-            StringComparison.Ordinal);
+        Assert.Contains($"{log}/MANIFEST: the file has format {format}, but this release reads only format 2",
+            refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -42,7 +42,8 @@ public sealed class UnreadableLogTests
             Fill(store).Compact(new Revision(Writes));
             twins.FailingLogReads = int.MaxValue;
             var damage = Assert.Throws<RecordDamagedException>(() => store.Reclaim());
-            Assert.Matches(@"hlog\.log\.\d+' failed: injected \(errno 5\), at offset \d+, 3 times", damage.Message);
+            Assert.Matches(@"hlog\.log\.\d+' failed: injected \(errno 5\), at offset \d+, after 3 attempts",
+                damage.Message);
             Assert.IsType<RecordDamagedException>(GroupStoreTests.TryCheckpoint(store, "after"));
         }
 

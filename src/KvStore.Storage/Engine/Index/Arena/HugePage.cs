@@ -18,7 +18,7 @@ internal sealed class HugePage : SafeHandle
         // Twice as much has one that begins where it must; what lies around it is never touched, and costs nothing.
         SetHandle(Libc.MapMemory(0, 2 * Bytes, Libc.MemoryReadWrite, Libc.MemoryPrivate, -1, 0));
         if (IsInvalid)
-            throw new OutOfMemoryException($"mmap of {2 * Bytes} bytes: {Marshal.GetLastPInvokeErrorMessage()}");
+            throw new OutOfMemoryException($"mmap of {2 * Bytes} bytes failed: {Marshal.GetLastPInvokeErrorMessage()}");
         Start = (handle + Bytes - 1) & -Bytes;
         // Advice: without it these are small pages.
         _ = Libc.AdviseMemory(Start, Bytes, Libc.AdviseHugePage);
