@@ -36,6 +36,9 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
         ?? (new DrainProgress(node).WhyItStays(map, states) is { } reason
             ? new Obstacle(reason, RestartPatience) : null);
 
+    /// <summary>Null while every group has a quorum, which the reconciliation after a recovery needs.</summary>
+    public Obstacle? ToRecover() => FirstWithoutQuorum(map.Groups);
+
     /// <summary>The node runs with an empty data directory and has not been admitted yet.</summary>
     public static bool AwaitsReplacement(KvNodeStatus status) =>
         status.NotReadyReason.Contains("was wiped", StringComparison.Ordinal);

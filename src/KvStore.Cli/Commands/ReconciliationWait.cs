@@ -3,8 +3,12 @@ using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
 
-/// <summary>Waits until the groups have reconciled their fences and leases. The nodes do the work themselves.</summary>
-internal static class ReconciliationWait
+/// <summary>
+/// Waits until every group has a leader and has reconciled its fences and leases. The nodes do the work themselves.
+/// </summary>
+/// <param name="lost">The nodes that the recovery has given up.</param>
+/// <param name="time">Measures how long an obstacle has lasted.</param>
+internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimeProvider time)
 {
     /// <summary>The first cluster version in which groups reconcile.</summary>
     public const int ClusterVersion = 3;
@@ -12,38 +16,63 @@ internal static class ReconciliationWait
     /// <summary>A group can finish notifying another one between the two status calls of a single poll.</summary>
     private const int QuietPollsMin = 2;
     private const int PollsPerReport = 50;
+    private const string NoLeader = "has no leader";
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StepPatience = TimeSpan.FromMinutes(5);
 
-    public static async Task RunAsync(KvClient client, KvClusterMap map, IReadOnlyCollection<ulong> lost,
-        TextWriter progress, CancellationToken cancellationToken)
+    private readonly ObstacleWatch _obstacles = new($"cluster recover --lost {string.Join(',', lost)}", time);
+
+    /// <summary>A new leader reports nothing to reconcile until it has applied the log it was elected with.</summary>
+    private readonly Dictionary<ulong, ulong> _logEnds = [];
+
+    /// <exception cref="CommandException">The reconciliation cannot finish without an operator.</exception>
+    public async Task RunAsync(KvClient client, TextWriter progress, CancellationToken cancellationToken)
     {
-        if (map.ClusterVersion < ClusterVersion) return;
-        var survivors = map.Nodes.Where(node => !lost.Contains(node.Id) && node.State != KvNodeState.Expected).ToList();
-        // A new leader reports nothing to reconcile until it has applied the log that it was elected with.
-        var logEnds = new Dictionary<ulong, ulong>();
         for (var (polls, quiet) = (1, 0); quiet < QuietPollsMin; polls++)
         {
             await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
-            var statuses = await Task.WhenAll(
-                survivors.Select(node => client.Cluster.StatusAsync(node.ClientAddress, cancellationToken)))
-                .ConfigureAwait(false);
-            var leaders = statuses.SelectMany(status => status.Replicas).Where(replica => replica.Role == "leader")
-                .ToLookup(replica => replica.Group);
-            var pending = map.Groups
-                .Select(group => (group.Id, Work: WorkOf(leaders[group.Id].MaxBy(leader => leader.Term), logEnds)))
-                .Where(group => group.Work.Length > 0).ToList();
+            var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+            var survivors = map with
+            {
+                Nodes = [.. map.Nodes.Where(node => !lost.Contains(node.Id) && node.State != KvNodeState.Expected)],
+            };
+            var states = await NodeStates.AskAsync(client, survivors, cancellationToken).ConfigureAwait(false);
+            var pending = Observe(map, states);
             quiet = pending.Count == 0 ? quiet + 1 : 0;
             if (polls % PollsPerReport != 0) continue;
-            foreach (var (group, work) in pending)
-                progress.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {group} {work}"));
+            foreach (var line in pending) progress.WriteLine($"kvctl: {line}");
         }
     }
 
-    private static string WorkOf(KvReplicaStatus? leader, Dictionary<ulong, ulong> logEnds)
+    /// <summary>Returns one sentence for each group that has work left.</summary>
+    /// <exception cref="CommandException">The same obstacle has lasted too long.</exception>
+    internal IReadOnlyList<string> Observe(KvClusterMap map, IReadOnlyList<NodeState> states)
     {
-        if (leader is null) return "has no leader; check it with kvctl cluster status";
-        var end = Math.Min(logEnds.GetValueOrDefault(leader.Group, ulong.MaxValue), leader.LastIndex);
-        logEnds[leader.Group] = end;
+        var leaders = states.SelectMany(state => state.Status?.Replicas ?? [])
+            .Where(replica => replica.Role == "leader").ToLookup(replica => replica.Group);
+        var pending = map.Groups
+            .Select(group => (group.Id, Work: WorkOf(leaders[group.Id].MaxBy(leader => leader.Term))))
+            .Where(group => group.Work.Length > 0).ToList();
+        var lines = pending.ConvertAll(
+            group => string.Create(CultureInfo.InvariantCulture, $"group {group.Id} {group.Work}"));
+        var leaderless = pending.FindIndex(group => group.Work == NoLeader);
+        _obstacles.Observe(lines.Count == 0 ? null
+            : new Obstacles(map, states).ToRecover()
+            ?? (leaderless >= 0 ? Stalled(lines[leaderless], LeaderPatience)
+                : Stalled(string.Join("; ", lines), StepPatience)));
+        return lines;
+    }
+
+    private static Obstacle Stalled(string work, TimeSpan patience) => new(
+        $"{work}. Check with `kvctl cluster status` that the remaining nodes run, reach each other and have free "
+        + "disk space", patience);
+
+    private string WorkOf(KvReplicaStatus? leader)
+    {
+        if (leader is null) return NoLeader;
+        var end = Math.Min(_logEnds.GetValueOrDefault(leader.Group, ulong.MaxValue), leader.LastIndex);
+        _logEnds[leader.Group] = end;
         return leader.AppliedIndex < end ? "is applying its log" : leader.Reconciliation;
     }
 }

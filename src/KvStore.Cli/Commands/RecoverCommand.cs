@@ -9,6 +9,7 @@ internal static class RecoverCommand
 {
     private const ulong MetaGroup = 0;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ElectionPatience = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     internal sealed record Options(IReadOnlyCollection<ulong> Lost, bool Yes);
@@ -63,10 +64,10 @@ internal static class RecoverCommand
                 "every group has a quorum: kvctl node replace or kvctl node drain loses nothing. Nothing has changed");
         context.Print(plan.Describe(askedAt));
         Waiting.Silenced = true;
+        var reconciliation = new ReconciliationWait(options.Lost, TimeProvider.System);
         if (!plan.TakeOvers.Any())
         {
-            await ReconciliationWait.RunAsync(client, map, options.Lost, error, cancellationToken)
-                .ConfigureAwait(false);
+            await reconciliation.RunAsync(client, error, cancellationToken).ConfigureAwait(false);
             error.WriteLine("kvctl: the cluster has already been recovered without these nodes");
             return ExitCode.Ok;
         }
@@ -85,10 +86,14 @@ internal static class RecoverCommand
         {
             var address = map.Nodes.Single(node => node.Id == step.Node).ClientAddress;
             await TakeOverAsync(client, address, step.Group, options.Lost, cancellationToken).ConfigureAwait(false);
-            error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} serves again"));
+            error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} has a leader"));
         }
-        if (plan.Obstacle is { } obstacle) throw new CommandException(ExitCode.Error, obstacle);
-        await ReconciliationWait.RunAsync(client, map, options.Lost, error, cancellationToken).ConfigureAwait(false);
+        if (plan.Obstacle is { } obstacle)
+            throw new CommandException(ExitCode.Error, map.ClusterVersion < ReconciliationWait.ClusterVersion
+                ? obstacle : $"{obstacle}. The recovered groups grant no locks until every group has a quorum");
+        await reconciliation.RunAsync(client, error, cancellationToken).ConfigureAwait(false);
+        foreach (var step in plan.TakeOvers)
+            error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} serves again"));
         return ExitCode.Ok;
     }
 
@@ -115,8 +120,11 @@ internal static class RecoverCommand
                 return;
             throw;
         }
-        await UntilAsync(client, address, group, IsLedBySurvivor, Timeout.InfiniteTimeSpan, cancellationToken)
-            .ConfigureAwait(false);
+        if (!await UntilAsync(client, address, group, IsLedBySurvivor, ElectionPatience, cancellationToken)
+            .ConfigureAwait(false))
+            throw new CommandException(ExitCode.Unavailable, $"group {group} was taken over, but its remaining "
+                + "replicas have not elected a leader. Check with `kvctl cluster status` that their nodes run and "
+                + "reach each other, then repeat this command");
 
         bool IsLedBySurvivor(KvReplicaStatus replica) => replica.Leader != 0 && !lost.Contains(replica.Leader);
     }
@@ -151,7 +159,7 @@ internal static class RecoverCommand
         Func<KvReplicaStatus, bool> condition, TimeSpan patience, CancellationToken cancellationToken)
     {
         var began = TimeProvider.System.GetTimestamp();
-        while (patience == Timeout.InfiniteTimeSpan || TimeProvider.System.GetElapsedTime(began) < patience)
+        while (TimeProvider.System.GetElapsedTime(began) < patience)
         {
             var status = await client.Cluster.StatusAsync(address, cancellationToken).ConfigureAwait(false);
             if (status.Replicas.Any(replica => replica.Group == group && condition(replica))) return true;

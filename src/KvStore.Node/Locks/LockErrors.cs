@@ -21,8 +21,9 @@ internal static class LockErrors
             },
         CommandStatus.Reconciling =>
             new NodeError(NodeErrorCode.Unavailable,
-                $"lock '{Shown(name)}': its group was recovered and grants no locks until all other groups have "
-                + "answered; nothing changed")
+                $"lock '{Shown(name)}': its group was recovered and grants no locks until every other group has "
+                + "stopped accepting its old fencing tokens; nothing changed. If this persists, another group has no "
+                + "quorum: find it with `kvctl group list`, and start its nodes or run `kvctl cluster recover`")
             {
                 RetryAfter = TimeSpan.FromMilliseconds(100),
             },
