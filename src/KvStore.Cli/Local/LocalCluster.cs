@@ -63,6 +63,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         // A node that was killed just now can have seemed to run.
         do started = await StartStoppedAsync(server, state, cancellationToken).ConfigureAwait(false);
         while (!await AreReadyAsync(state, started, cancellationToken).ConfigureAwait(false));
+        if (state.JoiningNode is not null) _store.Write(state with { JoiningNode = null });
         _progress.WriteLine(wasUp ? "the cluster is up already" : "the cluster is up");
         await StatusAsync(cancellationToken).ConfigureAwait(false);
         if (context.Format == OutputFormat.Text) context.Console.Write(FirstSteps(state));
@@ -167,6 +168,8 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         var running = state.Nodes.Where(each => NodeProcess.StateOf(each) == ProcessState.Running).ToList();
         if (running.Count == 0)
             throw new CommandException(ExitCode.Error, $"no node of the cluster runs; start it: {Command("up")}");
+        if (state.Nodes.Find(each => each.NodeId == state.JoiningNode) is { } joining)
+            return await ResumeAddAsync(state, joining, cancellationToken).ConfigureAwait(false);
         await using var client = ClientOf(state);
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         var last = Math.Max(state.Nodes.Max(each => each.NodeId), (int)map.Nodes.Max(each => each.Id));
@@ -177,7 +180,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         var process = NodeProcess.Start(server, node);
         node = node with { ProcessId = process.Id };
         state.Nodes.Add(node);
-        _store.Write(state);
+        _store.Write(state with { JoiningNode = node.NodeId });
         try
         {
             await AreReadyAsync(state with { Nodes = [node] }, new() { [node.NodeId] = process }, cancellationToken)
@@ -185,13 +188,25 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         }
         catch (CommandException) when (process.HasExited)
         {
-            // The cluster does not take it: another attempt begins anew.
+            // The cluster has refused the node, so the next attempt starts from scratch.
             state.Nodes.Remove(node);
             _store.Write(state);
             _store.Remove(node);
             throw;
         }
 
+        _store.Write(state);
+        return ExitCode.Ok;
+    }
+
+    /// <summary>The node may have joined and received data, so its directory is kept even if it fails.</summary>
+    private async Task<ExitCode> ResumeAddAsync(LocalState state, LocalNode node, CancellationToken cancellationToken)
+    {
+        _progress.WriteLine($"resuming the interrupted addition of node {node.NodeId}");
+        if (NodeProcess.StateOf(node) != ProcessState.Running
+            || !await AreReadyAsync(state with { Nodes = [node] }, [], cancellationToken).ConfigureAwait(false))
+            await RestartAsync(node.NodeId, cancellationToken).ConfigureAwait(false);
+        _store.Write(Existing() with { JoiningNode = null });
         return ExitCode.Ok;
     }
 

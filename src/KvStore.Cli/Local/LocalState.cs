@@ -6,6 +6,9 @@ namespace KvStore.Cli.Local;
 internal sealed record LocalState(int Version, string Token, int BasePort, List<LocalNode> Nodes)
 {
     public const int CurrentVersion = 1;
+
+    /// <summary>The node of a `local add` that has not finished. Repeating the command resumes with it.</summary>
+    public int? JoiningNode { get; init; }
 }
 
 /// <summary>One node. <see cref="ProcessId"/> is 0 when it does not run.</summary>
