@@ -419,14 +419,8 @@ public sealed class KvNode : IDisposable
     /// Lets this node's replica go on without voters that are lost for good, a quorum with them. Returns why nothing
     /// has changed, or null.
     /// </summary>
-    public Task<string?> TakeOverAsync(GroupId group, RecoveryMark recovery)
-    {
-        if (_replicas.View.Find(group) is not { } replica)
-            return Task.FromResult<string?>("this node has no replica of it");
-        var order = new TakeOver(group, recovery);
-        replica.Loop.Post(LoopInput.TakeOver(replica, order));
-        return order.Refusal;
-    }
+    public Task<string?> TakeOverAsync(GroupId group, RecoveryMark recovery) =>
+        TakeOver.RequestAsync(_replicas, _reads, group, recovery);
 
     /// <summary>Below this revision a range's history is gone; null when this node does not hold the range.</summary>
     public Storage.Engine.Revision? CompactRevisionOf(RangeId range) =>

@@ -39,7 +39,8 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
         var (committed, index) = (raft.ConfigurationAt(raft.Commit), raft.ConfigurationIndexAt(raft.Commit).Value);
         // One change at a time: what is in force and not committed may still be taken back.
         if (!ReferenceEquals(committed, raft.Configuration) || committed.IsJoint) return;
-        if (index > group.ConfigurationIndex) Report(committed, index, now);
+        if (index > group.ConfigurationIndex || ReplicaChanges.IsRecovered(map, group, committed.Members()))
+            Report(committed, index, now);
         // A newer map than this node has may want a member with a greater id than this one knows; and what is committed
         // may be further than this leader has heard.
         if (raft.Commit.Value >= group.ConfigurationIndex

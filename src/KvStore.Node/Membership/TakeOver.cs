@@ -1,3 +1,6 @@
+using KvStore.Node.Consensus;
+using KvStore.Node.Reads;
+using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Placement;
@@ -6,7 +9,10 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Membership;
 
 /// <summary>An order to a replica to go on without the voters of nodes that are lost for good.</summary>
-internal sealed class TakeOver(GroupId group, RecoveryMark recovery)
+/// <param name="group">The group that has lost its quorum.</param>
+/// <param name="recovery">The lost nodes, and the time of the recovery.</param>
+/// <param name="currentMap">The map that the meta group has confirmed, or null to use the node's own.</param>
+internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap? currentMap)
 {
     /// <summary>Leases that the lost nodes may have granted among themselves: 10,000 a second for five days.</summary>
     private const ulong LeaseGap = 1UL << 32;
@@ -20,12 +26,28 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery)
     public static GroupCommand MarkOf(RecoveryMark recovery) =>
         new() { ChangeClusterMap = new() { GiveUpNodes = ClusterMapRecords.ToRecord(recovery) } };
 
+    /// <summary>Asks this node's replica to take its group over. Returns why nothing has changed, or null.</summary>
+    public static async Task<string?> RequestAsync(
+        ReplicaRegistry replicas, ReadPath reads, GroupId group, RecoveryMark recovery)
+    {
+        var map = group == GroupId.Meta ? null : await ReadCurrentMapAsync(reads);
+        if (replicas.View.Find(group) is not { } replica) return "this node has no replica of it";
+        var order = new TakeOver(group, recovery, map);
+        replica.Loop.Post(LoopInput.TakeOver(replica, order));
+        return await order.Refusal;
+    }
+
     public void Refuse(string reason) => _refusal.SetResult(reason);
 
     public void Run(RaftNode raft, Func<ReplicaId, NodeId> nodeOf, ClusterMap? map, ulong groupTime, MonotonicTime now)
     {
+        map = currentMap ?? map;
         var current = raft.Configuration;
-        if (HasQuorum(current.Voters) && (!current.IsJoint || HasQuorum(current.Outgoing)))
+        // A replica that has missed a membership change still lists members that have been deleted since.
+        var newer = map?.Find(group) is { } copy
+            && copy.ConfigurationIndex > raft.ConfigurationIndexAt(raft.LastIndex).Value ? copy.Replicas : null;
+        if (newer is not null ? KeepsQuorum(newer)
+            : HasQuorum(current.Voters) && (!current.IsJoint || HasQuorum(current.Outgoing)))
         {
             Refuse("a quorum of its voters is left");
             return;
@@ -36,8 +58,28 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery)
             now);
         _refusal.SetResult(isTaken ? null : "it has a leader, or this replica does not vote");
 
-        bool Survives(ReplicaId member) => !recovery.LostNodes.Contains(nodeOf(member));
+        bool Survives(ReplicaId member) => newer is null ? !recovery.LostNodes.Contains(nodeOf(member))
+            : newer.Any(replica => replica.Id == member && !recovery.LostNodes.Contains(replica.Node));
         bool HasQuorum(IReadOnlyList<ReplicaId> all) => all.Count(Survives) > all.Count / 2;
+        bool KeepsQuorum(IReadOnlyList<ReplicaDescriptor> replicas) =>
+            HasQuorum([.. replicas.Where(replica => replica.Kind == ReplicaKind.Voter).Select(replica => replica.Id)]);
+    }
+
+    /// <summary>
+    /// A survivor that was behind may have an old map, with an old cluster version and old members. The result is null
+    /// if the meta group is unavailable, because an operator must be able to recover a group in that case too.
+    /// </summary>
+    private static async Task<ClusterMap?> ReadCurrentMapAsync(ReadPath reads)
+    {
+        try
+        {
+            return await reads.InspectAsync(
+                GroupId.Meta, ReadConsistency.Follower, static (machine, _) => machine.Map, CancellationToken.None);
+        }
+        catch (NodeException)
+        {
+            return null;
+        }
     }
 
     /// <summary>

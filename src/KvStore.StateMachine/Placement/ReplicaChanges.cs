@@ -108,7 +108,9 @@ internal static class ReplicaChanges
     {
         var id = new GroupId(command.GroupId);
         if (map.Find(id) is not { } group) return MapChange.Refused($"there is no group {id}");
-        if (command.ConfigurationIndex <= group.ConfigurationIndex) return MapChange.None();
+        if (command.ConfigurationIndex <= group.ConfigurationIndex
+            && !IsRecovered(map, group, command.Voters.Concat(command.Learners).Select(each => new ReplicaId(each))))
+            return MapChange.None();
         if (command.Voters.Count == 0) return MapChange.Refused($"group {id} has no voter");
         var replicas = Members(group, command.Voters, command.VoterNodes, ReplicaKind.Voter)
             .Concat(Members(group, command.Learners, command.LearnerNodes, ReplicaKind.Learner)).ToList();
@@ -122,6 +124,19 @@ internal static class ReplicaChanges
         return MapChange.To(
             With(map, group with { Replicas = replicas, ConfigurationIndex = command.ConfigurationIndex,
             Wanted = isFulfilled || isVoid ? [] : group.Wanted }));
+    }
+
+    /// <summary>
+    /// Whether these members result from a recovery that the map does not show yet: the map's voters have no quorum
+    /// without the lost replicas, and the members are all among the survivors. The survivors' log can end before the
+    /// entry that the map's copy came from, so the indexes of the two configurations cannot be compared.
+    /// </summary>
+    public static bool IsRecovered(ClusterMap map, GroupDescriptor group, IEnumerable<ReplicaId> members)
+    {
+        if (map.ClusterVersion < ClusterVersions.Reconciling || map.Recoveries.Count == 0) return false;
+        var voters = group.Replicas.Where(replica => replica.Kind == ReplicaKind.Voter).ToList();
+        return voters.Count(voter => !map.IsLost(voter)) <= voters.Count / 2
+            && members.All(member => group.Replicas.Any(replica => replica.Id == member && !map.IsLost(replica)));
     }
 
     /// <summary>

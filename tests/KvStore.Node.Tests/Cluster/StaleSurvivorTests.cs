@@ -1,0 +1,95 @@
+using KvStore.Node.Membership;
+using KvStore.Node.Peer;
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Tests.Cluster;
+
+/// <summary>Recovery of a data group on five nodes, whose survivor has missed a change of the cluster.</summary>
+public sealed class StaleSurvivorTests
+{
+    private static readonly GroupId Group = new(1);
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public void A_survivor_that_missed_the_rise_of_the_cluster_version_still_reconciles()
+    {
+        using var cluster = new VirtualCluster(seed: 1, nodes: 5) { Configure = OneGroup };
+        cluster.Network.Filter = AnnounceVersion2;
+        foreach (var node in cluster.Nodes) node.Start();
+        cluster.WaitUntilReady();
+        var survivor = FollowerOfAll(cluster);
+        WithholdEntries(cluster, GroupId.Meta, survivor);
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        var raised = new TaskCompletionSource<NodeError?>();
+        cluster.WaitForLeaderOf(GroupId.Meta).Node.ChangeMap(
+            new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.Reconciling }, cluster.SoonEnough,
+            (_, error) => raised.SetResult(error));
+        Assert.Null(cluster.Run(raised.Task));
+        var recovery = LoseOtherReplicas(cluster, cluster.Map, survivor);
+        Assert.Equal(ClusterVersions.ChangingMap, survivor.Node.Map!.ClusterVersion);
+
+        cluster.Network.Filter = null;
+        Assert.Null(cluster.Run(survivor.Node.TakeOverAsync(Group, recovery)));
+
+        cluster.RunUntil(() => cluster.StatusOf(survivor, Group).Reconciliation is not null, Limit);
+    }
+
+    [Fact]
+    public void A_survivor_that_missed_a_move_takes_over_and_its_group_gets_new_replicas()
+    {
+        using var cluster = VirtualCluster.Started(seed: 2, nodes: 5, OneGroup);
+        var survivor = FollowerOfAll(cluster);
+        var replicas = cluster.Map.Find(Group)!.Replicas;
+        var moving = replicas.First(replica => replica.Node != survivor.Id);
+        var target = cluster.Nodes.First(node => replicas.All(replica => replica.Node != node.Id));
+        WithholdEntries(cluster, Group, survivor);
+        for (var i = 0; i < 100; i++) cluster.Put("k", "lost");
+        MemberTests.Change(cluster, MemberTests.MoveTo(moving.Id, target.Id));
+        cluster.RunUntil(() => survivor.Node.Map!.Find(Group)!.Replicas.All(replica => replica.Id != moving.Id), Limit);
+        var recovery = LoseOtherReplicas(cluster, survivor.Node.Map!, survivor);
+
+        cluster.Network.Filter = null;
+        Assert.Null(cluster.Run(survivor.Node.TakeOverAsync(Group, recovery)));
+        MemberTests.Change(cluster, TakeOver.MarkOf(recovery).ChangeClusterMap);
+
+        cluster.RunUntil(
+            () => survivor.Node.Map!.Find(Group) is { Replicas.Count: 3, Wanted.Count: 0 } group
+                && group.Replicas.All(replica => !recovery.LostNodes.Contains(replica.Node)),
+            Limit, () => string.Join(", ", survivor.Node.Map!.Find(Group)!.Replicas));
+    }
+
+    private static NodeOptions OneGroup(NodeOptions options) => options with { DataGroups = 1 };
+
+    private static bool AnnounceVersion2(NodeId from, NodeId to, PeerFrame frame)
+    {
+        frame.ClusterVersion = Math.Min(frame.ClusterVersion, 2);
+        foreach (var message in frame.Messages) message.ClusterVersion = Math.Min(message.ClusterVersion, 2);
+        return true;
+    }
+
+    private static VirtualNode FollowerOfAll(VirtualCluster cluster) => cluster.Map.Find(Group)!.Replicas
+        .Select(replica => cluster.MachineOf(replica.Node))
+        .First(node => !node.Node.Leads(Group) && !node.Node.Leads(GroupId.Meta));
+
+    /// <summary>The node keeps answering heartbeats, so its group treats it as slow and not as down.</summary>
+    private static void WithholdEntries(VirtualCluster cluster, GroupId group, VirtualNode node) =>
+        cluster.Network.Filter = (_, to, frame) =>
+        {
+            if (to != node.Id) return true;
+            foreach (var append in frame.Messages.Where(each => each.GroupId == group.Value && each.Entries.Count > 0)
+                .ToList())
+                frame.Messages.Remove(append);
+            return true;
+        };
+
+    private static RecoveryMark LoseOtherReplicas(VirtualCluster cluster, ClusterMap map, VirtualNode survivor)
+    {
+        List<NodeId> lost = [.. map.Find(Group)!.Replicas.Select(each => each.Node).Where(node => node != survivor.Id)];
+        foreach (var node in lost) cluster.MachineOf(node).Crash();
+        cluster.RunUntil(() => cluster.StatusOf(survivor, Group).Leader == NodeId.None, Limit);
+        cluster.WaitForLeaderOf(GroupId.Meta);
+        return new RecoveryMark(lost, cluster.WallClock.ToUnixTimeMilliseconds());
+    }
+}
