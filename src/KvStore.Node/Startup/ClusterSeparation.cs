@@ -23,13 +23,13 @@ internal static class ClusterSeparation
     /// </summary>
     /// <returns>The relocated nodes, or none if the directory was never separated.</returns>
     /// <exception cref="NodeStartException">The settings do not describe a separate cluster.</exception>
-    public static IReadOnlyList<Relocation> Run(
-        NodeOptions options, DataDirectory directory, ClusterMap? map, IFileSystem fileSystem, ILogger logger)
+    public static IReadOnlyList<Relocation> Run(NodeOptions options, DataDirectory directory, ClusterMap? map,
+        Lazy<IReadOnlyList<ClusterMap>> logged, IFileSystem fileSystem, ILogger logger)
     {
         var cluster = Convert.ToHexStringLower(directory.Identity.ClusterId.Span);
         if (cluster.Equals(options.SeparateFromCluster, StringComparison.OrdinalIgnoreCase))
         {
-            Separate(options, directory, map, fileSystem);
+            Separate(options, directory, logged.Value, fileSystem);
             IdentityLog.Separated(
                 logger, directory.Path, cluster, Convert.ToHexStringLower(directory.Identity.ClusterId.Span));
         }
@@ -41,12 +41,15 @@ internal static class ClusterSeparation
         return Read(directory, fileSystem);
     }
 
-    private static void Separate(NodeOptions options, DataDirectory directory, ClusterMap? map, IFileSystem fileSystem)
+    /// <summary>Every address that a node has in any of the maps is relocated, because each may take effect.</summary>
+    private static void Separate(
+        NodeOptions options, DataDirectory directory, IReadOnlyList<ClusterMap> maps, IFileSystem fileSystem)
     {
-        if (map is null) throw Refusal(directory, "it holds no cluster map. Copy the directory of a healthy node");
+        if (maps is not [var map, ..])
+            throw Refusal(directory, "it holds no cluster map. Copy the directory of a healthy node");
         if (new TokenCheck(options, directory, map, fileSystem).IsSameToken)
             throw Refusal(directory, "'Token' is that of the original cluster. Give the copy a Token of its own");
-        var nodes = map.Nodes.OrderBy(node => node.Id).ToList();
+        var nodes = maps[^1].Nodes.OrderBy(node => node.Id).ToList();
         var founders = options.Founders.OrderBy(founder => founder.Id).ToList();
         if (!nodes.Select(node => node.Id).SequenceEqual(founders.Select(founder => founder.Id)))
         {
@@ -55,8 +58,8 @@ internal static class ClusterSeparation
                 + "addresses in the copy");
         }
         var cluster = ClusterId.Compute(options.Token, founders);
-        var lines = nodes.Zip(founders, (node, copy) =>
-            $"{node.Id} {node.ClientAddress} {node.PeerAddress} {copy.ClientAddress} {copy.PeerAddress}");
+        var lines = maps.SelectMany(each => each.Nodes).Join(founders, node => node.Id, copy => copy.Id, (node, copy) =>
+            $"{node.Id} {node.ClientAddress} {node.PeerAddress} {copy.ClientAddress} {copy.PeerAddress}").Distinct();
         DurableFile.Write(fileSystem, directory.Path, FileName,
             ChecksummedText.Encode(FirstLine, lines.Prepend($"cluster {Convert.ToHexStringLower(cluster.Span)}")));
         directory.ChangeCluster(cluster);

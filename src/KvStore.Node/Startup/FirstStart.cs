@@ -20,10 +20,15 @@ internal static class FirstStart
         IReadOnlyList<RecoveredReplica> recovered, IFileSystem fileSystem, ILogger logger)
     {
         var map = FindMap(recovered);
-        options = options with { Relocations = ClusterSeparation.Run(options, directory, map, fileSystem, logger) };
+        // Reading the log is needed only for a copy or a changed token.
+        var logged = new Lazy<IReadOnlyList<ClusterMap>>(() => LoggedMaps.Read(recovered));
+        options = options with
+        {
+            Relocations = ClusterSeparation.Run(options, directory, map, logged, fileSystem, logger),
+        };
         if (directory.Identity.JoinedAfter is not null) options = options with { Founders = [] };
         options = Reconcile(options, directory.Identity, recovered, logger);
-        new TokenCheck(options, directory, map, fileSystem).Run(logger);
+        new TokenCheck(options, directory, map, fileSystem).Run(logged, logger);
         return options;
     }
 

@@ -37,13 +37,16 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
     /// <summary>Whether the configured token is known to be the token of the directory's cluster.</summary>
     public bool IsSameToken => Compare(Read()) == Token.Same;
 
+    /// <param name="logged">The maps in the log. The last one has the addresses that the node would dial.</param>
+    /// <param name="logger">Receives the warning about a changed token.</param>
     /// <exception cref="NodeStartException">Both the token and the peer addresses have changed.</exception>
-    public void Run(ILogger logger)
+    public void Run(Lazy<IReadOnlyList<ClusterMap>> logged, ILogger logger)
     {
         var stored = Read();
         var token = Compare(stored);
-        var known = Configured.Where(node => map?.Find(node.Id) is not null).ToList();
-        var moved = known.Count(node => map!.Find(node.Id)!.PeerAddress != node.PeerAddress);
+        var newest = token != Token.Same && logged.Value is [.., var last] ? last : map;
+        var known = Configured.Where(node => newest?.Find(node.Id) is not null).ToList();
+        var moved = known.Count(node => newest!.Find(node.Id)!.PeerAddress != node.PeerAddress);
         if (token == Token.Changed)
         {
             if (moved > 0 && stored?.Addresses != Current.Addresses) throw Refusal();
