@@ -17,14 +17,27 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
 {
     private static readonly TimeSpan RequestTime = TimeSpan.FromSeconds(10);
 
-    private readonly Dictionary<string, ScrubItem> _textFiles = [];
+    private const string ReplaceNode =
+        "The node will not start again. Wipe its data directory and run `kvctl node replace`.";
+
+    /// <summary>The small files of the node, with the remedy for each. All but IDENTITY may be absent.</summary>
+    private static readonly (string Name, string Remedy)[] NodeFiles =
+    [
+        ("IDENTITY", ReplaceNode), ("PEERS", ReplaceNode), ("REMOVED", ReplaceNode), ("OUTDATED", ReplaceNode),
+        ("SEPARATED", ReplaceNode),
+        ("TOKEN", "Delete the file. The next start records the configured Token again."),
+        ("RUNS", "Restart the node while all other nodes are healthy. The cluster then rebuilds its replicas."),
+        ("PEER-RUNS", "The node rewrites the file as soon as another node has written to its log."),
+    ];
+
+    private readonly Dictionary<string, TextFileScrub> _textFiles = [];
 
     /// <summary>In order of their names. An item keeps its target for as long as its data exists.</summary>
     public List<ScrubItem> All()
     {
         List<ScrubItem> items =
         [
-            TextFile("IDENTITY"), TextFile("PEERS"), TextFile("REMOVED"),
+            .. NodeFiles.Select(file => TextFile(file.Name, () => file.Remedy)),
             new("votes", wal.Votes, RewriteVotes), new("wal", wal.Segments, RetireSegments),
         ];
         var known = view();
@@ -32,6 +45,8 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
         {
             if (known.FindApplier(replica.Group) is not { } applier) continue;
             var (name, store) = ($"groups/{replica.Group}", applier.Store);
+            items.Add(TextFile($"{name}/REPLICA", () => Reseed(replica)));
+            items.Add(TextFile($"REPLICA-{replica.Group}", () => Reseed(replica)));
             items.Add(new($"{name}/current", store.CurrentScrub, () => Reseed(replica)));
             if (store.CheckpointScrub is { } checkpoint)
                 items.Add(new($"{name}/checkpoint", checkpoint, () => Checkpoint(applier)));
@@ -42,12 +57,11 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
         return items;
     }
 
-    private ScrubItem TextFile(string name)
+    private ScrubItem TextFile(string name, Func<string> repair)
     {
-        if (_textFiles.TryGetValue(name, out var known)) return known;
-        var target = new TextFileScrub(fileSystem, $"{directory}/{name}", () => name == "IDENTITY");
-        return _textFiles[name] = new ScrubItem(name, target,
-            static () => "The node will not start again. Wipe its data directory and run `kvctl node replace`.");
+        if (!_textFiles.TryGetValue(name, out var target))
+            _textFiles[name] = target = new TextFileScrub(fileSystem, $"{directory}/{name}", () => name == "IDENTITY");
+        return new ScrubItem(name, target, repair);
     }
 
     private string RewriteVotes()

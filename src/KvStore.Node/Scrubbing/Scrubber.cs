@@ -12,6 +12,10 @@ namespace KvStore.Node.Scrubbing;
 /// </summary>
 internal sealed class Scrubber : NodeWorker
 {
+    /// <summary>After so many failed attempts to read an item, the pass reports the item and continues.</summary>
+    private const int AttemptsMax = 3;
+    private const string UnreadableRemedy = "Check the disk, the permissions and the limit on open files.";
+
     private static readonly TimeSpan StartDelay = TimeSpan.FromSeconds(5), SaveInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10), StepPause = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan ScheduleCheckInterval = TimeSpan.FromMinutes(1);
@@ -29,6 +33,7 @@ internal sealed class Scrubber : NodeWorker
     private long _serving;
     /// <summary>Where the current item ended when the pass reached it, so that writes cannot prolong a pass.</summary>
     private (IScrubTarget? Target, long End) _limit;
+    private int _failedAttempts;
     private MonotonicTime _nextStep;
     private MonotonicTime _nextSave;
     private MonotonicTime _nextRepair;
@@ -126,12 +131,21 @@ internal sealed class Scrubber : NodeWorker
             Report(item, position, corruption, now);
             step = ScrubStep.Last(0);
         }
-        catch (IOException failure)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            ScrubLog.Postponed(_logger, item.Name, failure.Message);
-            return RetryDelay;
+            if (++_failedAttempts < AttemptsMax)
+            {
+                ScrubLog.Postponed(_logger, item.Name, failure.Message);
+                return RetryDelay;
+            }
+
+            // The failure says nothing about the data, so no repair is started.
+            Report(item with { Repair = static () => UnreadableRemedy }, position,
+                new CorruptFileException(item.Name, $"it cannot be verified: {failure.Message}"), now);
+            step = ScrubStep.Last(0);
         }
 
+        _failedAttempts = 0;
         // A name with a character appended sorts directly after that name.
         var (next, at) = step.Next >= _limit.End ? (item.Name + "!", 0) : (item.Name, step.Next);
         _status = _status with
@@ -192,7 +206,7 @@ internal sealed class Scrubber : NodeWorker
         {
             return item.Target.Verify(position).Next != position;
         }
-        catch (IOException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             return false;
         }
@@ -206,7 +220,7 @@ internal sealed class Scrubber : NodeWorker
         {
             progress.Write(_services.FileSystem, _directory);
         }
-        catch (IOException failure)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             ScrubLog.Postponed(_logger, "its progress file", failure.Message);
         }

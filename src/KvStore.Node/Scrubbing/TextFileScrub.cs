@@ -10,10 +10,22 @@ internal sealed class TextFileScrub(IFileSystem fileSystem, string path, Func<bo
 {
     public long End => 1;
 
+    private bool IsAbsent => !isRequired() && !fileSystem.FileExists(path);
+
     public ScrubStep Verify(long position)
     {
-        if (!isRequired() && !fileSystem.FileExists(path)) return ScrubStep.Last(0);
-        var content = UncachedReads.ReadAll(fileSystem, path);
+        if (IsAbsent) return ScrubStep.Last(0);
+        byte[] content;
+        try
+        {
+            content = UncachedReads.ReadAll(fileSystem, path);
+        }
+        catch (IOException) when (IsAbsent)
+        {
+            // The file was deleted with its replica in the meantime.
+            return ScrubStep.Last(0);
+        }
+
         try
         {
             ChecksummedText.Decode(Encoding.UTF8.GetString(content).Split('\n')[0], content);

@@ -57,6 +57,9 @@ internal sealed class VirtualNode
     /// <summary>Puts something between the node and its record stores, from the next start on.</summary>
     public Func<IRecordStoreFactory, IRecordStoreFactory> RecordStores { get; set; } = static stores => stores;
 
+    /// <summary>Wraps the node's file system, from the next start on.</summary>
+    public Func<IFileSystem, IFileSystem> Files { get; set; } = static files => files;
+
     /// <summary>Where it would dial the others; this network needs no addresses.</summary>
     public IReadOnlyDictionary<NodeId, IReadOnlyList<string>>? Peers { get; set; }
 
@@ -66,7 +69,7 @@ internal sealed class VirtualNode
         Life = new NodeLife(this);
         var options = _cluster.OptionsOf(Id);
         options = Configure?.Invoke(options) ?? options;
-        var disk = new LifeDisk(Disk, Life);
+        var disk = Files(new LifeDisk(Disk, Life));
         var services =
             new NodeServices(disk, RecordStores(new MemoryRecordStoreFactory(disk)), Life, _cluster.Network.Join(Life),
                 Workers, _cluster.LoggersOf(Id), _cluster.Seed * 1000 + Id.Value * 100 + (ulong)_starts++)
