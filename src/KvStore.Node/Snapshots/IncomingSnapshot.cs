@@ -13,6 +13,8 @@ internal sealed class IncomingSnapshot : IDisposable
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(10);
     private readonly SnapshotInstall _install;
     private readonly long _bytesExpected;
+    /// <summary>The position of the newest record of each range.</summary>
+    private readonly Dictionary<Stay, (ulong Revision, uint Sub)> _newest = [];
     private long _bytes;
     private MonotonicTime _loggedAt;
 
@@ -58,9 +60,11 @@ internal sealed class IncomingSnapshot : IDisposable
             var range = _install.Store.FindRange(id.Stay)
                 ?? throw new InvalidDataException(
                     $"snapshot record of stay {record.Stay}, which the snapshot's state does not name");
+            CheckOrder(record);
             range.Restore(id, record.Record.Span);
             _bytes += record.Record.Length;
         }
+        if (chunk.Done) CheckRevisions();
         (LastChunk, LastChunkAt) = (chunk, now);
         Expected++;
         return chunk.Done;
@@ -93,6 +97,32 @@ internal sealed class IncomingSnapshot : IDisposable
             store.Compact(new Revision(range.CompactRevision));
         }
         return _install.Commit(State.ToByteArray());
+    }
+
+    /// <summary>The store treats the order as an invariant, and a peer's bytes must not break one.</summary>
+    private void CheckOrder(SnapshotRecord record)
+    {
+        var (stay, position) = (new Stay(record.Stay), (record.Revision, record.Sub));
+        if (_newest.TryGetValue(stay, out var previous) && position.CompareTo(previous) <= 0)
+            throw new InvalidDataException(
+                $"the snapshot's records are out of order: record {record.Sub} of revision {record.Revision} follows "
+                + $"record {previous.Sub} of revision {previous.Revision}");
+        _newest[stay] = position;
+    }
+
+    /// <summary>Runs before the old store is closed, while the snapshot can still be refused.</summary>
+    private void CheckRevisions()
+    {
+        if (State.Ranges.DistinctBy(range => range.Stay).Count() != State.Ranges.Count)
+            throw new InvalidDataException("the snapshot's state lists a range twice");
+        foreach (var range in State.Ranges)
+        {
+            var needed = Math.Max(range.CompactRevision, _newest.GetValueOrDefault(new Stay(range.Stay)).Revision);
+            if (needed > range.Revision)
+                throw new InvalidDataException(
+                    $"the snapshot's state ends a range at revision {range.Revision}, but its records or its compacted "
+                    + $"history reach revision {needed}");
+        }
     }
 
     private void CreateRanges()

@@ -55,11 +55,13 @@ internal sealed class FrameReader(Socket socket, Stream? tls = null)
         return read > 0;
     }
 
+    /// <summary>The buffer grows only when it is full, so a header alone cannot cause a large allocation.</summary>
     private void MakeRoom(int frameBytes)
     {
         if (_start == _end) _start = _end = 0;
-        if (_buffer.Length - _start >= frameBytes && _end < _buffer.Length) return;
-        var target = _buffer.Length >= frameBytes ? _buffer : new byte[Math.Max(frameBytes, _buffer.Length * 2)];
+        if (_end < _buffer.Length && (_start == 0 || _buffer.Length - _start >= frameBytes)) return;
+        var target = _start > 0 ? _buffer
+            : new byte[Math.Min(_buffer.Length * 2, PeerFraming.HeaderBytes + PeerFraming.BodyBytesMax)];
         Buffer.BlockCopy(_buffer, _start, target, 0, _end - _start);
         _buffer = target;
         _end -= _start;

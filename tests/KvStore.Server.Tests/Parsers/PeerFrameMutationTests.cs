@@ -45,8 +45,7 @@ public sealed class PeerFrameMutationTests
 
         // The reader takes its bytes from the stream, so the socket is never connected.
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        // The reader reserves the announced length of a body before the body arrives.
-        var mutations = new Mutations(stream) { Count = 300, AllocatedBytesMax = PeerFraming.BodyBytesMax + (1 << 20) };
+        var mutations = new Mutations(stream) { Count = 300, AllocatedBytesMax = 1 << 20 };
         var refused = mutations.Check(
             input =>
             {
@@ -56,6 +55,25 @@ public sealed class PeerFrameMutationTests
             },
             error => error is InvalidDataException);
         Assert.NotEqual(0, refused);
+    }
+
+    [Fact]
+    public void The_reader_allocates_only_for_bytes_that_have_arrived()
+    {
+        var entry = new LogEntry { Payload = ByteString.CopyFrom(new byte[3 << 20]) };
+        var large = new PeerFrame { Messages = { new GroupMessage { Entries = { entry } } } };
+        var (first, second) = (PeerFraming.Encode(Frame), PeerFraming.Encode(large));
+        byte[] stream = [.. first, .. second, .. first];
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+
+        var truncated = new FrameReader(socket, new MemoryStream(stream, first.Count, 100));
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        Assert.False(truncated.TryRead(out _));
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1 << 20);
+
+        var complete = new FrameReader(socket, new MemoryStream(stream));
+        foreach (var sent in (PeerFrame[])[Frame, large, Frame])
+            Assert.True(complete.TryRead(out var body) && body.SequenceEqual(sent.ToByteArray()));
     }
 
     [Fact]

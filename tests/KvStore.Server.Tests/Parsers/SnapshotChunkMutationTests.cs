@@ -63,14 +63,43 @@ public sealed class SnapshotChunkMutationTests
             {
                 // The receiver starts a stream only with a first chunk that has a state.
                 if (SnapshotChunk.Parser.ParseFrom(bytes) is not { Number: 0, State: not null } chunk) return;
-                var disk = new MemoryFileSystem();
-                var install = GroupStore.BeginInstall(
-                    disk, GroupDirectory, new MemoryRecordStoreFactory(disk), NullLogger.Instance);
-                using var incoming = new IncomingSnapshot(chunk, new NodeId(1), install, default);
-                incoming.Add(chunk, default);
+                Receive(chunk);
             },
             error => error is InvalidProtocolBufferException or InvalidDataException or RecordDamagedException);
         Assert.NotEqual(0, refused);
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(1, 1)]
+    public void Records_in_the_wrong_order_are_refused_clearly(int first, int second)
+    {
+        SnapshotRecord[] records = [_chunk.Records[first], _chunk.Records[second]];
+        _chunk.Records.Clear();
+        _chunk.Records.AddRange(records);
+
+        var refusal = Assert.Throws<InvalidDataException>(() => Receive(_chunk));
+        Assert.Contains("out of order", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(Keys - 1, 0)]
+    [InlineData(Keys, Keys + 1)]
+    public void A_state_that_ends_before_its_records_or_its_compaction_is_refused_clearly(ulong end, ulong compacted)
+    {
+        (_chunk.State.Ranges[0].Revision, _chunk.State.Ranges[0].CompactRevision) = (end, compacted);
+
+        var refusal = Assert.Throws<InvalidDataException>(() => Receive(_chunk));
+        Assert.Contains($"ends a range at revision {end}", refusal.Message, StringComparison.Ordinal);
+    }
+
+    private static void Receive(SnapshotChunk chunk)
+    {
+        var disk = new MemoryFileSystem();
+        var install = GroupStore.BeginInstall(
+            disk, GroupDirectory, new MemoryRecordStoreFactory(disk), NullLogger.Instance);
+        using var incoming = new IncomingSnapshot(chunk, new NodeId(1), install, default);
+        if (incoming.Add(chunk, default)) incoming.Commit().Dispose();
     }
 
     private static (ulong, ulong, uint, string) Content(SnapshotRecord record) =>
