@@ -53,6 +53,12 @@ internal sealed class OutdatedReplicas
     /// <summary>The number of rollbacks that were detected since the node started.</summary>
     public long Rollbacks => Volatile.Read(ref _rollbacks);
 
+    /// <summary>The replicas up to this id are outdated. It is none if the directory was never found to be.</summary>
+    public ReplicaId Last => _finding.Last;
+
+    /// <summary>Whether the cluster has given this node a replica that is not outdated.</summary>
+    public bool IsRebuilt => _view().Replicas.Any(replica => replica.Id > Last);
+
     /// <summary>
     /// The greatest replica id that this node knows. Every replica that has voted on this node has at most this id.
     /// </summary>

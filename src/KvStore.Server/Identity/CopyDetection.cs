@@ -49,9 +49,37 @@ internal sealed class CopyDetection : IDisposable
     /// <summary>Adds this node's run and its evidence about the other node to a handshake.</summary>
     public void Describe(Hello hello)
     {
-        (hello.ProcessId, hello.Run) = (ProcessId, _history.Number);
+        hello.ProcessId = ProcessId;
+        _history.Announce(hello);
+        (hello.OutdatedReplicaId, hello.IsRebuilt) = (_node.Outdated.Last.Value, _node.Outdated.IsRebuilt);
         hello.LastSeen = _peers.Find(new NodeId(hello.ToNodeId));
     }
+
+    /// <summary>
+    /// Whether the sender is a new process on an outdated copy of its directory: it lacks a state that this node has
+    /// seen, or it has already been told so by another node.
+    /// </summary>
+    public bool IsFromCopy(Hello hello)
+    {
+        if (_peers.Find(new NodeId(hello.NodeId)) is not { } seen || seen.Incarnation != hello.Incarnation
+            || seen.ProcessId == hello.ProcessId)
+            return false;
+        if (hello.OutdatedReplicaId > 0 && !hello.IsRebuilt) return true;
+        return seen.LastReplicaId > hello.OutdatedReplicaId
+            && RunHistory.AnnouncedIn(hello)?.FindMissing(seen, ulong.MaxValue) is not null;
+    }
+
+    /// <summary>
+    /// Returns why a connection is refused if each side has seen a state that the other lacks. A rollback does not
+    /// cause that, but a copy of the whole cluster that has run on its own does. Neither side can tell which one is the
+    /// original, so neither stops its replicas.
+    /// </summary>
+    public string? FindDivergence(Hello hello) =>
+        !hello.IsDuplicate && FindRollback(hello) is not null
+        && hello.LastSeen.LastReplicaId > _node.Outdated.Last.Value && IsFromCopy(hello)
+            ? $"node {hello.NodeId} belongs to a copy of this cluster that has diverged from it. Stop the copy "
+                + "(docs/operating/copies.md)"
+            : null;
 
     /// <summary>Acts on what another node of this cluster reports about this node.</summary>
     /// <exception cref="IOException">A finding could not be stored, so the connection must not be used.</exception>
@@ -61,10 +89,10 @@ internal sealed class CopyDetection : IDisposable
         {
             StopAsDuplicate(hello);
         }
-        else if (hello.LastSeen is { } seen && seen.Incarnation.Span.SequenceEqual(_node.Identity.Incarnation.Span)
-            && _history.FindMissing(seen, WalBatch) is { } missing)
+        else if (FindRollback(hello) is { } missing)
         {
-            _node.Outdated.ReportRollback(new ReplicaId(seen.LastReplicaId), $"node {hello.NodeId} has seen {missing}");
+            _node.Outdated.ReportRollback(
+                new ReplicaId(hello.LastSeen.LastReplicaId), $"node {hello.NodeId} has seen {missing}");
         }
     }
 
@@ -75,17 +103,26 @@ internal sealed class CopyDetection : IDisposable
         frame.LastReplicaId = _node.Map?.LastReplica.Value ?? 0;
     }
 
-    /// <summary>Records the progress in an incoming frame.</summary>
+    /// <summary>
+    /// Records the progress in an incoming frame. The progress of an outdated copy counts only after its rebuild.
+    /// Otherwise a refused clone that restarts during a partition would make the original look rolled back.
+    /// </summary>
     /// <param name="hello">The handshake of the connection.</param>
     /// <param name="frame">The frame.</param>
     /// <param name="run">The state of the connection, which is null before its first frame.</param>
     public void Observe(Hello hello, PeerFrame frame, ref SeenRun? run)
     {
         if (run is not null) run.Advance(frame.WalBatch, frame.LastReplicaId);
-        else if (hello.Run != 0) run = _peers.Begin(hello, frame);
+        else if (hello.Run != 0 && (hello.OutdatedReplicaId == 0 || frame.LastReplicaId > hello.OutdatedReplicaId))
+            run = _peers.Begin(hello, frame);
     }
 
     public void Dispose() => _peers.Dispose();
+
+    /// <summary>Describes what the sender has seen of this node and the directory lacks, or returns null.</summary>
+    private string? FindRollback(Hello hello) =>
+        hello.LastSeen is { } seen && seen.Incarnation.Span.SequenceEqual(_node.Identity.Incarnation.Span)
+            ? _history.FindMissing(seen, WalBatch) : null;
 
     /// <summary>
     /// The directory is marked first: a supervisor may restart this process while the original is unreachable.

@@ -17,6 +17,8 @@ internal sealed class RunHistory
     private const string FileName = "RUNS";
     private const string FirstLine = "kvstore-runs 1";
     private const int RunsKept = 1000;
+    /// <summary>A handshake must stay shorter than 790 bytes, or its length would look like the start of TLS.</summary>
+    private const int RunsAnnounced = 8;
 
     /// <summary>Consecutive runs. The last one is the current run.</summary>
     private readonly List<Run> _runs;
@@ -50,6 +52,24 @@ internal sealed class RunHistory
             IdentityLog.NotStored(logger, FileName, full.Message);
             return new RunHistory(runs, 0);
         }
+    }
+
+    /// <summary>The recent runs that another node has announced, or null if it has announced none.</summary>
+    public static RunHistory? AnnouncedIn(Hello hello)
+    {
+        var count = (ulong)hello.RecentRuns.Count;
+        if (count == 0 || count > hello.Run) return null;
+        var first = hello.Run - count + 1;
+        var runs = hello.RecentRuns.Select((run, i) => new Run(first + (ulong)i, run.ProcessId, run.WalBatch));
+        return new RunHistory([.. runs], hello.Run);
+    }
+
+    /// <summary>Adds the current run and its recent predecessors to a handshake.</summary>
+    public void Announce(Hello hello)
+    {
+        hello.Run = Number;
+        hello.RecentRuns.AddRange(_runs.TakeLast(RunsAnnounced)
+            .Select(run => new RunStart { ProcessId = run.Process, WalBatch = run.StartBatch }));
     }
 
     /// <summary>Describes what another node has seen and this directory lacks, or returns null.</summary>

@@ -54,6 +54,16 @@ internal sealed class PeerProcesses
         }
     }
 
+    /// <summary>Blocks until some process of the node is admitted, for at most <paramref name="limit"/>.</summary>
+    public void AwaitAny(NodeId node, TimeSpan limit)
+    {
+        lock (_lock)
+        {
+            for (var waits = (int)(limit / ProbeInterval); waits > 0 && !_admitted.ContainsKey(node); waits--)
+                Monitor.Wait(_lock, ProbeInterval);
+        }
+    }
+
     /// <summary>Records the answer to a probe on an admitted connection.</summary>
     public void Answered(Hello hello, ulong probe)
     {
@@ -101,6 +111,7 @@ internal sealed class PeerProcesses
         {
             foreach (var replaced in process?.Connections ?? []) replaced.Dispose();
             _admitted[node] = process = new Process(hello.ProcessId, hello.Incarnation, hello.PeerAddress);
+            Monitor.PulseAll(_lock);
         }
         process.Connections.Add(connection);
     }

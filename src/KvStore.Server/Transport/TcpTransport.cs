@@ -63,6 +63,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     /// <summary>A connection whose other side acknowledges nothing for so long has ended.</summary>
     internal TimeSpan SilenceMax { get; init; } = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long a process on an outdated directory waits, so that a running original connects first.</summary>
+    internal TimeSpan OriginalPatience { get; set; } = TimeSpan.FromSeconds(2);
+
     /// <summary>Looks up a name, anew for each dial: its addresses may change.</summary>
     internal Func<string, IPAddress[]> Resolve { get; init; } = Dns.GetHostAddresses;
 
@@ -193,6 +196,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         if (hello.ToNodeId != _self.Node.Value)
             return $"node {hello.NodeId} looked for node {hello.ToNodeId}, this is node {_self.Node}";
         if (_refuseIncarnation!(new NodeId(hello.NodeId), hello) is { } refusal) return refusal;
+        if (expected != NodeId.None && Copies?.FindDivergence(hello) is { } divergence) return divergence;
         // The handshake of an incoming connection is examined only after its process has been admitted.
         if (expected != NodeId.None) Copies?.Examine(hello);
         return hello.Refusal.Length > 0 ? hello.Refusal : null;
@@ -305,6 +309,10 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
 
             var hello = Hello.Parser.ParseFrom(body);
             var refusal = tls?.Refusal(Tls!, new NodeId(hello.NodeId)) ?? Refusal(hello, NodeId.None);
+            refusal ??= Copies?.FindDivergence(hello);
+            // After this node has restarted, a clone must not displace the original merely by connecting first.
+            if (refusal is null && Copies?.IsFromCopy(hello) == true)
+                Processes.AwaitAny(new NodeId(hello.NodeId), OriginalPatience);
             var duplicate = refusal is null ? Processes.Admit(hello, socket, SilenceMax, Send) : null;
             refusal ??= duplicate;
             if (refusal is not null)

@@ -1,6 +1,7 @@
 using KvStore.Client;
 using KvStore.Node;
 using KvStore.Server.Configuration;
+using KvStore.Server.Tests.Tls;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.EndToEnd;
@@ -53,13 +54,12 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
         Copy(node, copy);
         Copy(node, _copies[0]);
         // The node continues at another address, and the copy is started at a third one.
-        Move(_copies[0]);
+        Move(node, _copies[0]);
         await _copies[0].InitializeAsync();
         await PutAsync(_nodes[..2], "second");
-        Move(copy);
+        Move(node, copy);
 
-        await using var duplicate = new KvStoreServer(copy.Options, NullLoggerFactory.Instance);
-        await duplicate.StartAsync(CancellationToken.None);
+        await using var duplicate = await LaunchAsync(copy.Options);
 
         var reason = await duplicate.Ended.WaitAsync(Patiently.Limit);
         Assert.Contains("another process is already running as node 3", reason!.Message, StringComparison.Ordinal);
@@ -68,13 +68,75 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
             await MetricsAsync(_nodes[0]) + await MetricsAsync(_nodes[1]));
         Assert.False(_copies[0].Server.Ended.IsCompleted);
         Assert.Contains("kvstore_rollbacks_detected_total 0", await MetricsAsync(_copies[0]), StringComparison.Ordinal);
+    }
 
-        void Move(SingleNode home) => home.Options = node.Options with
+    /// <summary>
+    /// The two sides of the partition {1, 3} | {2, clone} run one after the other. Neither can tell that from a cut
+    /// network.
+    /// </summary>
+    [Fact]
+    public async Task A_partition_between_a_node_and_its_clone_loses_no_acknowledged_write()
+    {
+        var (node, clone) = (_nodes[2], _copies[2]);
+        await node.CrashAsync();
+        Copy(node, clone);
+        Move(node, clone);
+        await node.InitializeAsync();
+        await AwaitRunAsync(_nodes[0], of: 3, run: 2);
+        await AwaitRunAsync(_nodes[1], of: 3, run: 2);
+        await using (var refused = await LaunchAsync(clone.Options)) await refused.Ended.WaitAsync(Patiently.Limit);
+        foreach (var each in _nodes) await each.CrashAsync();
+        // Node 2 forgets what it has seen of node 3, so only the clone's own record of its refusal stops it.
+        File.Delete(Path.Combine(_nodes[1].Options.DataDirectory, "PEER-RUNS"));
+
+        List<string> acknowledged = ["key"];
+        await using (await LaunchAsync(_nodes[1].Options))
+        await using (await LaunchAsync(clone.Options))
         {
-            DataDirectory = home.Options.DataDirectory, ClientAddress = home.Options.ClientAddress,
-            PeerAddress = home.Options.PeerAddress, HttpAddress = home.Options.HttpAddress,
-            Founders = [.. node.Options.Founders.Take(2), FounderOf(home, 2)],
-        };
+            await using var client = KvClient.Create([_nodes[1].Endpoint, clone.Endpoint],
+                new KvClientOptions { Timeout = TimeSpan.FromSeconds(3) });
+            var failure = await Record.ExceptionAsync(async () => await client.PutAsync("with the clone", "value"));
+            if (failure is not KvException) acknowledged.Add("with the clone");
+        }
+        await StartAsync([_nodes[0], node]);
+        await using var original = await SingleNode.ConnectAsync([_nodes[0].Endpoint, node.Endpoint]);
+        await original.PutAsync("with the original", "value");
+        acknowledged.Add("with the original");
+
+        await _nodes[1].InitializeAsync();
+        foreach (var key in acknowledged) Assert.NotNull(await original.GetStringAsync(key));
+        await AwaitRunAsync(node, of: 2, run: 3);
+        Assert.False(File.Exists(Path.Combine(node.Options.DataDirectory, "OUTDATED")));
+    }
+
+    [Fact]
+    public async Task A_diverged_copy_with_the_original_token_is_refused_and_stops_no_replica()
+    {
+        foreach (var node in _nodes) await node.CrashAsync();
+        foreach (var (node, copy) in _nodes.Zip(_copies))
+        {
+            Copy(node, copy);
+            copy.Options = node.Options with { DataDirectory = copy.Options.DataDirectory };
+        }
+        // Both clusters run without seeing each other.
+        foreach (var cluster in (SingleNode[][])[_nodes[..2], _copies[..2]])
+        {
+            await StartAsync(cluster);
+            await AwaitRunAsync(cluster[0], of: 2, run: 2);
+            await AwaitRunAsync(cluster[1], of: 1, run: 2);
+            foreach (var node in cluster) await node.CrashAsync();
+        }
+
+        using var log = new LineLog();
+        var marker = Path.Combine(_nodes[0].Options.DataDirectory, "OUTDATED");
+        await using var production = new KvStoreServer(_nodes[0].Options, log);
+        await production.StartAsync(CancellationToken.None);
+        await using var stray = await LaunchAsync(_copies[1].Options);
+
+        await Patiently.UntilAsync(
+            () => File.Exists(marker) || log.Lines.Any(line => line.Contains("diverged", StringComparison.Ordinal)),
+            "the nodes have met");
+        Assert.False(File.Exists(marker));
     }
 
     [Fact]
@@ -85,19 +147,15 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
         Copy(node, _copies[2]);
         await node.InitializeAsync();
         // Only nodes 1 and 3 hold the second value. Node 2 has only seen that node 3 was running.
-        var evidence = Path.Combine(_nodes[1].Options.DataDirectory, "PEER-RUNS");
-        await Patiently.UntilAsync(
-            () => File.ReadLines(evidence).Any(line => line.Split(' ') is ["3", _, "2", ..]), "node 2 saw the restart");
+        await AwaitRunAsync(_nodes[1], of: 3, run: 2);
         await _nodes[1].CrashAsync();
         await PutAsync([_nodes[0], node], "second");
         await _nodes[0].CrashAsync();
         await node.CrashAsync();
         Copy(_copies[2], node);
 
-        await using var second = new KvStoreServer(_nodes[1].Options, NullLoggerFactory.Instance);
-        await second.StartAsync(CancellationToken.None);
-        await using var restored = new KvStoreServer(node.Options, NullLoggerFactory.Instance);
-        await restored.StartAsync(CancellationToken.None);
+        await using var second = await LaunchAsync(_nodes[1].Options);
+        await using var restored = await LaunchAsync(node.Options);
 
         await Patiently.UntilAsync(
             () => restored.NotReadyReason?.Contains("rolled back", StringComparison.Ordinal) == true, "it says why");
@@ -106,6 +164,32 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
         Assert.Equal("second", await GetAsync(_nodes));
         Assert.Contains("kvstore_rollbacks_detected_total 1", await MetricsAsync(node), StringComparison.Ordinal);
     }
+
+    /// <summary>Starts a node without waiting until it is ready.</summary>
+    private static async Task<KvStoreServer> LaunchAsync(KvStoreServerOptions options)
+    {
+        var server = new KvStoreServer(options, NullLoggerFactory.Instance);
+        await server.StartAsync(CancellationToken.None);
+        return server;
+    }
+
+    /// <summary>Waits until the witness has stored that it has seen the given start of another node.</summary>
+    private static Task AwaitRunAsync(SingleNode witness, int of, int run)
+    {
+        var evidence = Path.Combine(witness.Options.DataDirectory, "PEER-RUNS");
+        return Patiently.UntilAsync(
+            () => File.Exists(evidence) && File.ReadLines(evidence).Any(
+                line => line.Split(' ') is [var node, _, var number, ..] && (node, number) == ($"{of}", $"{run}")),
+            $"run {run} of node {of} was seen");
+    }
+
+    /// <summary>Gives a copy of node 3 the settings of that node, with its own directory and addresses.</summary>
+    private static void Move(SingleNode node, SingleNode home) => home.Options = node.Options with
+    {
+        DataDirectory = home.Options.DataDirectory, ClientAddress = home.Options.ClientAddress,
+        PeerAddress = home.Options.PeerAddress, HttpAddress = home.Options.HttpAddress,
+        Founders = [.. node.Options.Founders.Take(2), FounderOf(home, 2)],
+    };
 
     private static void Configure(SingleNode[] nodes, string token)
     {
