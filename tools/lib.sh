@@ -3,6 +3,11 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 configuration=Release
 server=$root/artifacts/KvStore.Server/KvStore.Server
 kvctl=$root/artifacts/KvStore.Cli/kvctl
+# The quick test run has built the solution, and uses those programs instead of publishing native ones.
+if [ "${KV_PROGRAMS:-}" = solution ]; then
+  server=$root/src/KvStore.Server/bin/$configuration/net10.0/KvStore.Server
+  kvctl=$root/src/KvStore.Cli/bin/$configuration/net10.0/kvctl
+fi
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1
 
 export KVSTORE_SERVER=$server
@@ -59,7 +64,7 @@ publish() {
       esac
       # In folders of its own: else it and the ordinary build would compile everything anew after each other.
       # shellcheck disable=SC2086
-      if dotnet publish "$root/$project" -c $configuration $variant --artifacts-path "$root/artifacts/publishing" -o "$output" -v q -nologo >"$log" 2>&1; then
+      if dotnet publish "$root/$project" -c $configuration $variant -p:RunAnalyzers=false --artifacts-path "$root/artifacts/publishing" -o "$output" -v q -nologo >"$log" 2>&1; then
         [ -z "${KV_CPU:-}" ] || echo "$KV_CPU" >"$output/instruction-set"
         continue 2
       fi
@@ -79,6 +84,7 @@ publish() {
 for_other_cpu() { [ "$(cat "$(dirname "$1")/instruction-set" 2>/dev/null)" != "${KV_CPU:-}" ]; }
 
 build_product() {
+  [ "${KV_PROGRAMS:-}" != solution ] || return 0
   if stale "$server" "$root/src" || stale "$kvctl" "$root/src" || for_other_cpu "$server" || for_other_cpu "$kvctl"; then
     echo "Building the server and kvctl. The first build downloads packages and takes several minutes." >&2
     publish src/KvStore.Server src/KvStore.Cli

@@ -23,7 +23,7 @@ public sealed class History
     /// client.</exception>
     public static History Of(IReadOnlyList<Operation> operations) => Validated(operations, source: null);
 
-    /// <summary>Reads a file of JSON lines; <c>jepsen/histories/README.md</c> describes the format.</summary>
+    /// <summary>Reads a file in the format of <c>docs/internals/formats/history.md</c>.</summary>
     /// <exception cref="HistoryFormatException">A line is broken.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static History Read(string path)

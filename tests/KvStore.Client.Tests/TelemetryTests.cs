@@ -6,14 +6,18 @@ using OpenTelemetry.Trace;
 
 namespace KvStore.Client.Tests;
 
-/// <summary>What OpenTelemetry's SDK exports of a client's calls.</summary>
+/// <summary>
+/// What OpenTelemetry's SDK exports of a client's calls. The listeners hear every client in the process, so these tests
+/// run alone.
+/// </summary>
+[Collection(nameof(TelemetryTests))]
+[CollectionDefinition(nameof(TelemetryTests), DisableParallelization = true)]
 public sealed class TelemetryTests : IDisposable
 {
     private readonly List<Activity> _spans = [];
     private readonly List<MetricSnapshot> _metrics = [];
     private readonly TracerProvider _tracing;
     private readonly MeterProvider _metering;
-    // Other tests' clients are heard, too.
     private readonly string _key = $"k{Guid.NewGuid():N}";
     private readonly ActivitySource _test = new("KvStore.Client.Tests");
 

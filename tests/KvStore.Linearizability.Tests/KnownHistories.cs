@@ -1,11 +1,11 @@
+using KvStore.Tests;
+
 namespace KvStore.Linearizability.Tests;
 
 /// <summary>The recorded histories with known verdicts.</summary>
 internal static class KnownHistories
 {
-    private static readonly string Folder = Path.Combine(AppContext.BaseDirectory, "histories");
-
-    public static string PathOf(string file) => Path.Combine(Folder, file);
+    public static string PathOf(string file) => ExternalData.PathOf(ExternalData.Histories, file);
 
     public static IEnumerable<(string File, int Operations, Verdict Verdict)> All()
     {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using KvStore.Tests;
 using Xunit.Abstractions;
 
 namespace KvStore.Linearizability.Tests;
@@ -12,7 +13,7 @@ public sealed class KnownHistoriesTests(ITestOutputHelper output)
         return data;
     }
 
-    [Theory]
+    [ExternalDataTheory(ExternalData.Histories)]
     [MemberData(nameof(Manifest))]
     public void The_verdict_is_the_known_one(string file, int operations, Verdict verdict)
     {
@@ -25,7 +26,7 @@ public sealed class KnownHistoriesTests(ITestOutputHelper output)
         Assert.Equal(verdict is Verdict.NotLinearizable, result.Violation is not null);
     }
 
-    [Fact]
+    [ExternalDataFact(ExternalData.Histories)]
     public void Every_file_is_in_the_manifest()
     {
         var files = Directory.GetFiles(KnownHistories.PathOf("."), "*.jsonl").Select(Path.GetFileName);
@@ -34,7 +35,7 @@ public sealed class KnownHistoriesTests(ITestOutputHelper output)
             KnownHistories.All().Select(h => h.File).Order(StringComparer.Ordinal));
     }
 
-    [Fact]
+    [ExternalDataFact(ExternalData.Histories)]
     public void All_together_are_read_and_checked()
     {
         var started = Stopwatch.GetTimestamp();

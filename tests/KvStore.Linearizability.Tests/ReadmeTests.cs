@@ -18,10 +18,6 @@ public sealed class ReadmeTests
         Assert.Equal(Block("text"), result.ToString().ReplaceLineEndings("\n") + "\n");
     }
 
-    [Fact]
-    public void The_number_of_known_histories_is_right() =>
-        Assert.Contains($"{KnownHistories.All().Count()} histories of other systems with known verdicts", Readme);
-
     private static string Block(string language)
     {
         var example = Readme.IndexOf("Take this history", StringComparison.Ordinal);

@@ -1,5 +1,6 @@
 using System.Xml;
 using System.Xml.Linq;
+using KvStore.Tests;
 
 namespace KvStore.Linearizability.Tests;
 
@@ -146,7 +147,7 @@ public sealed class TimelineTests
         Assert.Contains($"{5001 - Bars(page).Count} farther ones are left out", page.Descendants("p").First().Value);
     }
 
-    [Fact]
+    [ExternalDataFact(ExternalData.Histories)]
     public void Every_known_illegal_history_has_a_timeline_with_one_offending_operation()
     {
         foreach (var (file, _, verdict) in KnownHistories.All())

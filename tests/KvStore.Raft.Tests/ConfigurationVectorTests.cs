@@ -1,11 +1,12 @@
 using System.Globalization;
+using KvStore.Tests;
 
 namespace KvStore.Raft.Tests;
 
 /// <summary>etcd's vectors for configuration changes.</summary>
 public sealed class ConfigurationVectorTests
 {
-    [Theory]
+    [ExternalDataTheory(ExternalData.Vectors)]
     [InlineData("joint_autoleave")]
     [InlineData("joint_idempotency")]
     [InlineData("joint_learners_next")]

@@ -1,12 +1,13 @@
 using System.Globalization;
 using KvStore.Raft.Replication;
+using KvStore.Tests;
 
 namespace KvStore.Raft.Tests;
 
 /// <summary>etcd's vectors for quorums.</summary>
 public sealed class QuorumVectorTests
 {
-    [Fact]
+    [ExternalDataFact(ExternalData.Vectors)]
     public void Committed_index_of_majorities()
     {
         foreach (var test in VectorFile.Read("quorum/majority_commit.txt"))
@@ -22,7 +23,7 @@ public sealed class QuorumVectorTests
         }
     }
 
-    [Theory]
+    [ExternalDataTheory(ExternalData.Vectors)]
     [InlineData("quorum/majority_vote.txt")]
     [InlineData("quorum/joint_vote.txt")]
     public void Vote_results(string file)

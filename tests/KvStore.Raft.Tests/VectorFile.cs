@@ -1,4 +1,4 @@
-using System.Runtime.CompilerServices;
+using KvStore.Tests;
 
 namespace KvStore.Raft.Tests;
 
@@ -22,12 +22,12 @@ internal static class VectorFile
         }
     }
 
-    public static IReadOnlyList<Case> Read(string name, [CallerFilePath] string here = "")
+    public static IReadOnlyList<Case> Read(string name)
     {
         List<Case> cases = [];
         List<string> input = [], expected = [];
         var inOutput = false;
-        var lines = File.ReadAllLines(Path.Combine(Path.GetDirectoryName(here)!, "Vectors", name));
+        var lines = File.ReadAllLines(ExternalData.PathOf(ExternalData.Vectors, name));
         for (var i = 0; i <= lines.Length; i++)
         {
             var line = i < lines.Length ? lines[i] : "";

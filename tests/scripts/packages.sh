@@ -12,7 +12,7 @@ cleanup() {
   local pid
   for pid in "${pids[@]}"; do kill "$pid" 2>/dev/null && wait "$pid" || true; done
   "$kvctl" local down --wipe --directory "$directory/cluster" >/dev/null 2>&1 || true
-  rm -rf "$directory" "$packages"/{kvstore.client,kvstore.server,kvctl}/{"$version","$newer"}
+  rm -rf "$directory" "$packages"/{kvstore.client,kvstore.server,kvstore.backup,kvctl}/{"$version","$newer"}
 }
 trap cleanup EXIT
 cd "$directory"
@@ -79,7 +79,7 @@ with_node() {
   rm -rf "$directory/data"
 }
 
-quietly "$root/tools/pack" "$directory/feed" -p:PackageVersion=$version
+quietly "$root/tools/pack" "$directory/feed" -p:PackageVersion=$version -p:ContinuousIntegrationBuild=false
 cat >nuget.config <<END
 <configuration><packageSources><add key="kvstore-test" value="$directory/feed" /></packageSources></configuration>
 END

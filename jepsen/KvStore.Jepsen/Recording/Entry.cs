@@ -4,8 +4,8 @@ using KvStore.Linearizability;
 namespace KvStore.Jepsen.Recording;
 
 /// <summary>
-/// One line of a history (jepsen/histories/README.md). Operations that the checker knows are written as it reads them;
-/// a workload with a check of its own names its operations as it likes.
+/// One line of a history (docs/internals/formats/history.md). Operations that the checker knows are written in its
+/// format. A workload with its own check may use other operation names.
 /// </summary>
 internal sealed record Entry
 {

@@ -5,7 +5,9 @@ using KvStore.Linearizability;
 
 namespace KvStore.Jepsen.Recording;
 
-/// <summary>A history as JSON lines (jepsen/histories/README.md), with operations that only a workload knows.</summary>
+/// <summary>
+/// A history as JSON lines (docs/internals/formats/history.md), with operations that only a workload knows.
+/// </summary>
 internal static class HistoryFile
 {
     public static void Write(Stream stream, IEnumerable<Entry> entries)

@@ -222,6 +222,7 @@ internal sealed class Dispatcher
             WaitForMap(operation);
             return;
         }
+        operation.Telemetry?.Attempt(place.Connection.Address);
         if (place.Connection.Resting is { } failure)
         {
             OnFailure(operation, failure with { OutcomeUnknown = false });
@@ -229,7 +230,6 @@ internal sealed class Dispatcher
         }
         operation.Route = place.Route;
         operation.Node = place.Node;
-        operation.Telemetry?.Attempt(place.Connection.Address);
         place.Path.Sender.Enqueue(operation);
     }
 
