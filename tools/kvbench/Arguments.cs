@@ -17,7 +17,7 @@ internal sealed class Arguments
         for (var i = 0; i < args.Length; i += 2)
         {
             if (!args[i].StartsWith("--", StringComparison.Ordinal) || i + 1 == args.Length)
-                throw new UsageException($"'{args[i]}' is no option with a value; see {help}");
+                throw new UsageException($"'{args[i]}' is not an option with a value; see {help}");
             _values[args[i][2..]] = args[i + 1];
         }
     }
@@ -37,6 +37,11 @@ internal sealed class Arguments
             ? number
             : throw new UsageException($"--{name} is '{value}'; expected a number from {min} to {max}");
     }
+
+    public static T Named<T>(string name, string value) where T : struct, Enum =>
+        Enum.TryParse<T>(value, ignoreCase: true, out var parsed) && !char.IsAsciiDigit(value[0])
+            ? parsed : throw new UsageException(
+                $"--{name} is '{value}'; expected {string.Join(", ", Enum.GetNames<T>()).ToLowerInvariant()}");
 
     /// <exception cref="UsageException">One was not taken.</exception>
     public void End()

@@ -33,6 +33,7 @@ internal sealed record BenchOptions
           --seconds N            measured time (default 5)
           --warm-up-seconds N    before it (default 2)
 
+        kvbench suite --help     starts clusters and compares them (tools/bench)
         kvbench watch --help     measures watches
         kvbench leases --help    measures what the end of many leases at once does to writes
         kvbench connect --help   measures many clients that connect at once
@@ -67,10 +68,10 @@ internal sealed record BenchOptions
         var arguments = new Arguments(args, "kvbench --help");
         var options = new BenchOptions
         {
-            Target = Named<TargetKind>("target",
+            Target = Arguments.Named<TargetKind>("target",
                 arguments.Take("target") ?? throw new UsageException("--target is missing; see kvbench --help")),
             Cluster = new ClusterAccess(arguments),
-            Load = Named<LoadKind>("op", arguments.Take("op") ?? "put"),
+            Load = Arguments.Named<LoadKind>("op", arguments.Take("op") ?? "put"),
             Callers = (int)arguments.Take("callers", 64, 1, 100_000),
             Keys = (int)arguments.Take("keys", 10000, 1, 100_000_000),
             Fills = (arguments.Take("fill") ?? "yes") switch { "yes" => true, "no" => false,
@@ -87,9 +88,4 @@ internal sealed record BenchOptions
         return options.Load == LoadKind.Txn64 && options.Target != TargetKind.Etcd
             ? throw new UsageException("--op txn64 is for --target etcd only") : options;
     }
-
-    private static T Named<T>(string name, string value) where T : struct, Enum =>
-        Enum.TryParse<T>(value, ignoreCase: true, out var parsed) && !char.IsAsciiDigit(value[0])
-            ? parsed : throw new UsageException(
-                $"--{name} is '{value}'; expected {string.Join(", ", Enum.GetNames<T>()).ToLowerInvariant()}");
 }

@@ -12,7 +12,7 @@ internal sealed class BenchTable
     private sealed record Run(string Target, string Op, int Callers, string Phase, double OpsPerSecond, double P50,
         double P99);
 
-    private const string SecurePhase = "secure";
+    public const string SecurePhase = "secure";
     private readonly List<Run> _runs = [];
 
     /// <exception cref="UsageException">A line is not one that a run printed.</exception>
@@ -23,13 +23,7 @@ internal sealed class BenchTable
         {
             try
             {
-                using var json = JsonDocument.Parse(line);
-                var run = json.RootElement;
-                table._runs.Add(
-                    new Run(Text(run, "target"), Text(run, "op"), run.GetProperty("callers").GetInt32(),
-                        run.TryGetProperty("phase", out var phase) ? phase.GetString()! : "",
-                    run.GetProperty("ops_per_second").GetDouble(), run.GetProperty("p50_us").GetDouble(),
-                    run.GetProperty("p99_us").GetDouble()));
+                table.Add(line);
             }
             catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
             {
@@ -38,6 +32,17 @@ internal sealed class BenchTable
         }
 
         return table;
+    }
+
+    /// <summary>Adds the line of JSON that one measurement printed.</summary>
+    public void Add(string line)
+    {
+        using var json = JsonDocument.Parse(line);
+        var run = json.RootElement;
+        _runs.Add(new Run(Text(run, "target"), Text(run, "op"), run.GetProperty("callers").GetInt32(),
+            run.TryGetProperty("phase", out var phase) ? phase.GetString()! : "",
+            run.GetProperty("ops_per_second").GetDouble(), run.GetProperty("p50_us").GetDouble(),
+            run.GetProperty("p99_us").GetDouble()));
     }
 
     public void Write(TextWriter output)
@@ -101,7 +106,7 @@ internal sealed class BenchTable
             ? "" : Median(ours.Zip(theirs, (a, b) => a.OpsPerSecond / b.OpsPerSecond)).ToString("0.0",
                 CultureInfo.InvariantCulture);
 
-    private static double Median(IEnumerable<double> values)
+    public static double Median(IEnumerable<double> values)
     {
         var sorted = values.Order().ToList();
         return sorted.Count % 2 == 1

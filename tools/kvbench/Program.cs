@@ -1,5 +1,11 @@
 using KvStore.Bench;
+using KvStore.Bench.Suite;
 
+if (args is ["suite"] || (args is ["suite", ..] && args.Contains("--help")))
+{
+    Console.WriteLine(SuiteOptions.Usage);
+    return 0;
+}
 if (args.Length == 0 || args.Contains("--help"))
 {
     Console.WriteLine(args switch { ["watch", ..] => WatchBenchOptions.Usage, ["leases", ..] => LeaseBenchOptions.Usage,
@@ -9,6 +15,11 @@ if (args.Length == 0 || args.Contains("--help"))
 }
 try
 {
+    if (args is ["suite", var checkout, .. var suite])
+    {
+        BenchSuite.Run(new Checkout(checkout), SuiteOptions.Parse(suite), Console.Out);
+        return 0;
+    }
     if (args is ["table", var lines])
     {
         BenchTable.Read(lines).Write(Console.Out);
@@ -25,7 +36,8 @@ try
     Console.WriteLine(report.ToJson());
     return report.Errors > report.Operations / 100 ? 1 : 0;
 }
-catch (Exception e) when (e is UsageException or KvStore.Client.KvException or Grpc.Core.RpcException)
+catch (Exception e) when (e is UsageException or BenchException or OperationCanceledException
+    or KvStore.Client.KvException or Grpc.Core.RpcException)
 {
     Console.Error.WriteLine($"kvbench: {e.Message}");
     return e is UsageException ? 2 : 1;

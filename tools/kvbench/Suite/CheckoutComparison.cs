@@ -1,0 +1,76 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+
+namespace KvStore.Bench.Suite;
+
+/// <summary>
+/// Compares the CPU time per operation of two checkouts. Both run at the same moment, so that changes in the machine's
+/// speed affect them equally.
+/// </summary>
+internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
+{
+    private readonly SuiteOptions _options = workspace.Options;
+
+    /// <summary>Microseconds of CPU time per operation.</summary>
+    private readonly record struct Cost(double Nodes, double Client)
+    {
+        public double Total => Nodes + Client;
+    }
+
+    private readonly record struct Load(string Target, string Operation, int Callers);
+
+    public void Run(TextWriter output)
+    {
+        using var ourCluster = LocalCluster.Start(workspace, workspace.Checkout, 7601);
+        using var otherCluster = LocalCluster.Start(workspace, other, 7621);
+        var loads = (from target in (string[])["session", "unary"]
+                     from operation in (string[])["put", "get"]
+                     from callers in _options.Callers
+                     select new Load(target, operation, callers)).ToList();
+        List<(Load Load, Cost Ours, Cost Other)> results = [];
+        // Round 0 only warms the nodes up.
+        for (var round = 0; round <= _options.Rounds; round++)
+        foreach (var load in loads)
+        {
+            workspace.Interrupted.ThrowIfCancellationRequested();
+            var ours = Task.Run(() => Measure(workspace.Checkout, ourCluster, load));
+            var theirs = Measure(other, otherCluster, load);
+            var result = (load, ours.GetAwaiter().GetResult(), theirs);
+            Console.Error.WriteLine($"  round {round}: {load}: {result.Item2.Total:F1} and {theirs.Total:F1} µs");
+            if (round > 0) results.Add(result);
+        }
+        output.WriteLine($"CPU time per operation in µs, medians of {_options.Rounds} rounds of {_options.Seconds} s, "
+            + $"for this checkout and {other.Root}. The ratio is that of nodes and client together.\n");
+        output.WriteLine("| load | callers | nodes | client | nodes, other | client, other | this / other |");
+        output.WriteLine("|---|---|---|---|---|---|---|");
+        foreach (var rounds in results.GroupBy(result => result.Load))
+        {
+            output.WriteLine($"| {rounds.Key.Target} {rounds.Key.Operation} | {rounds.Key.Callers} "
+                + $"| {Median(r => r.Ours.Nodes):F1} | {Median(r => r.Ours.Client):F1} "
+                + $"| {Median(r => r.Other.Nodes):F1} | {Median(r => r.Other.Client):F1} "
+                + $"| {Median(r => r.Ours.Total / r.Other.Total):F2} |");
+
+            double Median(Func<(Load Load, Cost Ours, Cost Other), double> figure) =>
+                BenchTable.Median(rounds.Select(figure));
+        }
+    }
+
+    private Cost Measure(Checkout checkout, LocalCluster cluster, Load load)
+    {
+        var before = cluster.CpuTime;
+        // The last line that the shell's `times` prints is the user and system time of its child, as in "0m1.25s".
+        var lines = new Command("sh",
+        [
+            "-ec", "\"$@\"; times", "sh", checkout.Kvbench, "--target", load.Target, .. cluster.LoadArguments,
+            .. Measurements.LoadArguments(_options, load.Operation, load.Callers),
+        ]).Run().Split('\n');
+        var nodes = cluster.CpuTime - before;
+        var clientSeconds = lines[^1].Split(' ').Select(time => time.TrimEnd('s').Split('m'))
+            .Sum(time => 60 * Number(time[0]) + Number(time[1]));
+        var operations =
+            (double)JsonNode.Parse(lines[0])!["ops_per_second"]! * (_options.Seconds + _options.WarmUpSeconds);
+        return new Cost(nodes.TotalMicroseconds / operations, clientSeconds * 1e6 / operations);
+
+        static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
+    }
+}

@@ -1,0 +1,42 @@
+using System.Diagnostics;
+
+namespace KvStore.Bench.Suite;
+
+/// <summary>A program with its arguments and additional environment variables.</summary>
+internal sealed class Command(string program, params IEnumerable<object> arguments)
+{
+    public Dictionary<string, string> Variables { get; } = [];
+
+    public Process Start()
+    {
+        var start = new ProcessStartInfo(program, arguments.Select(argument => $"{argument}"))
+        {
+            RedirectStandardOutput = true, RedirectStandardError = true,
+        };
+        // These variables are meant for the user's own clusters.
+        foreach (var name in start.Environment.Keys.Where(key => key.StartsWith("KVCTL_", StringComparison.Ordinal))
+            .ToList())
+            start.Environment.Remove(name);
+        foreach (var (name, value) in Variables) start.Environment[name] = value;
+        return Process.Start(start) ?? throw new BenchException($"{program} could not be started.");
+    }
+
+    public (int ExitCode, string Output, string Errors) TryRun()
+    {
+        using var process = Start();
+        var errors = process.StandardError.ReadToEndAsync();
+        var output = process.StandardOutput.ReadToEnd();
+        process.WaitForExit();
+        return (process.ExitCode, output.Trim(), errors.Result.Trim());
+    }
+
+    /// <returns>The standard output.</returns>
+    /// <exception cref="BenchException">The exit code is not 0.</exception>
+    public string Run()
+    {
+        var (code, output, errors) = TryRun();
+        return code == 0 ? output : throw new BenchException($"{this} exited with code {code}: {output} {errors}");
+    }
+
+    public override string ToString() => $"{program} {string.Join(' ', arguments)}";
+}

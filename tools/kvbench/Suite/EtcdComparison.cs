@@ -1,0 +1,51 @@
+using System.Runtime.InteropServices;
+
+namespace KvStore.Bench.Suite;
+
+/// <summary>Compares throughput and latency with etcd.</summary>
+internal sealed class EtcdComparison(Workspace workspace)
+{
+    private readonly Measurements _measurements = new(workspace);
+    private readonly SuiteOptions _options = workspace.Options;
+
+    public void Run(TextWriter output)
+    {
+        var etcdVersion = _options.WithEtcd ? ReferenceCluster.EtcdVersion() : null;
+        if (_options.WithEtcd && etcdVersion is null)
+            Console.Error.WriteLine("etcd is not installed (Debian: etcd-server), so only KvStore is measured.");
+        for (var round = 1; round <= _options.Rounds; round++)
+        {
+            Console.Error.WriteLine($"round {round}/{_options.Rounds}");
+            RunRound(withEtcd: etcdVersion is not null);
+        }
+        output.WriteLine($"\n{Environment.ProcessorCount} cores, Linux {Environment.OSVersion.Version}, "
+            + $"{RuntimeInformation.FrameworkDescription}, {etcdVersion ?? "no etcd"}; medians of {_options.Rounds} "
+            + $"rounds of {_options.Seconds} s; nodes that lead groups: {(int)_options.Leaders}; 16 B keys, 100 B "
+            + "values, fsync on, clients and servers on the same machine.\n");
+        _measurements.Table.Write(output);
+    }
+
+    /// <summary>The stores take turns, because the speed of a shared machine changes within minutes.</summary>
+    private void RunRound(bool withEtcd)
+    {
+        using var ours = LocalCluster.Start(workspace, workspace.Checkout, 7601);
+        using var etcdNodes = withEtcd ? ReferenceCluster.StartEtcd(workspace) : null;
+        using var dotNext = _options.WithDotNext ? ReferenceCluster.StartDotNext(workspace) : null;
+        var etcd = etcdNodes?.AwaitLeader();
+        foreach (var operation in (string[])["get", "put"])
+        foreach (var callers in _options.Callers)
+        {
+            if (etcd is not null) _measurements.Run(etcd, operation, callers, operation == "get" ? "fresh" : "");
+            _measurements.Run(["--target", "session", .. ours.LoadArguments], operation, callers);
+            _measurements.Run(["--target", "unary", .. ours.LoadArguments], operation, callers);
+            if (dotNext is not null) _measurements.Run(dotNext.AwaitLeader(), operation, callers);
+            // This keeps as many puts in flight as our callers do.
+            if (etcd is not null && operation == "put" && callers >= EtcdTarget.PutsPerTransaction)
+                _measurements.Run(etcd, "txn64", callers / EtcdTarget.PutsPerTransaction);
+        }
+        if (etcd is null) return;
+        // etcd is fastest with far more puts in flight.
+        _measurements.Run(etcd, "txn64", 64);
+        foreach (var callers in _options.Callers) _measurements.Run(etcd, "get", callers, "after puts");
+    }
+}

@@ -1,0 +1,81 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+
+namespace KvStore.Bench.Suite;
+
+/// <summary>Three KvStore nodes, started with <c>kvctl local up</c>.</summary>
+internal sealed class LocalCluster : IDisposable
+{
+    private const int TransferAttemptsMax = 20;
+    private readonly Checkout _checkout;
+    private readonly string _directory;
+    private readonly string[] _access;
+
+    private LocalCluster(Workspace workspace, Checkout checkout, int port, bool secure)
+    {
+        _checkout = checkout;
+        _directory = workspace.PathOf($"kvstore-{port}");
+        string[] endpoints = ["--endpoints", Workspace.Endpoints(port)];
+        _access = secure ? ["--profile", $"{_directory}/profile.json"] : endpoints;
+        LoadArguments = secure
+            ? [.. endpoints, "--ca", $"{_directory}/certs/ca.crt", "--cert", $"{_directory}/certs/client-kvctl.crt"]
+            : endpoints;
+    }
+
+    /// <summary>The arguments with which <c>kvbench</c> connects.</summary>
+    public string[] LoadArguments { get; }
+
+    public TimeSpan CpuTime => Nodes().Aggregate(TimeSpan.Zero, (sum, node) => sum + node.TotalProcessorTime);
+
+    public static LocalCluster Start(Workspace workspace, Checkout checkout, int port, bool secure = false)
+    {
+        var cluster = new LocalCluster(workspace, checkout, port, secure);
+        try
+        {
+            cluster.Local(["up", "--base-port", port, .. secure ? (object[])["--secure"] : []]);
+            cluster.PlaceLeaders(workspace.Options.Leaders);
+            if (secure) cluster.Kvctl("user", "init", "kvctl").Run();
+            return cluster;
+        }
+        catch
+        {
+            cluster.Dispose();
+            throw;
+        }
+    }
+
+    public void Local(params object[] arguments) =>
+        new Command(_checkout.Kvctl, ["local", .. arguments, "--directory", _directory])
+        {
+            Variables = { ["KVSTORE_SERVER"] = _checkout.Server },
+        }.Run();
+
+    public IEnumerable<Process> Nodes() =>
+        JsonNode.Parse(File.ReadAllText($"{_directory}/cluster.json"))!["Nodes"]!.AsArray()
+            .Select(node => Process.GetProcessById((int)node!["ProcessId"]!));
+
+    public void Dispose()
+    {
+        if (Directory.Exists(_directory)) Local("down", "--wipe");
+    }
+
+    private Command Kvctl(params object[] arguments) => new(_checkout.Kvctl, [.. _access, .. arguments]);
+
+    /// <summary>The cost of an operation depends on which nodes lead, so every run uses the same placement.</summary>
+    private void PlaceLeaders(LeaderPlacement placement)
+    {
+        var lastError = "";
+        for (var attempt = 0; attempt < TransferAttemptsMax; attempt++)
+        {
+            var transfers = (
+                from range in JsonNode.Parse(Kvctl("-o", "json", "cluster", "map").Run())!.AsArray()
+                let id = (int)range!["group"]!
+                let wanted = (id - 1) % (int)placement + 1
+                where (int?)range["leader"] != wanted
+                select (id, wanted)).Distinct().ToList();
+            if (transfers.Count == 0) return;
+            foreach (var (group, node) in transfers) lastError = Kvctl("transfer", group, node).TryRun().Errors;
+        }
+        throw new BenchException($"The leaders could not be placed as --leaders asks. {lastError}");
+    }
+}

@@ -1,0 +1,61 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+
+namespace KvStore.Bench.Suite;
+
+/// <summary>Runs each measurement in a new load generator process, and collects the results in a table.</summary>
+internal sealed class Measurements(Workspace workspace)
+{
+    // The sizes of generation 0, in hexadecimal, with which the load generator is fastest for both stores: 16 MiB when
+    // a request carries many operations, and 128 MiB when it carries one.
+    private const string BatchedGen0 = "1000000", UnaryGen0 = "8000000";
+    private const int QuietSectorsMax = 256, QuietPollsMax = 60;
+    private static readonly TimeSpan QuietInterval = TimeSpan.FromSeconds(0.5);
+
+    public BenchTable Table { get; } = new();
+
+    /// <summary>Returns the arguments for one measurement, without those that select the cluster.</summary>
+    public static object[] LoadArguments(SuiteOptions options, string operation, int callers) =>
+    [
+        "--op", operation, "--callers", callers, "--keys", options.Keys, "--seconds", options.Seconds,
+        "--warm-up-seconds", options.WarmUpSeconds,
+    ];
+
+    /// <summary>A measurement that fails is reported and left out of the table.</summary>
+    public void Run(string[] target, string operation, int callers, string phase = "")
+    {
+        AwaitQuietDisk();
+        var isBatched = target.Contains("session") || operation == "txn64";
+        var command = new Command(workspace.Checkout.Kvbench,
+            [.. target, .. LoadArguments(workspace.Options, operation, callers)])
+        {
+            Variables = { ["DOTNET_GCgen0size"] = isBatched ? BatchedGen0 : UnaryGen0 },
+        };
+        var (code, output, errors) = command.TryRun();
+        if (code != 0)
+        {
+            Console.Error.WriteLine($"  failed: {command}: {output} {errors}");
+            return;
+        }
+        var result = JsonNode.Parse(output)!;
+        if (phase.Length > 0) result["phase"] = phase;
+        Console.Error.WriteLine($"  {result.ToJsonString()}");
+        Table.Add(result.ToJsonString());
+    }
+
+    /// <summary>A cluster defers some writes until it is idle. They must not slow down the next measurement.</summary>
+    public void AwaitQuietDisk()
+    {
+        for (var poll = 0; poll < QuietPollsMax; poll++)
+        {
+            var before = SectorsWritten();
+            workspace.Interrupted.WaitHandle.WaitOne(QuietInterval);
+            workspace.Interrupted.ThrowIfCancellationRequested();
+            if (SectorsWritten() - before < QuietSectorsMax) return;
+        }
+        Console.Error.WriteLine($"  The disk is still busy after {(QuietInterval * QuietPollsMax).TotalSeconds} s.");
+    }
+
+    private static long SectorsWritten() => File.ReadLines("/proc/diskstats").Sum(
+        line => long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[9], CultureInfo.InvariantCulture));
+}

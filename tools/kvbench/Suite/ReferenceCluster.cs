@@ -1,0 +1,73 @@
+using System.Diagnostics;
+
+namespace KvStore.Bench.Suite;
+
+/// <summary>Three nodes of another store that serves etcd's API.</summary>
+internal sealed class ReferenceCluster : IDisposable
+{
+    private const int EtcdPort = 7641, EtcdPeerPort = 7651, DotNextPort = 7661, ProbesMax = 50;
+    private readonly List<Process> _nodes = [];
+    private readonly Workspace _workspace;
+    private readonly string _target, _directory;
+    private readonly string[] _candidates;
+
+    private ReferenceCluster(Workspace workspace, string target, string[] candidates, Func<int, string, Command> node)
+    {
+        (_workspace, _target, _candidates) = (workspace, target, candidates);
+        _directory = Directory.CreateDirectory(workspace.PathOf(target)).FullName;
+        for (var id = 1; id <= 3; id++)
+        {
+            var process = node(id, $"{_directory}/{id}").Start();
+            // Nobody reads the log, but a full pipe would block the node.
+            process.BeginOutputReadLine();
+            process.BeginErrorReadLine();
+            _nodes.Add(process);
+        }
+    }
+
+    /// <summary>Returns the first line of <c>etcd --version</c>, or null if etcd is not installed.</summary>
+    public static string? EtcdVersion() =>
+        new Command("sh", "-c", "etcd --version").TryRun() is (0, var output, _) ? output.Split('\n')[0] : null;
+
+    public static ReferenceCluster StartEtcd(Workspace workspace)
+    {
+        var members = string.Join(',', Enumerable.Range(1, 3).Select(id => $"n{id}={Url(EtcdPeerPort, id)}"));
+        return new(workspace, "etcd", [Workspace.Endpoints(EtcdPort)], (id, data) => new Command("etcd",
+            "--name", $"n{id}", "--data-dir", data,
+            "--listen-client-urls", Url(EtcdPort, id), "--advertise-client-urls", Url(EtcdPort, id),
+            "--listen-peer-urls", Url(EtcdPeerPort, id), "--initial-advertise-peer-urls", Url(EtcdPeerPort, id),
+            "--initial-cluster", members, "--initial-cluster-state", "new", "--log-level", "error"));
+
+        static string Url(int firstPort, int id) => $"http://127.0.0.1:{firstPort + id - 1}";
+    }
+
+    /// <summary>Only the leader of these nodes answers, so each node is a separate candidate.</summary>
+    public static ReferenceCluster StartDotNext(Workspace workspace) =>
+        new(workspace, "dotnext", Workspace.Endpoints(DotNextPort).Split(','),
+            (id, data) => new Command(workspace.Checkout.DotNextPeer, id, DotNextPort - 1, data));
+
+    /// <summary>Waits until the cluster has a leader, and returns the arguments with which to reach it.</summary>
+    public string[] AwaitLeader()
+    {
+        for (var probe = 0; probe < ProbesMax; probe++)
+        {
+            _workspace.Interrupted.ThrowIfCancellationRequested();
+            string[] arguments = ["--target", _target, "--endpoints", _candidates[probe % _candidates.Length]];
+            var command = new Command(_workspace.Checkout.Kvbench,
+                [.. arguments, "--op", "get", "--callers", 1, "--keys", 1, "--seconds", 0.1, "--warm-up-seconds", 0.1]);
+            if (command.TryRun().ExitCode == 0) return arguments;
+        }
+        throw new BenchException($"The {_target} nodes did not elect a leader.");
+    }
+
+    public void Dispose()
+    {
+        foreach (var node in _nodes)
+        {
+            node.Kill();
+            node.WaitForExit();
+            node.Dispose();
+        }
+        Directory.Delete(_directory, recursive: true);
+    }
+}

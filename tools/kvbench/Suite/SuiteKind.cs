@@ -1,0 +1,9 @@
+namespace KvStore.Bench.Suite;
+
+internal enum SuiteKind
+{
+    Etcd,
+    Checkout,
+    Tls,
+    Restart,
+}

@@ -1,0 +1,58 @@
+using System.Globalization;
+
+namespace KvStore.Bench.Suite;
+
+/// <summary>The options of <c>tools/bench</c>.</summary>
+internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, int[] Callers, int Keys, int Clients,
+    LeaderPlacement Leaders, bool WithEtcd, bool WithDotNext, string? OtherCheckout)
+{
+    public const string Usage = """
+        Starts new three-node clusters on this machine, measures them in turn, and prints a table.
+
+        tools/bench [--ours-only] [--peer dotnext]   compares throughput and latency with etcd
+        tools/bench --against DIR                    compares CPU time per operation with another checkout
+        tools/bench --secure [--clients 1000]        compares a cluster with TLS and users with a plain one
+        tools/bench --restart                        measures a node's restart time and memory use
+
+          --rounds N                  rounds, of which the median is printed (default 5, or 3 with --secure)
+          --seconds N                 duration of one measurement (default 3)
+          --callers "1 64 256"        concurrent calls (default "64 256" with --secure, "128" with --against)
+          --keys N                    distinct keys (default 10000, or 1000000 with --restart)
+          --leaders one|two|spread    how many nodes lead groups (default one, as after the first start)
+          --ours-only                 does not start etcd
+          --peer dotnext              also measures three nodes built on DotNext.Net.Cluster. They acknowledge a put
+                                      before followers have synced it, whereas etcd and KvStore sync first.
+          --clients N                 clients that connect at once (default 1000)
+        """;
+
+    public double WarmUpSeconds => Kind == SuiteKind.Tls ? 1 : 3;
+
+    /// <exception cref="UsageException">An argument is unknown, missing or out of range.</exception>
+    public static SuiteOptions Parse(string[] args)
+    {
+        var arguments = new Arguments([.. args.Where(a => a is not ("--secure" or "--restart" or "--ours-only"))],
+            "tools/bench --help");
+        var other = arguments.Take("against");
+        var kind = args.Contains("--secure") ? SuiteKind.Tls : args.Contains("--restart") ? SuiteKind.Restart
+            : other is null ? SuiteKind.Etcd : SuiteKind.Checkout;
+        var callers = arguments.Take("callers")
+            ?? kind switch { SuiteKind.Tls => "64 256", SuiteKind.Checkout => "128", _ => "1 64 256" };
+        var peer = arguments.Take("peer");
+        if (peer is not (null or "dotnext")) throw new UsageException($"--peer is '{peer}'; expected dotnext");
+        var options = new SuiteOptions(kind,
+            Rounds: (int)arguments.Take("rounds", kind == SuiteKind.Tls ? 3 : 5, 1, 1000),
+            Seconds: arguments.Take("seconds", 3, 0.1, 3600),
+            Callers: [.. callers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(CallerCount)],
+            Keys: (int)arguments.Take("keys", kind == SuiteKind.Restart ? 1_000_000 : 10_000, 1, 100_000_000),
+            Clients: (int)arguments.Take("clients", 1000, 1, 20_000),
+            Leaders: Arguments.Named<LeaderPlacement>("leaders", arguments.Take("leaders") ?? "one"),
+            WithEtcd: !args.Contains("--ours-only"), WithDotNext: peer is not null,
+            OtherCheckout: other is null ? null : Path.GetFullPath(other));
+        arguments.End();
+        return options;
+    }
+
+    private static int CallerCount(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count > 0
+            ? count : throw new UsageException($"--callers contains '{text}'; expected positive numbers");
+}
