@@ -2,7 +2,7 @@ using KvStore.Client.Locks;
 
 namespace KvStore.Client.Elections;
 
-/// <summary>Elections, as <see cref="KvElections"/> has them.</summary>
+/// <summary>The interface of <see cref="KvElections"/>.</summary>
 public interface IKvElections
 {
     /// <inheritdoc cref="KvElections.CampaignAsync"/>

@@ -8,8 +8,8 @@ using KvStore.Protocol.V1.Locking;
 namespace KvStore.Client.Elections;
 
 /// <summary>
-/// Elections. An election is the lock of the same name: its leader holds it, and others can follow who leads and what
-/// the leader says. Thread-safe.
+/// Leader elections. An election is the lock of the same name: the holder is the leader, and other clients can observe
+/// the leader and its published value. Thread-safe.
 /// </summary>
 public sealed class KvElections : IKvElections
 {
@@ -22,15 +22,17 @@ public sealed class KvElections : IKvElections
         _calls = new LockCalls(client);
     }
 
-    /// <summary>Waits until this caller leads.</summary>
+    /// <summary>Waits until the caller is elected leader.</summary>
     /// <param name="name">The election's name, 1 to 1,024 bytes of UTF-8.</param>
-    /// <param name="value">What observers see of the leader, such as its address; at most 4,096 bytes.</param>
-    /// <param name="options">Null: the defaults. Their value is not used.</param>
-    /// <param name="cancellationToken">Ends the wait; the place in the queue is given up.</param>
-    /// <exception cref="KvTimeoutException"><see cref="KvLockOptions.Wait"/> was over before.</exception>
-    /// <exception cref="KvUnavailableException">No node could answer for longer than
+    /// <param name="value">The value that observers see, such as the leader's address. At most 4,096 bytes.</param>
+    /// <param name="options">The options, or null for the defaults. <see cref="KvLockOptions.Value"/> is
+    /// ignored.</param>
+    /// <param name="cancellationToken">Cancels the wait and removes the caller from the queue.</param>
+    /// <exception cref="KvTimeoutException">The caller was not elected within
+    /// <see cref="KvLockOptions.Wait"/>.</exception>
+    /// <exception cref="KvUnavailableException">No node responded within
     /// <see cref="KvClientOptions.Timeout"/>.</exception>
-    /// <exception cref="KvInvalidArgumentException">A limit is broken.</exception>
+    /// <exception cref="KvInvalidArgumentException">An argument is outside its limits.</exception>
     public async Task<KvLeadership> CampaignAsync(string name, KvBytes value, KvLockOptions? options = null,
         CancellationToken cancellationToken = default)
     {
@@ -43,9 +45,9 @@ public sealed class KvElections : IKvElections
                 + $"{FailureTranslation.Seconds(options.Wait ?? default)}");
     }
 
-    /// <summary>Who leads now, linearizably.</summary>
-    /// <returns>Null: nobody.</returns>
-    /// <exception cref="KvUnavailableException">No node could answer in time.</exception>
+    /// <summary>Returns the current leader. The read is linearizable.</summary>
+    /// <returns>The leader, or null if there is none.</returns>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public async Task<KvLeader?> LeaderAsync(string name, CancellationToken cancellationToken = default)
     {
         LockCalls.Check(name, default);
@@ -53,11 +55,12 @@ public sealed class KvElections : IKvElections
     }
 
     /// <summary>
-    /// The leader now and after each change, for ever: null while there is none. The newest is always seen; one that
-    /// was replaced quickly, or while no node could be reached, may be left out.
+    /// Yields the current leader and then each change, until it is cancelled. It yields null while there is no leader.
+    /// The newest state is always delivered, but a state that was replaced quickly, or while no node was reachable, may
+    /// be skipped.
     /// </summary>
     /// <param name="name">The election's name.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <param name="cancellationToken">Stops the observation.</param>
     public async IAsyncEnumerable<KvLeader?> ObserveAsync(string name,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {

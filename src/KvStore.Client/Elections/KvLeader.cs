@@ -2,10 +2,10 @@ using KvStore.Protocol.V1.Locking;
 
 namespace KvStore.Client.Elections;
 
-/// <summary>Who leads an election.</summary>
-/// <param name="FencingToken">Of its election, greater than every earlier leader's.</param>
-/// <param name="Value">What it says of itself.</param>
-/// <param name="Lease">The lease that its leadership lives by.</param>
+/// <summary>The leader of an election.</summary>
+/// <param name="FencingToken">The leader's fencing token, which is greater than that of every earlier leader.</param>
+/// <param name="Value">The value that the leader has published.</param>
+/// <param name="Lease">The lease on which the leadership depends.</param>
 public sealed record KvLeader(ulong FencingToken, KvBytes Value, KvLeaseId Lease)
 {
     internal static KvLeader? From(LeaderResponse response) =>

@@ -4,8 +4,8 @@ using KvStore.Client.Locks;
 namespace KvStore.Client.Elections;
 
 /// <summary>
-/// Leadership that lasts until it is resigned or disposed, or <see cref="Lost"/>. What only the leader may write is
-/// written with <see cref="Fence"/>. Thread-safe.
+/// The leadership of an election. It lasts until it is resigned, disposed or <see cref="Lost"/>. Pass
+/// <see cref="Fence"/> with writes that only the leader may make. Thread-safe.
 /// </summary>
 public sealed class KvLeadership : IAsyncDisposable
 {
@@ -15,10 +15,9 @@ public sealed class KvLeadership : IAsyncDisposable
     private ulong _proclamations;
 
     /// <summary>
-    /// A leadership that no cluster knows, for tests of code that leads. <see cref="KvElections.CampaignAsync"/> gives
-    /// real ones.
+    /// Creates a leadership without a cluster, for tests. <see cref="KvElections.CampaignAsync"/> returns real ones.
     /// </summary>
-    /// <param name="held">The lock of the election's name, which a test can construct.</param>
+    /// <param name="held">A lock with the election's name, which the test can construct.</param>
     public KvLeadership(KvLock held)
     {
         ArgumentNullException.ThrowIfNull(held);
@@ -30,16 +29,18 @@ public sealed class KvLeadership : IAsyncDisposable
     /// <summary>The election's name.</summary>
     public string Name => _held.Name;
 
-    /// <summary>Greater than that of every earlier leader.</summary>
+    /// <summary>The fencing token, which is greater than that of every earlier leader.</summary>
     public ulong FencingToken => _held.FencingToken;
 
-    /// <summary>To be given to writes: <see cref="KvWriteOptions.Fence"/>.</summary>
+    /// <summary>The fence to pass in <see cref="KvWriteOptions.Fence"/>.</summary>
     public KvFence Fence => _held.Fence;
 
-    /// <summary>Cancelled before another one can lead: see <see cref="KvLock.Lost"/>.</summary>
+    /// <summary>
+    /// A token that is cancelled before another client can become leader. See <see cref="KvLock.Lost"/>.
+    /// </summary>
     public CancellationToken Lost => _held.Lost;
 
-    /// <summary>The leadership's fence, where one is asked for.</summary>
+    /// <summary>Converts a leadership to its <see cref="Fence"/>.</summary>
     /// <exception cref="ArgumentNullException"><paramref name="leadership"/> is null.</exception>
     public static implicit operator KvFence(KvLeadership leadership)
     {
@@ -48,16 +49,15 @@ public sealed class KvLeadership : IAsyncDisposable
     }
 
     /// <summary>
-    /// How long the leadership certainly lasts without a further renewal: see <see cref="KvLock.SafeFor"/>.
+    /// How long the leadership is guaranteed to last without another renewal. See <see cref="KvLock.SafeFor"/>.
     /// </summary>
     public TimeSpan SafeFor => _held.SafeFor;
 
     /// <summary>
-    /// Replaces the value that observers see. A value of an earlier call does not come back, whatever becomes of that
-    /// call.
+    /// Replaces the value that observers see. A delayed or retried earlier call never overwrites a newer value.
     /// </summary>
-    /// <exception cref="KvFencedException">Another one leads, or this leadership has ended.</exception>
-    /// <exception cref="KvUnavailableException">No node could answer in time.</exception>
+    /// <exception cref="KvFencedException">The caller is no longer the leader.</exception>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public Task ProclaimAsync(KvBytes value, CancellationToken cancellationToken = default)
     {
         LockCalls.Check(Name, value);
@@ -67,14 +67,16 @@ public sealed class KvLeadership : IAsyncDisposable
                 cancellationToken);
     }
 
-    /// <summary>Gives up the leadership; whoever waits next leads. Once; later calls do nothing.</summary>
-    /// <exception cref="KvUnavailableException">No node could be told in time: the leadership ends with its
-    /// lease.</exception>
+    /// <summary>
+    /// Gives up the leadership, so that the next waiting candidate is elected. Further calls do nothing.
+    /// </summary>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout. The leadership ends when its
+    /// lease expires.</exception>
     public Task ResignAsync(CancellationToken cancellationToken = default) => _held.ReleaseAsync(cancellationToken);
 
     /// <summary>
-    /// As <see cref="ResignAsync"/>; when the cluster cannot be reached the leadership ends with its lease, and nothing
-    /// is thrown.
+    /// Gives up the leadership like <see cref="ResignAsync"/>, but does not throw if the cluster is unreachable. In
+    /// that case the leadership ends when its lease expires.
     /// </summary>
     public ValueTask DisposeAsync() => _held.DisposeAsync();
 }

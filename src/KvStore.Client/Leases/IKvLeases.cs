@@ -1,6 +1,6 @@
 namespace KvStore.Client.Leases;
 
-/// <summary>Leases, as <see cref="KvLeases"/> has them.</summary>
+/// <summary>The interface of <see cref="KvLeases"/>.</summary>
 public interface IKvLeases
 {
     /// <inheritdoc cref="KvLeases.GrantAsync"/>

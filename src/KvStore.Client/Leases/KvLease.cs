@@ -3,21 +3,21 @@ using KvStore.Client.Internal.Leases;
 namespace KvStore.Client.Leases;
 
 /// <summary>
-/// A lease that renews itself until it is disposed, which revokes it. Thread-safe. Watch <see cref="Lost"/>: it fires
-/// before the cluster can have ended the lease, also when the cluster cannot be reached. It says nothing to a process
-/// that does not run: what must not be done twice needs a fencing token, too.
+/// A lease that is renewed automatically until it is disposed, which revokes it. Thread-safe. <see cref="Lost"/> is
+/// cancelled before the cluster can expire the lease, even if the cluster is unreachable. A paused process cannot
+/// observe that signal, so also use a fencing token for work that must be exclusive.
 /// </summary>
 public sealed class KvLease : IAsyncDisposable
 {
     private readonly ILeaseTerm _term;
 
     /// <summary>
-    /// A lease that no cluster knows, for tests of code that takes leases. <see cref="KvLeases.GrantAsync"/> gives real
-    /// ones.
+    /// Creates a lease without a cluster, for tests. <see cref="KvLeases.GrantAsync"/> returns real ones.
     /// </summary>
-    /// <param name="id">Its id.</param>
-    /// <param name="timeToLive">What <see cref="TimeToLive"/> says, and <see cref="SafeFor"/> while it lasts.</param>
-    /// <param name="lost">Cancelled by the test when the lease is to be lost.</param>
+    /// <param name="id">The lease's id.</param>
+    /// <param name="timeToLive">The value of <see cref="TimeToLive"/>, and of <see cref="SafeFor"/> while the lease is
+    /// alive.</param>
+    /// <param name="lost">A token that the test cancels to simulate the loss of the lease.</param>
     public KvLease(KvLeaseId id, TimeSpan timeToLive, CancellationToken lost = default)
         : this(new GivenLease(id, timeToLive, lost))
     {
@@ -25,28 +25,29 @@ public sealed class KvLease : IAsyncDisposable
 
     internal KvLease(ILeaseTerm term) => _term = term;
 
-    /// <summary>To be given to writes: <see cref="KvWriteOptions.Lease"/>.</summary>
+    /// <summary>The id to pass in <see cref="KvWriteOptions.Lease"/>.</summary>
     public KvLeaseId Id => _term.Id;
 
-    /// <summary>As granted.</summary>
+    /// <summary>The time to live (TTL) with which the lease was granted.</summary>
     public TimeSpan TimeToLive => _term.TimeToLive;
 
     /// <summary>
-    /// Cancelled once the lease has ended or could end: 95 % of the time to live after the newest confirmed renewal was
-    /// sent, by this process's monotonic clock, or when the cluster says so. Final. Disposing does not cancel it.
+    /// A token that is cancelled when the lease has expired or may be about to expire. That happens when the cluster
+    /// reports that the lease is gone, or when 95% of the TTL has elapsed on the local monotonic clock since the last
+    /// confirmed renewal was sent. A lost lease never recovers. Disposing the lease does not cancel the token.
     /// </summary>
     public CancellationToken Lost => _term.Lost;
 
     /// <summary>
-    /// How long the lease certainly lasts from now on, by this process's monotonic clock, without a further renewal;
-    /// zero: nothing is certain. Reads the clock, so that it is right also before <see cref="Lost"/> has been
-    /// delivered.
+    /// How long the lease is guaranteed to last without another renewal, by the local monotonic clock. Zero means that
+    /// there is no guarantee. The property reads the clock, so it is accurate even before <see cref="Lost"/> is
+    /// cancelled.
     /// </summary>
     public TimeSpan SafeFor => _term.SafeFor;
 
     internal bool HasEnded => _term.HasEnded;
 
-    /// <summary>The lease's id, where one is asked for.</summary>
+    /// <summary>Converts a lease to its <see cref="Id"/>.</summary>
     /// <exception cref="ArgumentNullException"><paramref name="lease"/> is null.</exception>
     public static implicit operator KvLeaseId(KvLease lease)
     {
@@ -54,11 +55,9 @@ public sealed class KvLease : IAsyncDisposable
         return lease.Id;
     }
 
-    /// <summary>
-    /// Stops the renewal and revokes the lease: its keys are deleted. When the cluster cannot be reached the lease ends
-    /// by itself.
-    /// </summary>
-    /// <exception cref="KvUnavailableException">It could not be revoked in time.</exception>
+    /// <summary>Stops the renewal and revokes the lease, which deletes its keys.</summary>
+    /// <exception cref="KvUnavailableException">The lease could not be revoked before the timeout. It expires after its
+    /// TTL.</exception>
     public ValueTask DisposeAsync() => _term.DisposeAsync();
 
     /// <summary>It is left to end by itself. <see cref="Lost"/> goes on to tell when.</summary>

@@ -1,10 +1,10 @@
 namespace KvStore.Client.Leases;
 
-/// <summary>What is asked of a lease.</summary>
+/// <summary>The information to return about a lease.</summary>
 public enum KvLeaseContent
 {
-    /// <summary>Its times.</summary>
+    /// <summary>The granted and the remaining time to live.</summary>
     Times,
-    /// <summary>Its times and the keys that are attached to it.</summary>
+    /// <summary>The granted and the remaining time to live, and the attached keys.</summary>
     TimesAndKeys,
 }

@@ -1,11 +1,10 @@
 namespace KvStore.Client.Leases;
 
-/// <summary>A lease as its owner saw it.</summary>
-/// <param name="Id">The lease.</param>
-/// <param name="TimeToLive">As granted.</param>
-/// <param name="Remaining">Until it ends unless it is kept alive.</param>
-/// <param name="Keys">The keys that are deleted when it ends, if they were asked for; at most 10,000 of each
-/// group.</param>
+/// <summary>The status of a lease, as reported by the group that owns it.</summary>
+/// <param name="Id">The lease's id.</param>
+/// <param name="TimeToLive">The time to live with which the lease was granted.</param>
+/// <param name="Remaining">The time until the lease expires, unless it is renewed.</param>
+/// <param name="Keys">The attached keys, if they were requested. At most 10,000 keys per group are listed.</param>
 public sealed record KvLeaseStatus(KvLeaseId Id, TimeSpan TimeToLive, TimeSpan Remaining,
     IReadOnlyList<KvLeaseKey> Keys);
 

@@ -1,6 +1,6 @@
 namespace KvStore.Client.Locks;
 
-/// <summary>Locks, as <see cref="KvLocks"/> has them.</summary>
+/// <summary>The interface of <see cref="KvLocks"/>.</summary>
 public interface IKvLocks
 {
     /// <inheritdoc cref="KvLocks.AcquireAsync"/>

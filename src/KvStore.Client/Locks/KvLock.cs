@@ -4,9 +4,9 @@ using KvStore.Client.Leases;
 namespace KvStore.Client.Locks;
 
 /// <summary>
-/// A lock that is held until it is released or disposed, or <see cref="Lost"/>. What must not be done by two at once is
-/// done with <see cref="Fence"/>: a process can stand still between looking at <see cref="Lost"/> and writing, but the
-/// servers refuse a token once it is old. Thread-safe.
+/// A held lock. It lasts until it is released, disposed or <see cref="Lost"/>. Pass <see cref="Fence"/> with writes
+/// that must be exclusive: a process can pause between checking <see cref="Lost"/> and writing, but the servers reject
+/// an outdated fencing token. Thread-safe.
 /// </summary>
 public sealed class KvLock : IAsyncDisposable
 {
@@ -14,13 +14,12 @@ public sealed class KvLock : IAsyncDisposable
     private int _released;
 
     /// <summary>
-    /// A lock that no cluster knows, for tests of code that takes locks. <see cref="KvLocks.AcquireAsync"/> gives real
-    /// ones.
+    /// Creates a lock without a cluster, for tests. <see cref="KvLocks.AcquireAsync"/> returns real ones.
     /// </summary>
-    /// <param name="name">Its name.</param>
-    /// <param name="fencingToken">Its token, greater than 0.</param>
-    /// <param name="lost">Cancelled by the test when the lock is to be lost.</param>
-    /// <param name="released">Called once, when it is released or disposed.</param>
+    /// <param name="name">The lock's name.</param>
+    /// <param name="fencingToken">The fencing token, which must be positive.</param>
+    /// <param name="lost">A token that the test cancels to simulate the loss of the lock.</param>
+    /// <param name="released">A callback that runs once, when the lock is released or disposed.</param>
     public KvLock(string name, ulong fencingToken, CancellationToken lost = default, Action? released = null)
         : this(new GivenLock(lost, released), new KvFence(name, fencingToken))
     {
@@ -31,26 +30,27 @@ public sealed class KvLock : IAsyncDisposable
     /// <summary>The lock's name.</summary>
     public string Name => Fence.Lock;
 
-    /// <summary>Greater than that of every earlier acquisition of this lock, for ever.</summary>
+    /// <summary>The fencing token, which is greater than that of every earlier acquisition of this lock.</summary>
     public ulong FencingToken => Fence.Token;
 
-    /// <summary>To be given to writes: <see cref="KvWriteOptions.Fence"/>.</summary>
+    /// <summary>The fence to pass in <see cref="KvWriteOptions.Fence"/>.</summary>
     public KvFence Fence { get; }
 
     /// <summary>
-    /// Cancelled before another one can have the lock, by this process's monotonic clock: see
-    /// <see cref="KvLease.Lost"/>. Releasing does not cancel it.
+    /// A token that is cancelled before another client can acquire the lock, by the local monotonic clock (see
+    /// <see cref="KvLease.Lost"/>). Releasing the lock does not cancel it.
     /// </summary>
     public CancellationToken Lost => _hold.Lease.Lost;
 
     /// <summary>
-    /// How long the lock certainly stays this caller's without a further renewal; zero: nothing is certain.
+    /// How long the caller is guaranteed to hold the lock without another renewal. Zero means that there is no
+    /// guarantee.
     /// </summary>
     public TimeSpan SafeFor => _hold.Lease.SafeFor;
 
     internal KvLeaseId Lease => _hold.Lease.Id;
 
-    /// <summary>The lock's fence, where one is asked for.</summary>
+    /// <summary>Converts a lock to its <see cref="Fence"/>.</summary>
     /// <exception cref="ArgumentNullException"><paramref name="held"/> is null.</exception>
     public static implicit operator KvFence(KvLock held)
     {
@@ -58,9 +58,9 @@ public sealed class KvLock : IAsyncDisposable
         return held.Fence;
     }
 
-    /// <summary>Gives up the lock; whoever waits next gets it. Once; later calls do nothing.</summary>
-    /// <exception cref="KvUnavailableException">No node could be told in time: the lock ends with its
-    /// lease.</exception>
+    /// <summary>Releases the lock, so that the next waiter acquires it. Further calls do nothing.</summary>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout. The lock is released when its
+    /// lease expires.</exception>
     public async Task ReleaseAsync(CancellationToken cancellationToken = default)
     {
         if (Interlocked.Exchange(ref _released, 1) != 0) return;
@@ -75,8 +75,8 @@ public sealed class KvLock : IAsyncDisposable
     }
 
     /// <summary>
-    /// As <see cref="ReleaseAsync"/>; when the cluster cannot be reached the lock ends with its lease, and nothing is
-    /// thrown.
+    /// Releases the lock like <see cref="ReleaseAsync"/>, but does not throw if the cluster is unreachable. In that
+    /// case the lock is released when its lease expires.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

@@ -2,36 +2,40 @@ using KvStore.Client.Leases;
 
 namespace KvStore.Client.Locks;
 
-/// <summary>Settings of one acquisition.</summary>
+/// <summary>Options for acquiring a lock.</summary>
 public sealed record KvLockOptions
 {
     /// <summary>
-    /// How long the lock stays this caller's when it can no longer renew it, from <see cref="KvLeases.TimeToLiveMin"/>
-    /// on. Default 10 s. The shorter, the sooner another one goes on after a crash; a pause of the process that is
-    /// longer loses the lock.
+    /// How long the lock remains held without a renewal. The minimum is <see cref="KvLeases.TimeToLiveMin"/>, and the
+    /// default is 10 s. A shorter time speeds up failover after a crash, but a process that pauses for longer loses the
+    /// lock.
     /// </summary>
     public TimeSpan TimeToLive { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Whether it is kept for as long as this process lives and does not release it.</summary>
+    /// <summary>Whether the lock is renewed until it is released. By default it is.</summary>
     public KvLockRenewal Renewal { get; init; }
 
-    /// <summary>How long to wait for it; null: until it is cancelled.</summary>
+    /// <summary>How long to wait for the lock, or null to wait until the call is cancelled.</summary>
     public TimeSpan? Wait { get; init; }
 
-    /// <summary>Shown to whoever describes the lock, such as who holds it and why; at most 4,096 bytes.</summary>
+    /// <summary>
+    /// A value that <see cref="KvLocks.DescribeAsync"/> shows, such as the holder's name and purpose. At most 4,096
+    /// bytes.
+    /// </summary>
     public KvBytes Value { get; init; }
 }
 
-/// <summary>How long a lock is kept that is not released.</summary>
+/// <summary>Whether a held lock is renewed.</summary>
 public enum KvLockRenewal
 {
     /// <summary>
-    /// It is renewed until it is released, so that it ends only when the process or its connections do.
+    /// The lock is renewed until it is released. It expires only if the process exits, pauses or loses contact with the
+    /// cluster.
     /// </summary>
     Automatic,
     /// <summary>
-    /// It ends <see cref="KvLockOptions.TimeToLive"/> after it was last renewed, which is at the latest when it was
-    /// acquired: for work that must not hold others up for longer.
+    /// The lock is not renewed after it is acquired, so it expires at most <see cref="KvLockOptions.TimeToLive"/>
+    /// later. Use this for work that must not block others for longer.
     /// </summary>
     None,
 }

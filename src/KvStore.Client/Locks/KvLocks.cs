@@ -5,9 +5,9 @@ using KvStore.Client.Leases;
 namespace KvStore.Client.Locks;
 
 /// <summary>
-/// Locks. Whoever holds one has a fencing token, greater than all before it of that lock; writes that carry it
-/// (<see cref="KvWriteOptions.Fence"/>) are refused by the servers, in every range, from the moment that somebody else
-/// has acquired the lock. Thread-safe.
+/// Distributed locks with fencing tokens. Each acquisition receives a token that is greater than all earlier tokens of
+/// the lock. As soon as another client has acquired the lock, every range rejects writes that carry an earlier token in
+/// <see cref="KvWriteOptions.Fence"/>. Thread-safe.
 /// </summary>
 public sealed class KvLocks : IKvLocks
 {
@@ -21,17 +21,19 @@ public sealed class KvLocks : IKvLocks
     }
 
     /// <summary>
-    /// Waits until the lock is this caller's. Those who wait are served in order of arrival. The lock is kept by a
-    /// lease that renews itself until it is released.
+    /// Waits until the caller holds the lock. Waiters are served in order of arrival. By default, the lock's lease is
+    /// renewed until the lock is released.
     /// </summary>
     /// <param name="name">The lock's name, 1 to 1,024 bytes of UTF-8.</param>
-    /// <param name="options">Null: the defaults.</param>
-    /// <param name="cancellationToken">Ends the wait; the place in the queue is given up.</param>
-    /// <exception cref="KvTimeoutException"><see cref="KvLockOptions.Wait"/> was over before.</exception>
-    /// <exception cref="KvUnavailableException">No node could answer for longer than
+    /// <param name="options">The options, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait and removes the caller from the queue.</param>
+    /// <exception cref="KvTimeoutException">The lock was not acquired within
+    /// <see cref="KvLockOptions.Wait"/>.</exception>
+    /// <exception cref="KvUnavailableException">No node responded within
     /// <see cref="KvClientOptions.Timeout"/>.</exception>
-    /// <exception cref="KvResourceExhaustedException">10,000 wait already, or there are too many locks.</exception>
-    /// <exception cref="KvInvalidArgumentException">A limit is broken.</exception>
+    /// <exception cref="KvResourceExhaustedException">The lock already has 10,000 waiters, or there are too many
+    /// locks.</exception>
+    /// <exception cref="KvInvalidArgumentException">An argument is outside its limits.</exception>
     public async Task<KvLock> AcquireAsync(string name, KvLockOptions? options = null,
         CancellationToken cancellationToken = default)
     {
@@ -42,21 +44,21 @@ public sealed class KvLocks : IKvLocks
                 + $"{FailureTranslation.Seconds(options.Wait ?? default)}");
     }
 
-    /// <summary>Takes the lock if it is free; does not wait.</summary>
-    /// <returns>Null: it is not free.</returns>
+    /// <summary>Acquires the lock if it is free, without waiting.</summary>
+    /// <returns>The lock, or null if it is not free.</returns>
     /// <inheritdoc cref="AcquireAsync"/>
     public Task<KvLock?> TryAcquireAsync(string name, KvLockOptions? options = null,
         CancellationToken cancellationToken = default) =>
         ClaimAsync(name, options ?? new(), TimeSpan.Zero, cancellationToken);
 
     /// <summary>
-    /// Who holds the lock, who waits for it, and which groups have still to refuse the last token before the next one
-    /// is given out.
+    /// Returns the holder of a lock, its waiters, and the groups that must reject the previous token before the next
+    /// one is issued.
     /// </summary>
     /// <param name="name">The lock's name.</param>
-    /// <param name="waitingMax">How many of those that wait are listed, from 1 to 10,000.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="KvUnavailableException">No node could answer in time.</exception>
+    /// <param name="waitingMax">The maximum number of waiters to list, from 1 to 10,000.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public Task<KvLockDescription> DescribeAsync(string name, int waitingMax = 100,
         CancellationToken cancellationToken = default)
     {

@@ -2,12 +2,14 @@ using Microsoft.Extensions.Configuration;
 
 namespace KvStore.Client.Recipes;
 
-/// <summary>Configuration that lives in the cluster and reloads itself.</summary>
+/// <summary>A configuration provider that reads settings from the cluster and reloads them when they change.</summary>
 /// <remarks>
-/// Promise: at every moment the values are those of one revision of the cluster, never a part of a change; while the
-/// cluster can be reached, a change arrives as fast as a watch tells of it, and the reload token fires then. When it
-/// cannot be reached the last values stay, and the newest come as soon as it can be. Names of settings do not
-/// distinguish case; of keys that differ only in case the last one in key order counts.
+/// <para>
+/// The settings always come from one revision, so a change is never partly visible. While the cluster is reachable, a
+/// watch delivers each change and triggers the reload token. While it is unreachable, the last values remain in effect,
+/// and the provider catches up after reconnecting.
+/// </para>
+/// <para>Setting names are case-insensitive. If keys differ only in case, the last one in key order wins.</para>
 /// </remarks>
 /// <example>
 /// <code>
@@ -19,17 +21,16 @@ namespace KvStore.Client.Recipes;
 /// </example>
 public static class KvConfiguration
 {
-    /// <summary>Adds the values below a prefix, over those of the sources before.</summary>
-    /// <param name="builder">Where to add them.</param>
-    /// <param name="client">Whoever gives it disposes it, after the configuration. Its default keyspace holds the
-    /// values.</param>
-    /// <param name="prefix">Ends with '/'. What follows it in a key, with ':' for each '/', is the name of the setting;
-    /// the value is read as UTF-8.</param>
-    /// <param name="start">What to do when the cluster cannot be reached at the start, where
-    /// <see cref="IConfigurationBuilder.Build"/> throws <see cref="KvUnavailableException"/> unless it is said
-    /// otherwise.</param>
-    /// <exception cref="KvInvalidArgumentException">The prefix does not end with '/', begins with it, or is longer than
-    /// 2,000 bytes.</exception>
+    /// <summary>Adds the keys under a prefix as settings, which override those of earlier sources.</summary>
+    /// <param name="builder">The configuration builder.</param>
+    /// <param name="client">The client whose default keyspace holds the settings. The caller disposes it after the
+    /// configuration.</param>
+    /// <param name="prefix">The key prefix, which must end with <c>/</c>. The rest of each key is the setting's name,
+    /// with <c>/</c> replaced by <c>:</c>. Values are decoded as UTF-8.</param>
+    /// <param name="start">The behaviour when the cluster is unreachable at startup. By default,
+    /// <see cref="IConfigurationBuilder.Build"/> throws <see cref="KvUnavailableException"/>.</param>
+    /// <exception cref="KvInvalidArgumentException">The prefix does not end with <c>/</c>, starts with <c>/</c>, or is
+    /// longer than 2,000 bytes.</exception>
     public static IConfigurationBuilder AddKvStore(this IConfigurationBuilder builder, KvClient client, string prefix,
         KvConfigurationStart start = KvConfigurationStart.Required)
     {

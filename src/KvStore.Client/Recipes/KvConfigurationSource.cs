@@ -4,18 +4,19 @@ using Microsoft.Extensions.Configuration;
 namespace KvStore.Client.Recipes;
 
 /// <summary>
-/// Configuration from the keys below a prefix, reloaded whenever they change. <see cref="KvConfiguration.AddKvStore"/>
-/// adds it.
+/// A configuration source that reads the keys under a prefix and reloads them when they change.
+/// <see cref="KvConfiguration.AddKvStore"/> adds it.
 /// </summary>
 public sealed class KvConfigurationSource : IConfigurationSource
 {
-    /// <param name="client">Whoever gives it disposes it, after the configuration. Its default keyspace holds the
-    /// values.</param>
-    /// <param name="prefix">Ends with '/'. What follows it in a key, with ':' for each '/', is the name of the
-    /// setting.</param>
-    /// <param name="start">What to do when the cluster cannot be reached at the start.</param>
-    /// <exception cref="KvInvalidArgumentException">The prefix does not end with '/', begins with it, or is longer than
-    /// 2,000 bytes.</exception>
+    /// <summary>Creates the source.</summary>
+    /// <param name="client">The client whose default keyspace holds the settings. The caller disposes it after the
+    /// configuration.</param>
+    /// <param name="prefix">The key prefix, which must end with <c>/</c>. The rest of each key is the setting's name,
+    /// with <c>/</c> replaced by <c>:</c>.</param>
+    /// <param name="start">The behaviour when the cluster is unreachable at startup.</param>
+    /// <exception cref="KvInvalidArgumentException">The prefix does not end with <c>/</c>, starts with <c>/</c>, or is
+    /// longer than 2,000 bytes.</exception>
     public KvConfigurationSource(KvClient client, string prefix,
         KvConfigurationStart start = KvConfigurationStart.Required)
     {
@@ -23,13 +24,13 @@ public sealed class KvConfigurationSource : IConfigurationSource
         (Client, Prefix, Start) = (client, RecipeNames.Prefix(prefix), start);
     }
 
-    /// <summary>Reads and watches.</summary>
+    /// <summary>The client that reads and watches the keys.</summary>
     public KvClient Client { get; }
 
-    /// <summary>Of all keys.</summary>
+    /// <summary>The prefix of the keys.</summary>
     public string Prefix { get; }
 
-    /// <summary>What to do when the cluster cannot be reached at the start.</summary>
+    /// <summary>The behaviour when the cluster is unreachable at startup.</summary>
     public KvConfigurationStart Start { get; }
 
     /// <inheritdoc/>

@@ -1,10 +1,12 @@
 namespace KvStore.Client.Recipes;
 
-/// <summary>What becomes of a configuration when the cluster cannot be reached at the start.</summary>
+/// <summary>The behaviour of a configuration source when the cluster is unreachable at startup.</summary>
 public enum KvConfigurationStart
 {
     /// <summary>Building the configuration fails.</summary>
     Required,
-    /// <summary>It is built without the values of the cluster, which come as soon as it can be reached.</summary>
+    /// <summary>
+    /// The configuration is built without the cluster's values, which are loaded once it is reachable.
+    /// </summary>
     Optional,
 }

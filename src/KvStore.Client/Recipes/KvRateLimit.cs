@@ -1,8 +1,8 @@
 namespace KvStore.Client.Recipes;
 
-/// <summary>The answer of a rate limiter.</summary>
-/// <param name="Granted">Whether the caller may go on.</param>
-/// <param name="Left">Permits that were left in the window behind this answer.</param>
-/// <param name="RetryAfter">When refused: how long the window lasts that has no more permits; zero when
-/// granted.</param>
+/// <summary>The decision of a rate limiter.</summary>
+/// <param name="Granted">Whether the permits were granted.</param>
+/// <param name="Left">The number of permits that remain in the window after this decision.</param>
+/// <param name="RetryAfter">The remaining time of the current window if the request was refused, and otherwise
+/// zero.</param>
 public readonly record struct KvRateLimit(bool Granted, int Left, TimeSpan RetryAfter);

@@ -4,17 +4,21 @@ using KvStore.Client.Leases;
 namespace KvStore.Client.Recipes;
 
 /// <summary>
-/// Limits how often something happens in the whole cluster: so many permits a window. A window is a lease that nobody
-/// renews, so its length is measured by the cluster alone, and no clock of a client takes part. Thread-safe.
+/// A cluster-wide rate limiter with fixed windows. Each window is a lease that is never renewed, so the cluster
+/// measures its length and client clocks have no effect. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Promise: at most <see cref="Permits"/> are granted in a window, exactly once each; windows are granted at least
-/// <see cref="Window"/> apart, the first one when somebody asks. In the long run there are at most
-/// <see cref="Permits"/> a <see cref="Window"/>; an interval as long as a window sees at most twice as many, and three
-/// times as many if the client that opened a window stood still for as long while it did. A window ends late rather
-/// than early, by up to an election timeout when leaders change. Every grant is a write of one key, so a limiter grants
-/// no faster than one key can be written: split a faster limit over several names. There is no order among those who
-/// wait.
+/// <para>
+/// At most <see cref="Permits"/> permits are granted per window, each exactly once. The first request opens a window,
+/// and windows start at least <see cref="Window"/> apart. The long-term rate is therefore at most <see cref="Permits"/>
+/// per <see cref="Window"/>. An arbitrary interval of that length can contain twice as many permits, or three times as
+/// many if a client paused for a whole window while opening one. A window never closes early, and can close up to an
+/// election timeout late after a leader change.
+/// </para>
+/// <para>
+/// Every grant writes one key, which limits the throughput. Split a higher limit across several names. Waiters are not
+/// served in any particular order.
+/// </para>
 /// </remarks>
 /// <example>
 /// <code>
@@ -33,12 +37,13 @@ public sealed class KvRateLimiter
     /// <summary>As last seen; null: nothing is known. Used under the gate.</summary>
     private KvEntry? _seen;
 
-    /// <param name="client">Its default keyspace holds the state.</param>
-    /// <param name="name">1 to 500 bytes without '/'. The key is <c>limits/NAME</c>.</param>
-    /// <param name="permits">In a window; at least 1. All users have to name the same.</param>
-    /// <param name="window">From <see cref="KvLeases.TimeToLiveMin"/> to <see cref="KvLeases.TimeToLiveMax"/>. All
-    /// users have to name the same.</param>
-    /// <exception cref="KvInvalidArgumentException">A limit is broken.</exception>
+    /// <summary>Creates a rate limiter. All clients must use the same settings for the same name.</summary>
+    /// <param name="client">The client whose default keyspace holds the state.</param>
+    /// <param name="name">The limiter's name, 1 to 500 bytes without <c>/</c>. The key is <c>limits/NAME</c>.</param>
+    /// <param name="permits">The number of permits per window, at least 1.</param>
+    /// <param name="window">The length of a window, from <see cref="KvLeases.TimeToLiveMin"/> to
+    /// <see cref="KvLeases.TimeToLiveMax"/>.</param>
+    /// <exception cref="KvInvalidArgumentException">An argument is outside its limits.</exception>
     public KvRateLimiter(KvClient client, string name, int permits, TimeSpan window)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -54,18 +59,19 @@ public sealed class KvRateLimiter
     /// <summary>The limiter's name.</summary>
     public string Name { get; }
 
-    /// <summary>In a window.</summary>
+    /// <summary>The number of permits per window.</summary>
     public int Permits { get; }
 
     /// <summary>A window's length.</summary>
     public TimeSpan Window { get; }
 
-    /// <summary>Takes permits if the window still has so many; does not wait.</summary>
-    /// <param name="permits">From 1 to <see cref="Permits"/>.</param>
-    /// <param name="cancellationToken">Ends the attempt; the permits may be used up.</param>
-    /// <exception cref="KvUnavailableException">No node could answer in time. The permits may be used up.</exception>
-    /// <exception cref="KvInvalidArgumentException">So many are never granted.</exception>
-    /// <exception cref="KvPreconditionFailedException">The key holds what is none of this recipe.</exception>
+    /// <summary>Takes permits if the current window has enough of them, without waiting.</summary>
+    /// <param name="permits">The number of permits, from 1 to <see cref="Permits"/>.</param>
+    /// <param name="cancellationToken">Cancels the call. The permits may still be consumed.</param>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout. The permits may have been
+    /// consumed.</exception>
+    /// <exception cref="KvInvalidArgumentException">The number of permits is outside the limits.</exception>
+    /// <exception cref="KvPreconditionFailedException">The key contains a value that no rate limiter wrote.</exception>
     public async Task<KvRateLimit> TryAcquireAsync(int permits = 1, CancellationToken cancellationToken = default)
     {
         if (permits < 1 || permits > Permits)
@@ -86,9 +92,9 @@ public sealed class KvRateLimiter
         }
     }
 
-    /// <summary>Waits until the permits are this caller's.</summary>
-    /// <param name="permits">From 1 to <see cref="Permits"/>.</param>
-    /// <param name="cancellationToken">Ends the wait; the permits may be used up.</param>
+    /// <summary>Waits until the permits are granted.</summary>
+    /// <param name="permits">The number of permits, from 1 to <see cref="Permits"/>.</param>
+    /// <param name="cancellationToken">Cancels the wait. The permits may still be consumed.</param>
     /// <inheritdoc cref="TryAcquireAsync"/>
     public async Task AcquireAsync(int permits = 1, CancellationToken cancellationToken = default)
     {

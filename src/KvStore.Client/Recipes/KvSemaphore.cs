@@ -4,15 +4,19 @@ using KvStore.Client.Locks;
 namespace KvStore.Client.Recipes;
 
 /// <summary>
-/// A semaphore: at most so many hold a permit at once. A permit is the lock of one of its slots, so it renews itself,
-/// says when it is lost, and has a fence. Thread-safe.
+/// A distributed semaphore, which limits the number of concurrent holders. Each permit is the lock of one slot, so it
+/// is renewed automatically, signals its loss and has a fencing token. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Promise: never more permits than slots, by the servers; a holder that lost its permit without noticing cannot write
-/// with that permit's <see cref="KvLock.Fence"/> once the slot has another holder. Those who wait are served in order
-/// of arrival as long as they can reach the cluster; a <see cref="TryAcquireAsync"/> may overtake them. All users have
-/// to name the same number of permits: the greatest one counts. Whoever waits at the front holds a claim, and a lease,
-/// for each slot.
+/// <para>
+/// The servers never grant more permits than there are slots. Once a slot has a new holder, the previous holder cannot
+/// write with its <see cref="KvLock.Fence"/>, even if it has not noticed the loss. Waiters are served in order of
+/// arrival while they can reach the cluster, but <see cref="TryAcquireAsync"/> may overtake them.
+/// </para>
+/// <para>
+/// All clients must use the same number of permits. Otherwise the greatest number applies. The first waiter holds one
+/// claim and one lease per slot.
+/// </para>
 /// </remarks>
 /// <example>
 /// <code>
@@ -24,17 +28,18 @@ namespace KvStore.Client.Recipes;
 /// </example>
 public sealed class KvSemaphore
 {
-    /// <summary>The most permits that a semaphore can have.</summary>
+    /// <summary>The maximum number of permits of a semaphore.</summary>
     public const int PermitsMax = 100;
 
     private readonly KvClient _client;
     private readonly TimeProvider _time;
 
-    /// <param name="client">Whose cluster holds the semaphore.</param>
-    /// <param name="name">1 to 500 bytes without '/'. The locks are named <c>semaphore/NAME/gate</c> and
-    /// <c>semaphore/NAME/0</c> and so on.</param>
-    /// <param name="permits">From 1 to <see cref="PermitsMax"/>.</param>
-    /// <exception cref="KvInvalidArgumentException">A limit is broken.</exception>
+    /// <summary>Creates a semaphore.</summary>
+    /// <param name="client">The client of the cluster that holds the semaphore.</param>
+    /// <param name="name">The semaphore's name, 1 to 500 bytes without <c>/</c>. Its locks are named
+    /// <c>semaphore/NAME/gate</c>, <c>semaphore/NAME/0</c>, <c>semaphore/NAME/1</c> and so on.</param>
+    /// <param name="permits">The number of permits, from 1 to <see cref="PermitsMax"/>.</param>
+    /// <exception cref="KvInvalidArgumentException">An argument is outside its limits.</exception>
     public KvSemaphore(KvClient client, string name, int permits)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -48,19 +53,19 @@ public sealed class KvSemaphore
     /// <summary>The semaphore's name.</summary>
     public string Name { get; }
 
-    /// <summary>How many may hold one at once.</summary>
+    /// <summary>The maximum number of concurrent holders.</summary>
     public int Permits { get; }
 
     /// <summary>
-    /// Waits until there is a permit for this caller. It is given back when it is released or disposed, or with the end
-    /// of its lease.
+    /// Waits for a permit. The permit is returned when it is released or disposed, or when its lease expires.
     /// </summary>
-    /// <param name="options">Null: the defaults.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="KvTimeoutException"><see cref="KvLockOptions.Wait"/> was over before.</exception>
-    /// <exception cref="KvUnavailableException">No node could answer for longer than
+    /// <param name="options">The options, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="KvTimeoutException">No permit became available within
+    /// <see cref="KvLockOptions.Wait"/>.</exception>
+    /// <exception cref="KvUnavailableException">No node responded within
     /// <see cref="KvClientOptions.Timeout"/>.</exception>
-    /// <exception cref="KvInvalidArgumentException">A limit is broken.</exception>
+    /// <exception cref="KvInvalidArgumentException">An argument is outside its limits.</exception>
     public async Task<KvLock> AcquireAsync(KvLockOptions? options = null, CancellationToken cancellationToken = default)
     {
         options ??= new();
@@ -73,10 +78,10 @@ public sealed class KvSemaphore
             ?? await FirstAsync(Left(options, started), cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Takes a permit if there is one; does not wait.</summary>
-    /// <returns>Null: there is none.</returns>
-    /// <exception cref="KvUnavailableException">No node could answer in time.</exception>
-    /// <exception cref="KvInvalidArgumentException">A limit is broken.</exception>
+    /// <summary>Takes a permit if one is available, without waiting.</summary>
+    /// <returns>The permit, or null if none is available.</returns>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
+    /// <exception cref="KvInvalidArgumentException">An argument is outside its limits.</exception>
     public async Task<KvLock?> TryAcquireAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default)
     {
@@ -95,10 +100,9 @@ public sealed class KvSemaphore
     }
 
     /// <summary>
-    /// How many permits are held now. The slots are asked one after the other, so that the sum may never have been true
-    /// at one moment.
+    /// Counts the permits that are held. The slots are read one after another, so the count is not a snapshot.
     /// </summary>
-    /// <exception cref="KvUnavailableException">No node could answer in time.</exception>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public async Task<int> CountHeldAsync(CancellationToken cancellationToken = default)
     {
         var held = 0;

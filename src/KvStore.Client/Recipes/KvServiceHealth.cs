@@ -1,14 +1,14 @@
 namespace KvStore.Client.Recipes;
 
 /// <summary>
-/// What an instance of a service says of itself. That it says anything means that its lease is alive.
+/// The health that a service instance reports about itself. A registered instance also has a live lease.
 /// </summary>
 public enum KvServiceHealth
 {
-    /// <summary>The stored value has a form that this version does not know; the address is the whole value.</summary>
+    /// <summary>The stored value has an unknown format. The whole value is returned as the address.</summary>
     Unknown,
-    /// <summary>It serves.</summary>
+    /// <summary>The instance accepts requests.</summary>
     Serving,
-    /// <summary>It runs and wants no new requests, for example while it starts, or drains before it stops.</summary>
+    /// <summary>The instance is running but accepts no new requests, for example while it starts or drains.</summary>
     NotServing,
 }

@@ -2,10 +2,11 @@ namespace KvStore.Client.Recipes;
 
 /// <summary>A registered instance of a service.</summary>
 /// <param name="Service">The service's name.</param>
-/// <param name="Instance">The instance's name, unique in the service.</param>
-/// <param name="Address">As registered.</param>
-/// <param name="Health">What it last said of itself.</param>
-/// <param name="Lease">The lease that it lives by; none for one that was written by hand.</param>
+/// <param name="Instance">The instance's name, which is unique within the service.</param>
+/// <param name="Address">The address that the instance registered.</param>
+/// <param name="Health">The health that the instance last reported.</param>
+/// <param name="Lease">The lease of the registration, or <see cref="KvLeaseId.None"/> if the key was written without
+/// one.</param>
 public sealed record KvServiceInstance(string Service, string Instance, string Address, KvServiceHealth Health,
     KvLeaseId Lease)
 {

@@ -3,7 +3,7 @@ using KvStore.Client.Leases;
 
 namespace KvStore.Client.Recipes;
 
-/// <summary>A registered instance of a service, until it is disposed. Thread-safe.</summary>
+/// <summary>The registration of a service instance, which lasts until it is disposed. Thread-safe.</summary>
 public sealed class KvServiceRegistration : IAsyncDisposable
 {
     private readonly KvClient _client;
@@ -27,12 +27,12 @@ public sealed class KvServiceRegistration : IAsyncDisposable
     /// <summary>The instance's name.</summary>
     public string Instance { get; }
 
-    /// <summary>What callers are told.</summary>
+    /// <summary>The address that the registry lists for the instance.</summary>
     public string Address { get; }
 
-    /// <summary>Says whether the instance serves.</summary>
-    /// <exception cref="KvUnavailableException">No node could answer in time. It is said as soon as the instance
-    /// registers itself again, or with the next call.</exception>
+    /// <summary>Publishes the instance's health.</summary>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout. The health is published when the
+    /// instance registers again, or by the next call.</exception>
     /// <exception cref="KvInvalidArgumentException">The health is <see cref="KvServiceHealth.Unknown"/>.</exception>
     public async Task SetHealthAsync(KvServiceHealth health, CancellationToken cancellationToken = default)
     {
@@ -50,9 +50,9 @@ public sealed class KvServiceRegistration : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the registration at once.</summary>
-    /// <exception cref="KvUnavailableException">No node could be told in time: the instance stays listed until its
-    /// lease ends.</exception>
+    /// <summary>Removes the registration immediately.</summary>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout. The instance stays listed until
+    /// its lease expires.</exception>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;

@@ -5,13 +5,14 @@ using KvStore.Client.Leases;
 namespace KvStore.Client.Recipes;
 
 /// <summary>
-/// A registry of services. An instance is a key <c>services/SERVICE/INSTANCE</c> under a lease: it goes when the
-/// instance is disposed, and by itself when its process no longer renews the lease. Thread-safe.
+/// A registry for service discovery. Each instance is a key <c>services/SERVICE/INSTANCE</c> that is attached to a
+/// lease. The key is deleted when the registration is disposed, or when the process stops renewing the lease.
+/// Thread-safe.
 /// </summary>
 /// <remarks>
-/// Promise: an instance is listed from the return of <see cref="RegisterAsync"/> on, and gone at the latest one time to
-/// live (and one change of leaders) after its process has died. A listed instance may therefore be dead for that long:
-/// callers still need time limits. Each set that <see cref="WatchAsync"/> gives existed at one revision.
+/// An instance is listed once <see cref="RegisterAsync"/> returns. After its process dies, it stays listed for at most
+/// one time to live, plus the duration of a leader change. Callers therefore still need timeouts. Each list that
+/// <see cref="WatchAsync"/> yields is a snapshot of one revision.
 /// </remarks>
 /// <example>
 /// <code>
@@ -24,19 +25,18 @@ namespace KvStore.Client.Recipes;
 /// </example>
 public sealed class KvServiceRegistry
 {
-    /// <summary>
-    /// How long an instance stays registered that no longer renews its lease, unless said otherwise: 10 s.
-    /// </summary>
+    /// <summary>The default time for which an instance stays registered without renewing its lease: 10 s.</summary>
     public static readonly TimeSpan DefaultTimeToLive = TimeSpan.FromSeconds(10);
 
     private readonly KvClient _client;
     private readonly KvKeyspace _keyspace;
     private readonly string _prefix;
 
-    /// <param name="client">Its default keyspace holds the registry.</param>
-    /// <param name="prefix">Of all keys; ends with '/'.</param>
-    /// <exception cref="KvInvalidArgumentException">The prefix does not end with '/', begins with it, or is longer than
-    /// 2,000 bytes.</exception>
+    /// <summary>Creates a registry.</summary>
+    /// <param name="client">The client whose default keyspace holds the registry.</param>
+    /// <param name="prefix">The prefix of all keys, which must end with <c>/</c>.</param>
+    /// <exception cref="KvInvalidArgumentException">The prefix does not end with <c>/</c>, starts with <c>/</c>, or is
+    /// longer than 2,000 bytes.</exception>
     public KvServiceRegistry(KvClient client, string prefix = "services/")
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -45,19 +45,20 @@ public sealed class KvServiceRegistry
     }
 
     /// <summary>
-    /// Registers an instance until it is disposed. When its lease is lost, because the cluster could not be reached for
-    /// long or because somebody revoked it, it registers itself again. If two register the same instance, the later
-    /// one's entry stands.
+    /// Registers an instance until the result is disposed. If its lease expires during an outage or is revoked, the
+    /// instance registers again automatically. If two processes register the same instance, the later entry wins.
     /// </summary>
-    /// <param name="service">The service's name: 1 to 500 bytes without '/'.</param>
-    /// <param name="instance">The instance's name: 1 to 500 bytes without '/', unique in the service.</param>
-    /// <param name="address">What callers are told.</param>
-    /// <param name="health">What it says of itself at first.</param>
-    /// <param name="timeToLive">From <see cref="KvLeases.TimeToLiveMin"/> on; null:
+    /// <param name="service">The service's name, 1 to 500 bytes without <c>/</c>.</param>
+    /// <param name="instance">The instance's name, 1 to 500 bytes without <c>/</c>. It must be unique within the
+    /// service.</param>
+    /// <param name="address">The address to list for the instance.</param>
+    /// <param name="health">The initial health.</param>
+    /// <param name="timeToLive">The lease's time to live, at least <see cref="KvLeases.TimeToLiveMin"/>, or null for
     /// <see cref="DefaultTimeToLive"/>.</param>
-    /// <param name="cancellationToken">Ends the attempt; the instance may be registered until its lease ends.</param>
-    /// <exception cref="KvUnavailableException">No node could answer in time.</exception>
-    /// <exception cref="KvInvalidArgumentException">A limit is broken.</exception>
+    /// <param name="cancellationToken">Cancels the call. The instance may stay registered until its lease
+    /// expires.</param>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
+    /// <exception cref="KvInvalidArgumentException">An argument is outside its limits.</exception>
     public async Task<KvServiceRegistration> RegisterAsync(string service, string instance, string address,
         KvServiceHealth health = KvServiceHealth.Serving, TimeSpan? timeToLive = null,
         CancellationToken cancellationToken = default)
@@ -70,9 +71,11 @@ public sealed class KvServiceRegistry
         return registration;
     }
 
-    /// <summary>The instances of a service now, by name. Linearizable, and all from one revision.</summary>
-    /// <exception cref="KvUnavailableException">No node could answer in time.</exception>
-    /// <exception cref="KvInvalidArgumentException">The name breaks a limit.</exception>
+    /// <summary>
+    /// Lists the instances of a service, ordered by name. The list is a linearizable snapshot of one revision.
+    /// </summary>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
+    /// <exception cref="KvInvalidArgumentException">The name is invalid.</exception>
     public async Task<IReadOnlyList<KvServiceInstance>> ListAsync(string service,
         CancellationToken cancellationToken = default)
     {
@@ -82,13 +85,13 @@ public sealed class KvServiceRegistry
     }
 
     /// <summary>
-    /// The instances of a service now and after each change, for ever, also over lost connections and restarts of
-    /// nodes. The newest set is always given; one that was replaced quickly may be left out, and a set may be given
-    /// twice.
+    /// Yields the current instances of a service and then a new list after each change, until it is cancelled. It
+    /// resumes after lost connections and node restarts. The newest list is always delivered, but a list that was
+    /// replaced quickly may be skipped, and a list may be delivered twice.
     /// </summary>
-    /// <exception cref="KvUnavailableException">A set could not be read within <see cref="KvClientOptions.Timeout"/>.
-    /// The caller may keep the last one and begin again.</exception>
-    /// <exception cref="KvInvalidArgumentException">The name breaks a limit.</exception>
+    /// <exception cref="KvUnavailableException">A list could not be read within <see cref="KvClientOptions.Timeout"/>.
+    /// The caller can keep the last list and watch again.</exception>
+    /// <exception cref="KvInvalidArgumentException">The name is invalid.</exception>
     public async IAsyncEnumerable<IReadOnlyList<KvServiceInstance>> WatchAsync(string service,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {

@@ -6,18 +6,22 @@ using KvStore.Client.Locks;
 namespace KvStore.Client.Recipes;
 
 /// <summary>
-/// Generates ids that are unique in the cluster: positive 64-bit numbers of 41 bits milliseconds since 2025, 10 bits
-/// worker and 12 bits counter, so that they sort roughly by time. Almost all are made without asking the cluster.
-/// Thread-safe.
+/// Generates cluster-wide unique ids that sort roughly by time. An id is a positive 64-bit integer with 41 bits of
+/// milliseconds since 2025, 10 bits of worker number and 12 bits of counter. Most ids are generated without contacting
+/// the cluster. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Promise: no id is given twice, by whomever, also when clocks jump, a process stands still, a lease is lost or
-/// everything restarts. A worker's number is a lock, so two do not have the same at once; and before a generator uses
-/// times of its number, it reserves them in the store by a fenced write, behind all that were ever reserved for that
-/// number. Nothing is given any more once <see cref="KvLock.Lost"/> of the number has fired; the next call takes
-/// another number. Ids of one generator grow. Those of different ones are ordered as well as their clocks are, and a
-/// clock that was ahead keeps later owners of the number ahead for as long.
-/// Limits: 1,024 generators at once; 4,096,000 ids a second each in the long run.
+/// <para>
+/// No id is issued twice, even if clocks jump, a process pauses, a lease is lost or everything restarts. Each worker
+/// number is a lock, so only one generator holds it at a time. Before a generator uses a span of timestamps, it
+/// reserves the span with a fenced write, after all earlier reservations of that number. When the lock is
+/// <see cref="KvLock.Lost"/>, the generator stops using the number, and the next call acquires another.
+/// </para>
+/// <para>
+/// The ids of one generator increase. Ids of different generators are ordered only as well as their clocks agree. If a
+/// clock was ahead, later holders of that worker number stay ahead until real time catches up.
+/// </para>
+/// <para>At most 1,024 generators can run concurrently, and each can sustain 4,096,000 ids per second.</para>
 /// </remarks>
 /// <example>
 /// <code>
@@ -28,7 +32,7 @@ namespace KvStore.Client.Recipes;
 /// </example>
 public sealed class KvUniqueIds : IAsyncDisposable
 {
-    /// <summary>The most generators at once.</summary>
+    /// <summary>The maximum number of concurrent generators.</summary>
     public const int WorkersMax = 1 << IdClock.WorkerBits;
 
     /// <summary>
@@ -41,7 +45,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
     /// </summary>
     private static readonly TimeSpan RemovalWait = TimeSpan.FromSeconds(5);
 
-    /// <summary>The moment that the times in ids count from.</summary>
+    /// <summary>The time from which the timestamps in ids are counted.</summary>
     public static readonly DateTimeOffset Epoch = new(2025, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     private readonly KvClient _client;
@@ -58,14 +62,13 @@ public sealed class KvUniqueIds : IAsyncDisposable
     private int _worker;
     private bool _disposed;
 
-    /// <param name="client">Its default keyspace holds what is reserved.</param>
-    /// <param name="name">1 to 500 bytes without '/'. Ids are unique among the generators of a name. The keys are
-    /// <c>ids/NAME/WORKER</c>, the locks have the same names.</param>
-    /// <param name="workers">How many numbers there are, that is generators at once: from 1 to
-    /// <see cref="WorkersMax"/>.</param>
-    /// <param name="options">The time to live of the worker's number and what others see of it. Null: the
-    /// defaults.</param>
-    /// <exception cref="KvInvalidArgumentException">A limit is broken.</exception>
+    /// <summary>Creates a generator.</summary>
+    /// <param name="client">The client whose default keyspace holds the reservations.</param>
+    /// <param name="name">The name within which ids are unique, 1 to 500 bytes without <c>/</c>. The keys and locks are
+    /// named <c>ids/NAME/WORKER</c>.</param>
+    /// <param name="workers">The maximum number of concurrent generators, from 1 to <see cref="WorkersMax"/>.</param>
+    /// <param name="options">The options of the worker number's lock, or null for the defaults.</param>
+    /// <exception cref="KvInvalidArgumentException">An argument is outside its limits.</exception>
     public KvUniqueIds(KvClient client, string name, int workers = WorkersMax, KvLockOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -77,18 +80,18 @@ public sealed class KvUniqueIds : IAsyncDisposable
         _keyspace = client.Keyspace(client.Options.DefaultKeyspace);
     }
 
-    /// <summary>What the ids are unique in.</summary>
+    /// <summary>The name within which the ids are unique.</summary>
     public string Name { get; }
 
     /// <summary>
-    /// The next id, greater than all before it of this generator. Asks the cluster at the first call, every 10 s of
-    /// use, and when the worker's number was lost.
+    /// Returns an id that is greater than all earlier ids of this generator. It contacts the cluster on the first call,
+    /// after every 10 s of use, and after losing its worker number.
     /// </summary>
-    /// <exception cref="KvResourceExhaustedException">All workers' numbers are taken, or the times of 41 bits are used
-    /// up.</exception>
-    /// <exception cref="KvUnavailableException">No node could answer in time.</exception>
-    /// <exception cref="KvPreconditionFailedException">The key of the worker holds what is none of this
-    /// recipe.</exception>
+    /// <exception cref="KvResourceExhaustedException">All worker numbers are in use, or the 41-bit timestamps are
+    /// exhausted.</exception>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
+    /// <exception cref="KvPreconditionFailedException">The worker's key contains a value that no generator
+    /// wrote.</exception>
     public async ValueTask<long> NextAsync(CancellationToken cancellationToken = default)
     {
         if (TryNext(out var id)) return id;
@@ -104,14 +107,14 @@ public sealed class KvUniqueIds : IAsyncDisposable
         }
     }
 
-    /// <summary>When an id was made, by the clock of its generator.</summary>
+    /// <summary>Returns the time at which an id was generated, by its generator's clock.</summary>
     public static DateTimeOffset TimeOf(long id) =>
         Epoch.AddMilliseconds(id >> (IdClock.WorkerBits + IdClock.CounterBits));
 
-    /// <summary>The worker's number in an id.</summary>
+    /// <summary>Returns the worker number of an id.</summary>
     public static int WorkerOf(long id) => (int)(id >> IdClock.CounterBits) & (WorkersMax - 1);
 
-    /// <summary>Gives the worker's number back. What is left of its reserved times is not used.</summary>
+    /// <summary>Releases the worker number. The rest of its reserved timestamps remains unused.</summary>
     public async ValueTask DisposeAsync()
     {
         await _reserving.WaitAsync().ConfigureAwait(false);

@@ -4,9 +4,8 @@ using KvStore.Client.Transactions;
 namespace KvStore.Client.Recipes;
 
 /// <summary>
-/// A job that this caller works on until it is completed or disposed, or <see cref="Lost"/>. Whatever the work writes
-/// is written with <see cref="Fence"/>: then nothing of it is applied any more once another one has the job.
-/// Thread-safe.
+/// A job that the caller holds until it is completed, disposed or <see cref="Lost"/>. Pass <see cref="Fence"/> with the
+/// job's writes, so that they are rejected once another worker has the job. Thread-safe.
 /// </summary>
 public sealed class KvWorkItem : IAsyncDisposable
 {
@@ -17,35 +16,36 @@ public sealed class KvWorkItem : IAsyncDisposable
     internal KvWorkItem(KvKeyspace keyspace, string id, KvEntry entry, KvLock held, long attempt) =>
         (_keyspace, _key, _held, Id, Payload, Attempt) = (keyspace, entry.Key, held, id, entry.Value, attempt);
 
-    /// <summary>Names the job in its queue: 20 digits, in order of arrival.</summary>
+    /// <summary>The job's id within its queue: 20 digits that sort in order of arrival.</summary>
     public string Id { get; }
 
-    /// <summary>As enqueued.</summary>
+    /// <summary>The payload that was enqueued.</summary>
     public KvBytes Payload { get; }
 
     /// <summary>
-    /// 1 when it is handed out for the first time, then 2 and so on. A job with many attempts kills its workers, or
-    /// each of them gave up.
+    /// The delivery count, starting at 1. A high count means that workers keep crashing on the job or abandoning it.
     /// </summary>
     public long Attempt { get; }
 
-    /// <summary>To be given to the writes of the work: <see cref="KvWriteOptions.Fence"/>.</summary>
+    /// <summary>The fence to pass in <see cref="KvWriteOptions.Fence"/> with the job's writes.</summary>
     public KvFence Fence => _held.Fence;
 
-    /// <summary>Cancelled before another one can get the job: see <see cref="KvLock.Lost"/>.</summary>
+    /// <summary>
+    /// A token that is cancelled before another worker can take the job. See <see cref="KvLock.Lost"/>.
+    /// </summary>
     public CancellationToken Lost => _held.Lost;
 
-    /// <summary>How long the job certainly stays this caller's without a further renewal.</summary>
+    /// <summary>How long the caller is guaranteed to hold the job without another renewal.</summary>
     public TimeSpan SafeFor => _held.SafeFor;
 
     /// <summary>
-    /// Takes the job off the queue for ever. Effects in the store that must happen once go with it:
+    /// Removes the job from the queue. To apply effects exactly once with the removal, use
     /// <see cref="CompleteAsync(IEnumerable{KvOperation}, CancellationToken)"/>.
     /// </summary>
-    /// <exception cref="KvFencedException">The job was lost to another one: the work will have been done again. Nothing
-    /// was changed.</exception>
-    /// <exception cref="KvUnavailableException">No node could answer in time. The job may be completed, or be handed
-    /// out again.</exception>
+    /// <exception cref="KvFencedException">The caller has lost the job, so another worker repeats the work. Nothing was
+    /// changed.</exception>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout. The job is either completed or
+    /// will be delivered again.</exception>
     public async Task CompleteAsync(CancellationToken cancellationToken = default)
     {
         await _keyspace.DeleteAsync(_key, new KvWriteOptions { Fence = Fence }, cancellationToken)
@@ -54,23 +54,22 @@ public sealed class KvWorkItem : IAsyncDisposable
     }
 
     /// <summary>
-    /// Takes the job off the queue and carries out what it was for, at one revision or not at all: the effects of a job
-    /// happen exactly once, however often it was handed out.
+    /// Removes the job from the queue and applies its effects in one transaction. The effects happen exactly once,
+    /// however often the job was delivered.
     /// </summary>
-    /// <param name="effects">Operations on keys that are colocated with the queue: those that begin with <c>queue/</c>,
-    /// such as <c>queue/NAME/done/ID</c>.</param>
-    /// <param name="cancellationToken">Ends the attempt; job and effects may have been carried out, both of
-    /// them.</param>
+    /// <param name="effects">Operations on keys that are colocated with the queue, which means that they start with
+    /// <c>queue/</c>, such as <c>queue/NAME/done/ID</c>.</param>
+    /// <param name="cancellationToken">Cancels the call. The transaction may still take effect.</param>
     /// <returns>
-    /// The results of <paramref name="effects"/> in order, and behind them that of taking off the job.
+    /// The results of <paramref name="effects"/> in order, followed by the result of deleting the job.
     /// </returns>
-    /// <exception cref="KvFencedException">The job was lost to another one, or was completed before. Nothing was
+    /// <exception cref="KvFencedException">The caller has lost the job or already completed it. Nothing was
     /// changed.</exception>
-    /// <exception cref="KvNotColocatedException">An effect lies elsewhere. Nothing was changed, and the job is still
-    /// this caller's.</exception>
-    /// <exception cref="KvNotFoundException">Somebody has deleted the job. Nothing was changed.</exception>
-    /// <exception cref="KvUnavailableException">No node could answer in time. Job and effects may have been carried
-    /// out, both of them, or the job is handed out again.</exception>
+    /// <exception cref="KvNotColocatedException">An effect is in another colocation unit. Nothing was changed, and the
+    /// caller still holds the job.</exception>
+    /// <exception cref="KvNotFoundException">The job was deleted from the queue. Nothing was changed.</exception>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout. Either the transaction took
+    /// effect, or the job will be delivered again.</exception>
     public async Task<KvTransactionResult> CompleteAsync(IEnumerable<KvOperation> effects,
         CancellationToken cancellationToken = default)
     {
@@ -83,6 +82,6 @@ public sealed class KvWorkItem : IAsyncDisposable
         return result;
     }
 
-    /// <summary>Gives the job back, if it was not completed: it can be taken again at once.</summary>
+    /// <summary>Returns the job to the queue unless it was completed. Another worker can take it immediately.</summary>
     public ValueTask DisposeAsync() => _held.DisposeAsync();
 }

@@ -5,19 +5,26 @@ using KvStore.Client.Transactions;
 namespace KvStore.Client.Recipes;
 
 /// <summary>
-/// A queue of jobs for many workers. A job stays in the queue until a worker has completed it; while one works on it,
-/// it holds the job's lock, and nobody else is given it. Thread-safe.
+/// A work queue for many workers. A job stays in the queue until a worker completes it. The worker holds the job's lock
+/// meanwhile, so no other worker receives it. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Promise: an enqueued job is handed out at least once, roughly in order of arrival, and again only after the lease of
-/// its last worker has ended or the worker has given it back. It is completed once. A worker that lost its job without
-/// noticing can neither complete it nor write anything with <see cref="KvWorkItem.Fence"/>. Effects that are given to
-/// <see cref="KvWorkItem.CompleteAsync(IEnumerable{KvOperation}, CancellationToken)"/>, as below, happen exactly once:
-/// in the transaction that takes the job off the queue, fenced by the job's lock. They are writes of keys that are
-/// colocated with it, which begin with <c>queue/</c>. Other fenced writes are from one worker at a time, but a worker
-/// that dies before it completes the job leaves one that runs again: let them tell, as by a key that is created only if
-/// it is absent. An effect outside the store is at least once. A job whose worker died is found by a waiting worker at
-/// the latest one <see cref="KvLockOptions.TimeToLive"/> after its lease has ended.
+/// <para>
+/// Each job is delivered at least once, roughly in order of arrival, and is completed once. It is redelivered only
+/// after its worker returns it or the worker's lease expires. A waiting worker finds such a job at most one
+/// <see cref="KvLockOptions.TimeToLive"/> after that expiry. A worker that has lost its job can neither complete it nor
+/// write with <see cref="KvWorkItem.Fence"/>.
+/// </para>
+/// <para>
+/// Effects that are passed to <see cref="KvWorkItem.CompleteAsync(IEnumerable{KvOperation}, CancellationToken)"/>
+/// happen exactly once, in the fenced transaction that removes the job. Their keys must start with <c>queue/</c>, so
+/// that they are colocated with the job.
+/// </para>
+/// <para>
+/// Other fenced writes come from one worker at a time, but are repeated if a worker dies before completing the job.
+/// Make them idempotent, for example by creating a key only if it is absent. Effects outside the store happen at least
+/// once.
+/// </para>
 /// </remarks>
 /// <example>
 /// <code>
@@ -34,10 +41,11 @@ public sealed class KvWorkQueue
     private readonly string _prefix;
     private readonly string _sequenceKey;
 
-    /// <param name="client">Its default keyspace holds the queue.</param>
-    /// <param name="name">1 to 500 bytes without '/'. Jobs are the keys <c>queue/NAME/jobs/ID</c>, their locks have the
-    /// same names.</param>
-    /// <exception cref="KvInvalidArgumentException">The name breaks a limit.</exception>
+    /// <summary>Creates a handle to a queue.</summary>
+    /// <param name="client">The client whose default keyspace holds the queue.</param>
+    /// <param name="name">The queue's name, 1 to 500 bytes without <c>/</c>. The keys and locks of its jobs are named
+    /// <c>queue/NAME/jobs/ID</c>.</param>
+    /// <exception cref="KvInvalidArgumentException">The name is invalid.</exception>
     public KvWorkQueue(KvClient client, string name)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -49,12 +57,13 @@ public sealed class KvWorkQueue
     /// <summary>The queue's name.</summary>
     public string Name { get; }
 
-    /// <summary>Adds a job behind all others.</summary>
-    /// <param name="payload">At most as long as a value may be (<see cref="KvKeyspace"/>).</param>
-    /// <param name="cancellationToken">Ends the attempt; the job may have been added.</param>
-    /// <returns>The job's id: 20 digits.</returns>
-    /// <exception cref="KvUnavailableException">No node could answer in time. <see cref="KvException.OutcomeUnknown"/>
-    /// tells whether the job may have been added.</exception>
+    /// <summary>Adds a job at the end of the queue.</summary>
+    /// <param name="payload">The job's data, which has the size limit of a value (see
+    /// <see cref="KvKeyspace"/>).</param>
+    /// <param name="cancellationToken">Cancels the call. The job may still be added.</param>
+    /// <returns>The job's id, which has 20 digits.</returns>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout. If
+    /// <see cref="KvException.OutcomeUnknown"/> is true, the job may have been added.</exception>
     public async Task<string> EnqueueAsync(KvBytes payload, CancellationToken cancellationToken = default)
     {
         var id = RecipeNames.DecimalKey(
@@ -64,17 +73,16 @@ public sealed class KvWorkQueue
         return id;
     }
 
-    /// <summary>How many jobs are not completed, those that are worked on included.</summary>
-    /// <exception cref="KvUnavailableException">No node could answer in time.</exception>
+    /// <summary>Counts the jobs that are not completed, including those in progress.</summary>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public Task<long> CountAsync(CancellationToken cancellationToken = default) =>
         _keyspace.CountAsync(KvRange.Prefix(_prefix), cancellationToken: cancellationToken);
 
-    /// <summary>The first job that nobody works on.</summary>
-    /// <param name="options">How long the job stays this caller's when it can no longer renew it, and what others see
-    /// of it. Null: the defaults.</param>
-    /// <param name="cancellationToken">Ends the attempt.</param>
-    /// <returns>Null: there is none.</returns>
-    /// <exception cref="KvUnavailableException">No node could answer in time.</exception>
+    /// <summary>Takes the first job that no worker holds, without waiting.</summary>
+    /// <param name="options">The options of the job's lock, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The job, or null if none is available.</returns>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public async Task<KvWorkItem?> TryTakeAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default)
     {
@@ -93,11 +101,12 @@ public sealed class KvWorkQueue
         return null;
     }
 
-    /// <summary>Waits for a job that nobody works on.</summary>
-    /// <param name="options">Null: the defaults.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="KvTimeoutException"><see cref="KvLockOptions.Wait"/> was over before.</exception>
-    /// <exception cref="KvUnavailableException">No node could answer for longer than
+    /// <summary>Waits for a job that no worker holds, and takes it.</summary>
+    /// <param name="options">The options of the job's lock, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="KvTimeoutException">No job became available within
+    /// <see cref="KvLockOptions.Wait"/>.</exception>
+    /// <exception cref="KvUnavailableException">No node responded within
     /// <see cref="KvClientOptions.Timeout"/>.</exception>
     public async Task<KvWorkItem> TakeAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default)

@@ -1,6 +1,6 @@
 namespace KvStore.Client.Transactions;
 
-/// <summary>What a condition looks at; its methods say what has to be there.</summary>
+/// <summary>The property of a key that a condition tests. Its methods supply the comparison and the target.</summary>
 public sealed class KvComparand<T>
 {
     /// <summary>Numbers are those of kvstore.v1 CompareRelation.</summary>
@@ -18,21 +18,21 @@ public sealed class KvComparand<T>
 
     internal KvComparand(Func<Relation, T, KvCompare> build) => _build = build;
 
-    /// <summary>It equals the target.</summary>
+    /// <summary>Requires the property to equal the target.</summary>
     public KvCompare EqualTo(T target) => _build(Relation.Equal, target);
 
-    /// <summary>It does not equal the target.</summary>
+    /// <summary>Requires the property to differ from the target.</summary>
     public KvCompare NotEqualTo(T target) => _build(Relation.NotEqual, target);
 
-    /// <summary>It lies below the target.</summary>
+    /// <summary>Requires the property to be less than the target.</summary>
     public KvCompare LessThan(T target) => _build(Relation.Less, target);
 
-    /// <summary>It lies above the target.</summary>
+    /// <summary>Requires the property to be greater than the target.</summary>
     public KvCompare GreaterThan(T target) => _build(Relation.Greater, target);
 
-    /// <summary>It equals the target or lies below.</summary>
+    /// <summary>Requires the property to be less than or equal to the target.</summary>
     public KvCompare AtMost(T target) => _build(Relation.LessOrEqual, target);
 
-    /// <summary>It equals the target or lies above.</summary>
+    /// <summary>Requires the property to be greater than or equal to the target.</summary>
     public KvCompare AtLeast(T target) => _build(Relation.GreaterOrEqual, target);
 }

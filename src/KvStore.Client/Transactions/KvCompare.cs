@@ -4,9 +4,9 @@ using V1 = KvStore.Protocol.V1;
 namespace KvStore.Client.Transactions;
 
 /// <summary>
-/// A condition of a transaction: on one key, or on every existing key of an interval, and then it holds also when there
-/// is none. A key that does not exist has version, revisions and lease 0, and no value: no condition on a value holds
-/// for it.
+/// A condition of a transaction, on one key or on an interval. A comparison on an interval must hold for every existing
+/// key in it, so it also holds if the interval is empty. For a missing key, the version, revisions and lease are 0, and
+/// every comparison of the value is false.
 /// </summary>
 public sealed class KvCompare
 {
@@ -14,20 +14,20 @@ public sealed class KvCompare
 
     internal V1.Compare Message { get; }
 
-    /// <summary>Compares a key's value, by unsigned bytes.</summary>
+    /// <summary>Compares a key's value, in unsigned byte order.</summary>
     public static KvComparand<KvBytes> Value(KvBytes key) => OnValue(() => On(key));
 
     /// <summary>Compares the values of all keys in an interval.</summary>
     public static KvComparand<KvBytes> Value(KvRange range) => OnValue(() => On(range));
 
-    /// <summary>Compares the number of writes since the key came into being; 0: there is no such key.</summary>
+    /// <summary>Compares the number of writes since the key was created, which is 0 for a missing key.</summary>
     public static KvComparand<ulong> Version(KvBytes key) => OnNumber(() => On(key), static (c, n) => c.Version = n);
 
     /// <summary>Compares the versions of all keys in an interval.</summary>
     public static KvComparand<ulong> Version(KvRange range) =>
         OnNumber(() => On(range), static (c, n) => c.Version = n);
 
-    /// <summary>Compares the revision at which the key came into being; 0: there is no such key.</summary>
+    /// <summary>Compares the revision at which the key was created, which is 0 for a missing key.</summary>
     public static KvComparand<ulong> CreateRevision(KvBytes key) =>
         OnNumber(() => On(key), static (c, n) => c.CreateRevision = n);
 
@@ -35,12 +35,13 @@ public sealed class KvCompare
     public static KvComparand<ulong> CreateRevision(KvRange range) =>
         OnNumber(() => On(range), static (c, n) => c.CreateRevision = n);
 
-    /// <summary>Compares the revision of the key's last write; 0: there is no such key.</summary>
+    /// <summary>Compares the revision of the key's last write, which is 0 for a missing key.</summary>
     public static KvComparand<ulong> ModRevision(KvBytes key) =>
         OnNumber(() => On(key), static (c, n) => c.ModRevision = n);
 
     /// <summary>
-    /// Compares the mod revisions of all keys in an interval: at most N says that nothing there was written since N.
+    /// Compares the revisions of the last writes of all keys in an interval. <c>AtMost(n)</c> requires that no existing
+    /// key was written after revision n. It does not detect deleted keys.
     /// </summary>
     public static KvComparand<ulong> ModRevision(KvRange range) =>
         OnNumber(() => On(range), static (c, n) => c.ModRevision = n);
@@ -51,16 +52,16 @@ public sealed class KvCompare
     /// <summary>Compares the leases of all keys in an interval.</summary>
     public static KvComparand<KvLeaseId> Lease(KvRange range) => OnLease(() => On(range));
 
-    /// <summary>There is such a key.</summary>
+    /// <summary>Requires the key to exist.</summary>
     public static KvCompare Exists(KvBytes key) => new(Existing(On(key), true));
 
-    /// <summary>There is at least one key in the interval.</summary>
+    /// <summary>Requires the interval to contain at least one key.</summary>
     public static KvCompare Exists(KvRange range) => new(Existing(On(range), true));
 
-    /// <summary>There is no such key.</summary>
+    /// <summary>Requires the key not to exist.</summary>
     public static KvCompare Missing(KvBytes key) => new(Existing(On(key), false));
 
-    /// <summary>There is no key in the interval.</summary>
+    /// <summary>Requires the interval to contain no key.</summary>
     public static KvCompare Missing(KvRange range) => new(Existing(On(range), false));
 
     private static V1.Compare On(KvBytes key) => new() { Key = UnsafeByteOperations.UnsafeWrap(key.Memory) };

@@ -2,27 +2,27 @@ using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Client.Transactions;
 
-/// <summary>What a transaction did.</summary>
-/// <param name="Succeeded">Whether the compares held, so that the operations of <see cref="KvTransaction.Then"/> were
-/// carried out.</param>
-/// <param name="Revision">The transaction's revision; the range's, when it wrote nothing.</param>
-/// <param name="Results">One result for each operation that was carried out, in order.</param>
+/// <summary>The result of a transaction.</summary>
+/// <param name="Succeeded">Whether all conditions held, so that the operations of <see cref="KvTransaction.Then"/>
+/// ran.</param>
+/// <param name="Revision">The transaction's revision, or the range's current revision if it wrote nothing.</param>
+/// <param name="Results">One result for each operation that ran, in order.</param>
 public sealed record KvTransactionResult(bool Succeeded, ulong Revision, IReadOnlyList<KvOperationResult> Results)
 {
-    /// <summary>The result of a get at a place of the branch that was taken.</summary>
-    /// <exception cref="InvalidOperationException">There is no get at that place.</exception>
+    /// <summary>Returns the result of the get at an index of the branch that ran.</summary>
+    /// <exception cref="InvalidOperationException">The branch has no get at that index.</exception>
     public KvGetResult Get(int index) => At<KvGetResult>(index);
 
-    /// <summary>The result of a put at a place of the branch that was taken.</summary>
-    /// <exception cref="InvalidOperationException">There is no put at that place.</exception>
+    /// <summary>Returns the result of the put at an index of the branch that ran.</summary>
+    /// <exception cref="InvalidOperationException">The branch has no put at that index.</exception>
     public KvPutResult Put(int index) => At<KvPutResult>(index);
 
-    /// <summary>The result of a delete at a place of the branch that was taken.</summary>
-    /// <exception cref="InvalidOperationException">There is no delete at that place.</exception>
+    /// <summary>Returns the result of the delete at an index of the branch that ran.</summary>
+    /// <exception cref="InvalidOperationException">The branch has no delete at that index.</exception>
     public KvDeleteResult Delete(int index) => At<KvDeleteResult>(index);
 
-    /// <summary>The result of a nested transaction at a place of the branch that was taken.</summary>
-    /// <exception cref="InvalidOperationException">There is none at that place.</exception>
+    /// <summary>Returns the result of the nested transaction at an index of the branch that ran.</summary>
+    /// <exception cref="InvalidOperationException">The branch has no nested transaction at that index.</exception>
     public KvNestedResult Nested(int index) => At<KvNestedResult>(index);
 
     internal static KvTransactionResult Parse(byte[] response, ulong revision)

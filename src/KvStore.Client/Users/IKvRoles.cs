@@ -1,6 +1,6 @@
 namespace KvStore.Client.Users;
 
-/// <summary>Roles, as <see cref="KvRoles"/> has them.</summary>
+/// <summary>The interface of <see cref="KvRoles"/>.</summary>
 public interface IKvRoles
 {
     /// <inheritdoc cref="KvRoles.AddAsync"/>

@@ -1,6 +1,6 @@
 namespace KvStore.Client.Users;
 
-/// <summary>Users, as <see cref="KvUsers"/> has them.</summary>
+/// <summary>The interface of <see cref="KvUsers"/>.</summary>
 public interface IKvUsers
 {
     /// <inheritdoc cref="KvUsers.InitializeAsync"/>

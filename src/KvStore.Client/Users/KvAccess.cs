@@ -1,15 +1,15 @@
 namespace KvStore.Client.Users;
 
-/// <summary>What may be done with keys.</summary>
+/// <summary>The kinds of access that a permission allows on keys and locks.</summary>
 [Flags]
 public enum KvAccess
 {
-    /// <summary>Nothing.</summary>
+    /// <summary>No access.</summary>
     None = 0,
-    /// <summary>Get, scan, count, watch and compare; of a lock, see who holds it.</summary>
+    /// <summary>Allows get, scan, count, watch and compare. On a lock, it allows reading the holder.</summary>
     Read = 1,
-    /// <summary>Put and delete; of a lock, take it, give it up, and fence writes by it.</summary>
+    /// <summary>Allows put and delete. On a lock, it allows acquiring, releasing and fencing writes with it.</summary>
     Write = 2,
-    /// <summary>Both, as writes need it whose answers tell of what is stored.</summary>
+    /// <summary>Allows both. Writes whose results reveal stored data require this.</summary>
     ReadWrite = Read | Write,
 }

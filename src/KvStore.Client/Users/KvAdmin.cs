@@ -1,17 +1,23 @@
 namespace KvStore.Client.Users;
 
-/// <summary>What may be administered.</summary>
+/// <summary>Administrative permissions.</summary>
 [Flags]
 public enum KvAdmin
 {
-    /// <summary>Nothing.</summary>
+    /// <summary>No administrative permission.</summary>
     None = 0,
-    /// <summary>Nodes, replicas, leadership, upgrades, and everybody's leases.</summary>
+    /// <summary>Allows managing nodes, replicas, leadership, upgrades and the leases of all users.</summary>
     Cluster = 1,
-    /// <summary>Users and roles: who has it can get every other right.</summary>
+    /// <summary>
+    /// Allows managing users and roles. A user with this permission can obtain every other permission.
+    /// </summary>
     Users = 2,
-    /// <summary>Making backups: reading all keys, and the users with the hashes of their passwords.</summary>
+    /// <summary>
+    /// Allows creating backups, which includes reading all keys and all users with their password hashes.
+    /// </summary>
     Backups = 4,
-    /// <summary>Metrics and the status of nodes. Each of the others includes it.</summary>
+    /// <summary>
+    /// Allows reading metrics and node status. Every other administrative permission includes this one.
+    /// </summary>
     Metrics = 8,
 }

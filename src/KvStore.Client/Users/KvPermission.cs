@@ -1,15 +1,17 @@
 namespace KvStore.Client.Users;
 
-/// <summary>A right on keys.</summary>
-/// <param name="Access">What may be done.</param>
-/// <param name="Keys">With which keys: <see cref="KvRange.Prefix"/>, <see cref="KvRange.All"/>, any interval.</param>
-/// <param name="Keyspace">Where they lie; <see cref="AllKeyspaces"/> for all.</param>
+/// <summary>A permission on an interval of keys.</summary>
+/// <param name="Access">The allowed kinds of access.</param>
+/// <param name="Keys">The keys: <see cref="KvRange.Prefix"/>, <see cref="KvRange.All"/> or any other interval.</param>
+/// <param name="Keyspace">The keyspace of the keys, or <see cref="AllKeyspaces"/>.</param>
 public sealed record KvPermission(KvAccess Access, KvRange Keys, string Keyspace = "default")
 {
-    /// <summary>Stands for every keyspace.</summary>
+    /// <summary>The name that matches every keyspace.</summary>
     public const string AllKeyspaces = "*";
 
-    /// <summary>A right on the locks and elections whose names begin with <paramref name="prefix"/>.</summary>
+    /// <summary>
+    /// Creates a permission on the locks and elections whose names start with <paramref name="prefix"/>.
+    /// </summary>
     public static KvPermission OnLocks(KvAccess access, string prefix) =>
         new(access, KvRange.Prefix($"lock/{prefix}"), "system");
 }

@@ -1,7 +1,7 @@
 namespace KvStore.Client.Users;
 
-/// <summary>Rights under a name. The role <c>admin</c> is built in, and gives all.</summary>
-/// <param name="Name">By which users get it.</param>
-/// <param name="Permissions">On keys, as they were granted.</param>
-/// <param name="Admin">What it lets administer.</param>
+/// <summary>A named set of permissions. The built-in role <c>admin</c> has all permissions.</summary>
+/// <param name="Name">The role's name.</param>
+/// <param name="Permissions">The permissions on keys, as they were granted.</param>
+/// <param name="Admin">The administrative permissions.</param>
 public sealed record KvRole(string Name, IReadOnlyList<KvPermission> Permissions, KvAdmin Admin);

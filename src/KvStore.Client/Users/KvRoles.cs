@@ -4,42 +4,47 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Users;
 
-/// <summary>The roles of a cluster. Rights, errors and times are as in <see cref="KvUsers"/>.</summary>
+/// <summary>
+/// Manages the roles for role-based access control (RBAC). The required permission, the errors and the propagation
+/// times are those of <see cref="KvUsers"/>.
+/// </summary>
 public sealed class KvRoles : IKvRoles
 {
     private readonly UserCalls _calls;
 
     internal KvRoles(KvClient client) => _calls = new UserCalls(client);
 
-    /// <summary>Adds a role that gives nothing yet. Its name is made as a user's.</summary>
+    /// <summary>Adds a role without permissions. Role names follow the rules for user names.</summary>
     public Task AddAsync(string name, CancellationToken cancellationToken = default) =>
         _calls.ChangeAsync("role.add",
             (users, options) => users.AddRoleAsync(new NameRequest { Name = name }, options), cancellationToken);
 
-    /// <summary>Deletes a role; its users lose it.</summary>
+    /// <summary>Deletes a role and removes it from its users.</summary>
     public Task DeleteAsync(string name, CancellationToken cancellationToken = default) =>
         _calls.ChangeAsync("role.delete",
             (users, options) => users.DeleteRoleAsync(new NameRequest { Name = name }, options), cancellationToken);
 
-    /// <summary>Adds a right on keys to a role.</summary>
+    /// <summary>Grants a permission on keys to a role.</summary>
     public Task GrantAsync(string name, KvPermission permission, CancellationToken cancellationToken = default) =>
         GrantAsync(RoleWith(name, permission), cancellationToken);
 
-    /// <summary>Adds rights of administration to a role.</summary>
+    /// <summary>Grants administrative permissions to a role.</summary>
     public Task GrantAsync(string name, KvAdmin admin, CancellationToken cancellationToken = default) =>
         GrantAsync(new Role { Name = name, Admin = (uint)admin }, cancellationToken);
 
-    /// <summary>Takes a right on keys from a role. The keys are named as they were granted, not in part.</summary>
-    /// <exception cref="KvPreconditionFailedException">The role was not granted that.</exception>
+    /// <summary>
+    /// Revokes a permission on keys from a role. The interval must be exactly the one that was granted.
+    /// </summary>
+    /// <exception cref="KvPreconditionFailedException">The role does not have that permission.</exception>
     public Task RevokeAsync(string name, KvPermission permission, CancellationToken cancellationToken = default) =>
         RevokeAsync(RoleWith(name, permission), cancellationToken);
 
-    /// <summary>Takes rights of administration from a role.</summary>
-    /// <exception cref="KvPreconditionFailedException">The role was not granted that.</exception>
+    /// <summary>Revokes administrative permissions from a role.</summary>
+    /// <exception cref="KvPreconditionFailedException">The role does not have that permission.</exception>
     public Task RevokeAsync(string name, KvAdmin admin, CancellationToken cancellationToken = default) =>
         RevokeAsync(new Role { Name = name, Admin = (uint)admin }, cancellationToken);
 
-    /// <summary>All roles: <c>admin</c>, then the others in order of their names.</summary>
+    /// <summary>Lists all roles: first <c>admin</c>, then the others ordered by name.</summary>
     public async Task<IReadOnlyList<KvRole>> ListAsync(CancellationToken cancellationToken = default) =>
         [.. (await _calls.ListAsync("role.list", cancellationToken).ConfigureAwait(false)).Roles.Select(
             role => new KvRole(role.Name, [.. role.Permissions.Select(PermissionOf)], (KvAdmin)role.Admin))];

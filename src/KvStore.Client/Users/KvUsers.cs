@@ -6,10 +6,15 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Users;
 
 /// <summary>
-/// The users of a cluster. Calls need <see cref="KvAdmin.Users"/> unless they say otherwise. A change is made once,
-/// however often it had to be sent. What is given counts at once, what is taken within 5 s. An unknown user or role is
-/// a <see cref="KvNotFoundException"/>; a name that is taken, or the loss of the last administrator, a
-/// <see cref="KvPreconditionFailedException"/>.
+/// <para>
+/// Manages the users of a cluster. Calls require <see cref="KvAdmin.Users"/> unless stated otherwise. A change is
+/// applied at most once, however often the client retries it. Granted permissions apply immediately, and revocations
+/// within 5 s.
+/// </para>
+/// <para>
+/// An unknown user or role causes <see cref="KvNotFoundException"/>. A name that already exists, or the removal of the
+/// last administrator, causes <see cref="KvPreconditionFailedException"/>.
+/// </para>
 /// </summary>
 public sealed class KvUsers : IKvUsers
 {
@@ -18,18 +23,22 @@ public sealed class KvUsers : IKvUsers
 
     internal KvUsers(KvClient client) => (_client, _calls) = (client, new UserCalls(client));
 
-    /// <summary>Makes the first user, with the role <c>admin</c>. From then on the cluster serves users only.</summary>
+    /// <summary>
+    /// Creates the first user, with the role <c>admin</c>. From then on, the cluster requires authentication.
+    /// </summary>
     /// <inheritdoc cref="AddAsync"/>
-    /// <exception cref="KvPreconditionFailedException">There are users, or a node does not require TLS.</exception>
+    /// <exception cref="KvPreconditionFailedException">The cluster already has users, a node does not require TLS, or
+    /// the cluster version is below 2.</exception>
     public Task InitializeAsync(string name, string? password = null, CancellationToken cancellationToken = default) =>
         _calls.ChangeAsync("user.init",
             (users, options) => users.InitializeAsync(Request(name, password, []), options), cancellationToken);
 
     /// <summary>Adds a user.</summary>
-    /// <param name="name">1 to 128 of letters, digits and <c>. _ - @</c>.</param>
-    /// <param name="password">8 to 1,024 characters; null: the user signs in by certificate alone.</param>
-    /// <param name="roles">Null: none.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
+    /// <param name="name">The user's name: 1 to 128 letters, digits and the characters <c>. _ - @</c>.</param>
+    /// <param name="password">A password of 8 to 1,024 characters, or null if the user authenticates only by
+    /// certificate.</param>
+    /// <param name="roles">The user's roles, or null for none.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
     public Task AddAsync(string name, string? password = null, IEnumerable<string>? roles = null,
         CancellationToken cancellationToken = default)
     {
@@ -38,14 +47,15 @@ public sealed class KvUsers : IKvUsers
             cancellationToken);
     }
 
-    /// <summary>Deletes a user, whose running calls end.</summary>
+    /// <summary>Deletes a user and terminates its running calls.</summary>
     public Task DeleteAsync(string name, CancellationToken cancellationToken = default) =>
         _calls.ChangeAsync("user.delete",
             (users, options) => users.DeleteUserAsync(new NameRequest { Name = name }, options), cancellationToken);
 
     /// <summary>
-    /// Sets a password, or with null takes it away. Who has signed in by the old one is signed out. A client that has
-    /// signed in by password may set its own without any right, and goes on with the new one.
+    /// Sets a user's password, or removes it if the password is null. Sign-in tokens for the old password become
+    /// invalid. A client that signed in with a password can change that password without any permission, and then uses
+    /// the new one.
     /// </summary>
     public async Task SetPasswordAsync(string name, string? password, CancellationToken cancellationToken = default)
     {
@@ -56,24 +66,25 @@ public sealed class KvUsers : IKvUsers
         if (password is not null) _client.Account?.PasswordSet(name, password);
     }
 
-    /// <summary>Gives a user a role.</summary>
+    /// <summary>Grants a role to a user.</summary>
     public Task GrantAsync(string name, string role, CancellationToken cancellationToken = default) =>
         _calls.ChangeAsync("user.grant",
             (users, options) => users.GrantRoleAsync(new UserRoleRequest { User = name, Role = role }, options),
             cancellationToken);
 
-    /// <summary>Takes a role from a user who has it.</summary>
+    /// <summary>Revokes a role that a user has.</summary>
     public Task RevokeAsync(string name, string role, CancellationToken cancellationToken = default) =>
         _calls.ChangeAsync("user.revoke",
             (users, options) => users.RevokeRoleAsync(new UserRoleRequest { User = name, Role = role }, options),
             cancellationToken);
 
-    /// <summary>All users, in order of their names.</summary>
+    /// <summary>Lists all users, ordered by name.</summary>
     public async Task<IReadOnlyList<KvUser>> ListAsync(CancellationToken cancellationToken = default) =>
         [.. (await _calls.ListAsync("user.list", cancellationToken).ConfigureAwait(false)).Users.Select(UserOf)];
 
     /// <summary>
-    /// Who this client is; it needs no right. Null: the cluster has no users, or the client shows a node's certificate.
+    /// Returns the client's own user, which requires no permission. The result is null if the cluster has no users or
+    /// the client presents a node certificate.
     /// </summary>
     public async Task<KvUser?> WhoAmIAsync(CancellationToken cancellationToken = default)
     {
@@ -84,8 +95,8 @@ public sealed class KvUsers : IKvUsers
     }
 
     /// <summary>
-    /// All users and roles with the hashes of passwords, for <see cref="ImportAsync"/>; empty when there are none.
-    /// Needs <see cref="KvAdmin.Backups"/>.
+    /// Exports all users and roles with their password hashes, for <see cref="ImportAsync"/>. The result is empty if
+    /// there are no users. The call requires <see cref="KvAdmin.Backups"/>.
     /// </summary>
     public async Task<byte[]> ExportAsync(CancellationToken cancellationToken = default)
     {
@@ -104,8 +115,9 @@ public sealed class KvUsers : IKvUsers
     }
 
     /// <summary>
-    /// Takes in what <see cref="ExportAsync"/> gave. Users and roles of the same names are replaced, but for the
-    /// caller; others stay. A cluster without users is closed by it, as by <see cref="InitializeAsync"/>.
+    /// Imports the result of <see cref="ExportAsync"/>. It replaces users and roles of the same names, except for the
+    /// caller, and keeps all others. On a cluster without users it enables authentication, like
+    /// <see cref="InitializeAsync"/>.
     /// </summary>
     public Task ImportAsync(ReadOnlyMemory<byte> exported, CancellationToken cancellationToken = default)
     {
