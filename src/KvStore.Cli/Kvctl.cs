@@ -73,6 +73,7 @@ internal static class Kvctl
         root.Add(DeleteCommand.Build(builder));
         root.Add(SwapCommand.Build(builder));
         root.Add(IncrementCommand.Build(builder));
+        root.Add(TtlCommand.Build(builder));
         root.Add(ScanCommand.Build(builder));
         root.Add(TransactionCommand.Build(builder));
         root.Add(WatchCommand.Build(builder));

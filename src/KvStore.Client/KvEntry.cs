@@ -1,4 +1,5 @@
 using System.Text;
+using KvStore.Client.Internal;
 
 namespace KvStore.Client;
 
@@ -15,9 +16,19 @@ namespace KvStore.Client;
 public readonly record struct KvEntry(KvBytes Key, KvBytes Value, ulong CreateRevision, ulong ModRevision,
     ulong Version, KvLeaseId Lease)
 {
+    /// <summary>
+    /// The key's remaining TTL when it was read, at least 1 ms, or null if the key has no TTL. It is always null in
+    /// watch events, and it does not reflect a lease.
+    /// </summary>
+    public TimeSpan? TimeToLive { get; init; }
+
     /// <summary>The key decoded as UTF-8.</summary>
     public string KeyText => Encoding.UTF8.GetString(Key.Memory.Span);
 
     /// <summary>The value decoded as UTF-8.</summary>
     public string ValueText => Encoding.UTF8.GetString(Value.Memory.Span);
+
+    internal static KvEntry From(Protocol.V1.KeyValue kv) =>
+        new(new KvBytes(kv.Key.Memory), new KvBytes(kv.Value.Memory), kv.CreateRevision, kv.ModRevision, kv.Version,
+            new KvLeaseId(kv.Lease)) { TimeToLive = KeyTtl.FromMilliseconds(kv.TtlMs) };
 }

@@ -70,6 +70,7 @@ public sealed class KvKeyspace : IKvKeyspace
     public ValueTask<DeleteResult> DeleteAsync(KvBytes key, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default)
     {
+        RefuseTtl(options, "A delete does not accept a TTL.");
         var operation = BeginWrite(OperationKind.Delete, key, options, cancellationToken);
         var version = Submit(operation, cancellationToken);
         return new ValueTask<DeleteResult>(operation, version);
@@ -95,6 +96,7 @@ public sealed class KvKeyspace : IKvKeyspace
     public ValueTask<CompareAndSwapResult> CompareAndDeleteAsync(KvBytes key, KvExpectation expected,
         KvWriteOptions? options = null, CancellationToken cancellationToken = default)
     {
+        RefuseTtl(options, "A delete does not accept a TTL.");
         var operation = BeginWrite(OperationKind.CompareAndSwap, key, options, cancellationToken);
         operation.Expectation = expected;
         operation.Deletes = true;
@@ -177,13 +179,15 @@ public sealed class KvKeyspace : IKvKeyspace
     /// </summary>
     public KvTransaction Transaction() => new(this);
 
-    internal ValueTask<KvTransactionResult> CommitAsync(ByteString key, byte[] transaction, KvWriteOptions? options,
-        CancellationToken cancellationToken)
+    internal ValueTask<KvTransactionResult> CommitAsync(ByteString key, byte[] transaction, bool usesTtl,
+        KvWriteOptions? options, CancellationToken cancellationToken)
     {
+        RefuseTtl(options, "The options of a transaction cannot have a TTL. Use KvOperation.WithTimeToLive on a put.");
         // An interval of the whole keyspace begins with no key; any node finds the range.
         var operation =
             BeginWrite(OperationKind.Transaction, key.IsEmpty ? new byte[1] : key.Memory, options, cancellationToken);
         operation.Value = transaction;
+        operation.UsesTtl = usesTtl;
         var version = Submit(operation, cancellationToken);
         return new ValueTask<KvTransactionResult>(operation, version);
     }
@@ -216,14 +220,25 @@ public sealed class KvKeyspace : IKvKeyspace
         if (options is { Version: > long.MaxValue })
             throw new KvInvalidArgumentException(
                 $"{nameof(KvWriteOptions.Version)} is {options.Version}; the limit is {long.MaxValue}.");
+        if (options is { Lease.IsNone: false }) RefuseTtl(options, "A key cannot have both a lease and a TTL.");
+        var ttl = options?.TimeToLive is { } timeToLive ? KeyTtl.ToMilliseconds(timeToLive) : 0;
         var fence = options?.Fence is { } given ? Checked(given) : null;
         var operation = Begin(kind, key, options?.Timeout, cancellationToken);
         if (options is null) return operation;
         operation.Lease = options.Lease.Value;
         operation.KeyVersion = options.Version;
+        operation.TtlMilliseconds = ttl;
+        operation.KeepsTtl = options.KeepTimeToLive;
+        operation.UsesTtl = ttl != 0 || options.KeepTimeToLive;
         operation.FenceLock = fence;
         operation.FenceToken = options.Fence?.Token ?? 0;
         return operation;
+    }
+
+    private static void RefuseTtl(KvWriteOptions? options, string message)
+    {
+        if (options is { TimeToLive: not null } or { KeepTimeToLive: true })
+            throw new KvInvalidArgumentException(message);
     }
 
     private static byte[] Checked(KvFence fence)

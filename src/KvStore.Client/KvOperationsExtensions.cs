@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using KvStore.Client.Internal;
 using KvStore.Client.Leases;
+using KvStore.Client.Transactions;
 
 namespace KvStore.Client;
 
@@ -85,15 +86,35 @@ public static class KvOperationsExtensions
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvException">The call failed as described for <see cref="KvLeases.GrantUnattendedAsync"/> or
     /// <see cref="KvKeyspace.PutAsync"/>.</exception>
+    /// <remarks>
+    /// From cluster version 3 on, the lease is revoked when the key is overwritten or deleted. New code should use
+    /// <see cref="KvWriteOptions.TimeToLive"/>, which needs one call and no lease.
+    /// </remarks>
     public static async Task<PutResult> PutAsync(this IKvClient client, KvBytes key, KvBytes value, TimeSpan timeToLive,
         CancellationToken cancellationToken = default)
     {
-        var lease =
-            await client.Leases.GrantUnattendedAsync(timeToLive, new KvLeaseOptions { NearKey = key },
-                cancellationToken).ConfigureAwait(false);
+        var near = new KvLeaseOptions { NearKey = key, EndsWithKeys = true };
+        var lease = await client.Leases.GrantUnattendedAsync(timeToLive, near, cancellationToken).ConfigureAwait(false);
         return await client.PutAsync(key, value, new KvWriteOptions { Lease = lease }, cancellationToken)
             .ConfigureAwait(false);
     }
+
+    /// <summary>
+    /// Sets, extends or clears the TTL of an existing key, and keeps its value. This is a write: the key's version
+    /// increases, and watches receive an event. A new TTL replaces the key's lease. The caller needs permission to read
+    /// and to write the key.
+    /// </summary>
+    /// <param name="keys">The keyspace.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="timeToLive">The new TTL, counted from this write, or null to clear the TTL.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>False if the key does not exist.</returns>
+    /// <exception cref="KvInvalidArgumentException">The TTL is not positive or is too long.</exception>
+    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
+    public static async Task<bool> SetTimeToLiveAsync(this IKvOperations keys, KvBytes key, TimeSpan? timeToLive,
+        CancellationToken cancellationToken = default) =>
+        (await keys.Transaction().When(KvCompare.Exists(key)).Then(KvOperation.SetTimeToLive(key, timeToLive))
+            .CommitAsync(null, cancellationToken).ConfigureAwait(false)).Succeeded;
 
     /// <inheritdoc cref="KvKeyspace.DeleteAsync"/>
     public static ValueTask<DeleteResult> DeleteAsync(this IKvOperations keys, KvBytes key,

@@ -16,6 +16,24 @@ public sealed record KvWriteOptions
     public KvLeaseId Lease { get; init; }
 
     /// <summary>
+    /// The key's TTL (time to live): the cluster deletes the key after this time, and never earlier. With null the
+    /// write clears an existing TTL, unless <see cref="KeepTimeToLive"/> is set. The value must be greater than 0 and
+    /// at most 9,000,000,000 s, and it is rounded up to whole milliseconds.
+    /// </summary>
+    /// <remarks>
+    /// Put, compare-and-swap and increment accept a TTL; in a transaction, use
+    /// <see cref="Transactions.KvOperation.WithTimeToLive"/>. A key cannot have both a TTL and a <see cref="Lease"/>.
+    /// Below cluster version 3 the write fails with <see cref="KvPreconditionFailedException"/>.
+    /// </remarks>
+    public TimeSpan? TimeToLive { get; init; }
+
+    /// <summary>
+    /// Whether a key that has a TTL keeps its deadline. <see cref="TimeToLive"/> then applies only to a key that is new
+    /// or has no TTL. The same restrictions apply as for <see cref="TimeToLive"/>.
+    /// </summary>
+    public bool KeepTimeToLive { get; init; }
+
+    /// <summary>
     /// Sets the key's version explicitly, as a restore does. It must be at most <see cref="long.MaxValue"/>. With the
     /// default of 0, the version increases by one. Only puts accept a version, which requires cluster version 2.
     /// </summary>

@@ -22,10 +22,11 @@ internal static class IncrementCommand
         command.Add(key);
         command.Add(delta);
         var fence = FenceOption.On(command);
+        var ttl = TtlOptions.On(command);
         return builder.Runs(command, (parsed, context, token) =>
             RunAsync(
                 new Options(context.Keys.Read(parsed.GetValue(key)!), parsed.GetValue(delta),
-                    new KvWriteOptions { Fence = fence.Read(parsed) }), context, token));
+                    ttl.AddTo(new KvWriteOptions { Fence = fence.Read(parsed) }, parsed)), context, token));
     }
 
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,

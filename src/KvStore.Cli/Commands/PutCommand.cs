@@ -26,6 +26,7 @@ internal static class PutCommand
         command.Add(value);
         command.Add(lease);
         var fence = FenceOption.On(command);
+        var ttl = TtlOptions.On(command);
         return builder.Runs(command, (parsed, context, token) =>
         {
             var write = new KvWriteOptions
@@ -33,6 +34,7 @@ internal static class PutCommand
                 Lease = parsed.GetValue(lease) is { } id ? LeaseIds.Parse(id) : KvLeaseId.None,
                 Fence = fence.Read(parsed),
             };
+            write = ttl.AddTo(write, parsed);
             return RunAsync(new Options(context.Keys.Read(parsed.GetValue(key)!), parsed.GetValue(value)!, write),
                 context, token);
         });

@@ -37,12 +37,13 @@ internal static class SwapCommand
         command.Add(revision);
         command.Add(delete);
         var fence = FenceOption.On(command);
+        var ttl = TtlOptions.On(command);
         return builder.Runs(command, (parsed, context, token) =>
             RunAsync(
                 Read(context.Keys.Read(parsed.GetValue(key)!), parsed.GetValue(values) ?? [], parsed.GetValue(absent),
                     parsed.GetValue(revision), parsed.GetValue(delete)) with
                 {
-                    Write = new KvWriteOptions { Fence = fence.Read(parsed) },
+                    Write = ttl.AddTo(new KvWriteOptions { Fence = fence.Read(parsed) }, parsed),
                 }, context, token));
     }
 

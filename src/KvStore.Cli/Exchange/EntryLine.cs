@@ -1,5 +1,6 @@
 using System.Text.Json;
 using KvStore.Client;
+using KvStore.Client.Leases;
 
 namespace KvStore.Cli.Exchange;
 
@@ -13,6 +14,9 @@ namespace KvStore.Cli.Exchange;
 internal readonly record struct EntryLine(long Line, string? Keyspace, KvBytes Key, KvBytes Value, string? Lease,
     ulong Version)
 {
+    /// <summary>The key's remaining TTL when it was exported, or null if it had none.</summary>
+    public TimeSpan? TimeToLive { get; init; }
+
     /// <exception cref="FormatException">What is wrong with it.</exception>
     public static EntryLine Read(JsonElement json, long line, KeyEncoding keys)
     {
@@ -22,7 +26,10 @@ internal readonly record struct EntryLine(long Line, string? Keyspace, KvBytes K
         var keyspace = json.TryGetProperty("keyspace", out var name) ? Text(name, "keyspace") : null;
         var lease = json.TryGetProperty("lease", out var id) ? Text(id, "lease") : null;
         var version = json.TryGetProperty("version", out var number) ? Number(number, "version") : 0;
-        return new EntryLine(line, keyspace, key, value, lease, version);
+        return new EntryLine(line, keyspace, key, value, lease, version)
+        {
+            TimeToLive = json.TryGetProperty("ttl_ms", out var ttl) ? Ttl(Number(ttl, "ttl_ms")) : null,
+        };
     }
 
     /// <summary>As etcd writes them: all bytes in base64, and no field that is empty.</summary>
@@ -37,6 +44,11 @@ internal readonly record struct EntryLine(long Line, string? Keyspace, KvBytes K
     private static ulong Number(JsonElement json, string name) =>
         json.ValueKind == JsonValueKind.Number && json.TryGetUInt64(out var number)
             ? number : throw new FormatException($"{name} is no number");
+
+    private static TimeSpan Ttl(ulong milliseconds) =>
+        milliseconds > 0 && milliseconds <= KvLeases.TimeToLiveMax.TotalMilliseconds
+            ? TimeSpan.FromMilliseconds((long)milliseconds)
+            : throw new FormatException("ttl_ms must be from 1 to 9000000000000");
 
     private static KvBytes Base64(JsonElement json, string name) =>
         json.TryGetProperty($"{name}_base64", out _)

@@ -29,6 +29,7 @@ internal sealed class EntryLineWriter(Stream output, KeyEncoding keys) : IDispos
         JsonPrinter.WriteBytes(json, "value", entry.Value.Span);
         if (entry.Version != 0) json.WriteNumber("version", entry.Version);
         if (!entry.Lease.IsNone) json.WriteString("lease", entry.Lease.ToString());
+        if (entry.TimeToLive is { } ttl) json.WriteNumber("ttl_ms", (long)ttl.TotalMilliseconds);
     }
 
     public void Dispose() => _lines.Dispose();

@@ -111,7 +111,13 @@ internal sealed class TransactionScript(KeyEncoding keys)
     {
         var lease = arguments.Value("--lease") is { } id ? Lease(id.Text, arguments.Line) : KvLeaseId.None;
         var previous = arguments.Flag("--prev") ? KvPrevious.Returned : KvPrevious.Left;
-        return KvOperation.Put(arguments.Key, arguments.TakeValue(), lease, previous);
+        TimeSpan? ttl = arguments.Value("--ttl") is { } time ? TtlOptions.Parse(time.Text, "txn: --ttl") : null;
+        var keepsTtl = arguments.Flag("--keep-ttl");
+        if (!lease.IsNone && (ttl is not null || keepsTtl))
+            throw Bad(arguments.Line, "a key cannot have both a lease and a TTL");
+        var put = KvOperation.Put(arguments.Key, arguments.TakeValue(), lease, previous);
+        if (ttl is not null) put = put.WithTimeToLive(ttl.Value);
+        return keepsTtl ? put.KeepingTimeToLive() : put;
     }
 
     private static KvOperation Delete(OperationArguments arguments)

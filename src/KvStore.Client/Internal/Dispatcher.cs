@@ -20,6 +20,12 @@ internal sealed class Dispatcher
     private const int ImmediateRetriesMax = 2;
 
     /// <summary>
+    /// How many maps must show too low a cluster version before a write is refused. The first one may have been
+    /// requested before the cluster was upgraded.
+    /// </summary>
+    private const int MapsBeforeVersionRefusal = 2;
+
+    /// <summary>
     /// While operations wait for a leader, the nodes are asked this often who it is: an operation's own pauses grow
     /// longer than an election needs.
     /// </summary>
@@ -203,11 +209,26 @@ internal sealed class Dispatcher
             WaitForMap(operation);
             return;
         }
+        if (operation.UsesTtl && Topology.ClusterVersion < KeyTtl.ClusterVersion)
+        {
+            AwaitTtlSupport(operation);
+            return;
+        }
         switch (_sessions.Assign(operation, route.Group.GroupId))
         {
             case SessionLookup.Assigned: Send(operation); break;
             case SessionLookup.WaitsForCaller: _opener.Open(route, operation.Keyspace, operation.Key); break;
         }
+    }
+
+    /// <summary>The write is not sent, because a node of an earlier release could store it without its TTL.</summary>
+    private void AwaitTtlSupport(Operation operation)
+    {
+        if (operation.MapsAwaited < MapsBeforeVersionRefusal) WaitForMap(operation);
+        else
+            Fail(operation, new Failure(ErrorCode.FailedPrecondition,
+                $"a key TTL requires cluster version {KeyTtl.ClusterVersion}, but the cluster has version "
+                + $"{Topology.ClusterVersion}. Upgrade all nodes, then run kvctl cluster upgrade"));
     }
 
     private void Send(Operation operation)
@@ -288,6 +309,7 @@ internal sealed class Dispatcher
     {
         foreach (var operation in _retries.TakeWaitingForMap())
         {
+            if (failure is null) operation.MapsAwaited++;
             if (failure is null && Locate(operation, operation.Attempts) is not null)
             {
                 Dispatch(operation);

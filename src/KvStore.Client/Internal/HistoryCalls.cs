@@ -38,9 +38,10 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
                 var kv = change.Kv;
                 if (kv.ModRevision - 1 != request.After) (request.After, request.Skip) = (kv.ModRevision - 1, 0);
                 request.Skip++;
-                yield return new KvChange(
-                    new KvEntry(new KvBytes(kv.Key.Memory), new KvBytes(kv.Value.Memory), kv.CreateRevision,
-                        kv.ModRevision, kv.Version, new KvLeaseId(kv.Lease)), (long)change.Second);
+                yield return new KvChange(KvEntry.From(kv), (long)change.Second)
+                {
+                    Overdue = KeyTtl.FromMilliseconds(change.OverdueMs) ?? TimeSpan.Zero,
+                };
             }
             more = page.More;
         }

@@ -76,9 +76,6 @@ internal sealed class RangeReading(Dispatcher dispatcher, KvRangePlace range, Kv
         }
         var piece = call.ResponseStream.Current;
         return (new KvRangePart(piece.Header.Revision,
-            [.. piece.Kvs.Select(
-                kv => new KvEntry(new KvBytes(kv.Key.Memory), new KvBytes(kv.Value.Memory), kv.CreateRevision,
-                    kv.ModRevision, kv.Version, new KvLeaseId(kv.Lease)))],
-            (long)piece.RangeKeys, (long)piece.RangeBytes), null);
+            [.. piece.Kvs.Select(KvEntry.From)], (long)piece.RangeKeys, (long)piece.RangeBytes), null);
     }
 }

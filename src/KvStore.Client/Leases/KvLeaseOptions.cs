@@ -16,4 +16,9 @@ public sealed record KvLeaseOptions
     /// The time the grant may take, all attempts together; null: <see cref="KvClientOptions.Timeout"/>.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
+
+    /// <summary>
+    /// Whether the lease is revoked when its last key is overwritten or deleted. Ignored below cluster version 3.
+    /// </summary>
+    internal bool EndsWithKeys { get; init; }
 }

@@ -127,6 +127,7 @@ public sealed class KvLeases : IKvLeases
             TtlMs = (ulong)timeToLive.TotalMilliseconds,
             NearKey = UnsafeByteOperations.UnsafeWrap(options.NearKey.Memory),
             Keyspace = options.Keyspace ?? _client.Options.DefaultKeyspace,
+            EndsWithKeys = options.EndsWithKeys,
         };
         var sent = 0L;
         var answer = await _calls.CallAsync("grant", "grant lease", 0, options.Timeout, (leases, call) =>

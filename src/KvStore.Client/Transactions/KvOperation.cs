@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Client.Internal;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Client.Transactions;
@@ -87,6 +88,52 @@ public sealed class KvOperation
         nested.Failure.AddRange(otherwise.Select(o => o.Message));
         return new(new V1.TransactionOperation { Transaction = nested });
     }
+
+    /// <summary>
+    /// Sets, extends or clears the TTL of an existing key, and keeps its value. A new TTL replaces the key's lease. If
+    /// the key does not exist, the transaction fails with <see cref="KvPreconditionFailedException"/>. The result is a
+    /// <see cref="KvPutResult"/>.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="timeToLive">The new TTL, counted from this write, or null to clear the TTL.</param>
+    /// <exception cref="KvInvalidArgumentException">The TTL is not positive or is too long.</exception>
+    public static KvOperation SetTimeToLive(KvBytes key, TimeSpan? timeToLive) => new(new V1.TransactionOperation
+    {
+        Put = new V1.TransactionPut
+        {
+            Key = Bytes(key), KeepValue = true, KeepLease = timeToLive is null,
+            TtlMs = timeToLive is { } given ? KeyTtl.ToMilliseconds(given) : 0,
+        },
+    });
+
+    /// <summary>Returns a copy of this put that sets a TTL, as <see cref="KvWriteOptions.TimeToLive"/> does.</summary>
+    /// <exception cref="KvInvalidArgumentException">This operation is not a put, the put has a lease, or the TTL is not
+    /// positive or is too long.</exception>
+    public KvOperation WithTimeToLive(TimeSpan timeToLive)
+    {
+        var put = CopyOfPut();
+        put.TtlMs = KeyTtl.ToMilliseconds(timeToLive);
+        return new(new V1.TransactionOperation { Put = put });
+    }
+
+    /// <summary>
+    /// Returns a copy of this put that keeps the key's deadline, as <see cref="KvWriteOptions.KeepTimeToLive"/> does.
+    /// </summary>
+    /// <exception cref="KvInvalidArgumentException">This operation is not a put, or the put has a lease.</exception>
+    public KvOperation KeepingTimeToLive()
+    {
+        var put = CopyOfPut();
+        put.KeepTtl = true;
+        return new(new V1.TransactionOperation { Put = put });
+    }
+
+    private V1.TransactionPut CopyOfPut() => Message.Put switch
+    {
+        null => throw new KvInvalidArgumentException("Only a put accepts a TTL."),
+        { Lease: not 0 } or { KeepLease: true } =>
+            throw new KvInvalidArgumentException("A key cannot have both a lease and a TTL."),
+        var put => put.Clone(),
+    };
 
     private static ByteString Bytes(KvBytes bytes) => UnsafeByteOperations.UnsafeWrap(bytes.Memory);
 }

@@ -15,19 +15,15 @@ public abstract record KvOperationResult
     private static KvOperationResult Of(V1.TransactionResult result) => result.ResultCase switch
     {
         V1.TransactionResult.ResultOneofCase.Get =>
-            new KvGetResult([.. result.Get.Kvs.Select(Entry)], (long)result.Get.Count, result.Get.More),
+            new KvGetResult([.. result.Get.Kvs.Select(KvEntry.From)], (long)result.Get.Count, result.Get.More),
         V1.TransactionResult.ResultOneofCase.Put =>
-            new KvPutResult(result.Put.Previous is { } previous ? Entry(previous) : null),
+            new KvPutResult(result.Put.Previous is { } previous ? KvEntry.From(previous) : null),
         V1.TransactionResult.ResultOneofCase.Delete =>
-            new KvDeleteResult((long)result.Delete.Deleted, [.. result.Delete.Previous.Select(Entry)]),
+            new KvDeleteResult((long)result.Delete.Deleted, [.. result.Delete.Previous.Select(KvEntry.From)]),
         V1.TransactionResult.ResultOneofCase.Transaction =>
             new KvNestedResult(result.Transaction.Succeeded, Of(result.Transaction.Results)),
         _ => throw new FormatException("the node answers an operation with something that this version does not know"),
     };
-
-    private static KvEntry Entry(V1.KeyValue kv) =>
-        new(new KvBytes(kv.Key.Memory), new KvBytes(kv.Value.Memory), kv.CreateRevision, kv.ModRevision, kv.Version,
-            new KvLeaseId(kv.Lease));
 }
 
 /// <summary>What a get found.</summary>

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Client.Transactions;
@@ -83,7 +84,20 @@ public sealed class KvTransaction
         var bytes = _request.ToByteArray();
         if (bytes.Length > BytesMax)
             throw new KvInvalidArgumentException($"The transaction has {bytes.Length} bytes; the limit is {BytesMax}.");
-        return keyspace.CommitAsync(key, bytes, options, cancellationToken);
+        return keyspace.CommitAsync(key, bytes, UsesTtl(_request), options, cancellationToken);
+    }
+
+    private static bool UsesTtl(V1.TransactionRequest transaction) =>
+        UsesTtl(transaction.Success) || UsesTtl(transaction.Failure);
+
+    private static bool UsesTtl(RepeatedField<V1.TransactionOperation> operations)
+    {
+        for (var i = 0; i < operations.Count; i++)
+        {
+            if (operations[i].Put is { TtlMs: not 0 } or { KeepTtl: true }) return true;
+            if (operations[i].Transaction is { } nested && UsesTtl(nested)) return true;
+        }
+        return false;
     }
 
     private static ByteString? FirstKey(V1.TransactionRequest transaction) =>

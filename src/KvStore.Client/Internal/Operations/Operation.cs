@@ -43,6 +43,10 @@ internal sealed class Operation
     public long Delta;
     public ulong Lease;
     public ulong KeyVersion;
+    public ulong TtlMilliseconds;
+    public bool KeepsTtl;
+    /// <summary>Whether the write, or any put of the transaction, sets or keeps a TTL.</summary>
+    public bool UsesTtl;
     /// <summary>UTF-8; null: no fence.</summary>
     public byte[]? FenceLock;
     public ulong FenceToken;
@@ -63,6 +67,8 @@ internal sealed class Operation
     /// </summary>
     public bool MayBeApplied;
     public int Attempts;
+    /// <summary>How many cluster maps have arrived while the operation was waiting for one.</summary>
+    public int MapsAwaited;
     public long SentAt;
     public long DueAt;
     public int WireBytes;
@@ -246,6 +252,9 @@ internal sealed class Operation
         Delta = 0;
         Lease = 0;
         KeyVersion = 0;
+        TtlMilliseconds = 0;
+        KeepsTtl = false;
+        UsesTtl = false;
         FenceLock = null;
         FenceToken = 0;
         Consistency = KvConsistency.Linearizable;
@@ -255,6 +264,7 @@ internal sealed class Operation
         Session = null;
         MayBeApplied = false;
         Attempts = 0;
+        MapsAwaited = 0;
         LastFailure = null;
         Telemetry = null;
         Error = null;

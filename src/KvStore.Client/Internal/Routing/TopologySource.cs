@@ -25,9 +25,13 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     private bool _refreshing;
     private int _rotation = Random.Shared.Next(1024);
     private long _refreshedAt;
+    private uint _clusterVersion;
     private Topology _current = Topology.Empty;
 
     public Topology Current => Volatile.Read(ref _current);
+
+    /// <summary>The highest cluster version that a node has reported, or 0 before the first map.</summary>
+    public uint ClusterVersion => Volatile.Read(ref _clusterVersion);
 
     /// <summary>When the last refresh ended, in timestamps of the time provider.</summary>
     public long RefreshedAt => Volatile.Read(ref _refreshedAt);
@@ -113,6 +117,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
                 Log.OtherCluster(log, known.ClusterId, map.ClusterId);
                 return false;
             }
+            Volatile.Write(ref _clusterVersion, Math.Max(_clusterVersion, map.ClusterVersion));
             var leaderChanged = false;
             foreach (var group in map.Groups)
             {

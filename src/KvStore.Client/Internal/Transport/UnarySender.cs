@@ -131,7 +131,8 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         new()
         {
             Keyspace = o.Keyspace, Key = Bytes(o.Key), Value = Bytes(o.Value), Lease = o.Lease, Version = o.KeyVersion,
-            Route = RouteOf(o.Route!), WriteId = IdOf(o), Fence = FenceOf(o),
+            Route = RouteOf(o.Route!), WriteId = IdOf(o), Fence = FenceOf(o), TtlMs = o.TtlMilliseconds,
+            KeepTtl = o.KeepsTtl,
         };
 
     private static DeleteRequest Delete(Operation o) =>
@@ -145,6 +146,7 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         var request = new CompareAndSwapRequest
         {
             Keyspace = o.Keyspace, Key = Bytes(o.Key), Route = RouteOf(o.Route!), WriteId = IdOf(o), Fence = FenceOf(o),
+            TtlMs = o.TtlMilliseconds, KeepTtl = o.KeepsTtl,
         };
         if (o.Expectation.Kind == KvExpectationKind.Value) request.Expected = Bytes(o.Expectation.ExpectedValue.Memory);
         if (o.Expectation.Kind == KvExpectationKind.ModRevision)
@@ -157,7 +159,7 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         new()
         {
             Keyspace = o.Keyspace, Key = Bytes(o.Key), Delta = o.Delta, Route = RouteOf(o.Route!), WriteId = IdOf(o),
-            Fence = FenceOf(o),
+            Fence = FenceOf(o), TtlMs = o.TtlMilliseconds, KeepTtl = o.KeepsTtl,
         };
 
     private static TransactionRequest Transaction(Operation o)
@@ -186,7 +188,5 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
     }
 
     private static KvEntry? EntryOf(KeyValue? kv, ReadOnlyMemory<byte> key) =>
-        kv is null
-            ? null : new KvEntry(new KvBytes(key), new KvBytes(kv.Value.Memory), kv.CreateRevision, kv.ModRevision,
-                kv.Version, new KvLeaseId(kv.Lease));
+        kv is null ? null : KvEntry.From(kv) with { Key = new KvBytes(key) };
 }

@@ -7,12 +7,14 @@ internal static class OperationWire
 {
     private const int SequenceField = 9;
     private const int FenceField = 11;
+    /// <summary>These have the same numbers in the requests of put, compare-and-swap and increment.</summary>
+    private const int TtlField = 9, KeepTtlField = 10;
 
     /// <summary>Of the request message inside the operation.</summary>
     public static int RequestSize(Operation o)
     {
         var key = WireSize.Delimited(o.Key.Length);
-        return o.Kind switch
+        return WireSize.Field(o.TtlMilliseconds) + WireSize.Field(o.KeepsTtl ? 1UL : 0) + o.Kind switch
         {
             OperationKind.Get =>
                 key + WireSize.Field((ulong)o.Consistency) + WireSize.Field(o.MaxStalenessMilliseconds)
@@ -60,6 +62,8 @@ internal static class OperationWire
                 to.Field(3, WireSize.ZigZag(o.Delta));
                 break;
         }
+        to.Field(TtlField, o.TtlMilliseconds);
+        to.Field(KeepTtlField, o.KeepsTtl ? 1UL : 0);
         to.Field(SequenceField, o.Sequence);
         if (o.FenceLock is null) return;
         to.Begin(FenceField, FenceSize(o));
@@ -101,7 +105,7 @@ internal static class OperationWire
     private static KvEntry ReadEntry(ReadOnlySpan<byte> message, ReadOnlyMemory<byte> key)
     {
         byte[] value = [];
-        ulong created = 0, modified = 0, version = 0, lease = 0;
+        ulong created = 0, modified = 0, version = 0, lease = 0, ttl = 0;
         var from = new WireReader(message);
         while (from.Next())
         {
@@ -112,9 +116,13 @@ internal static class OperationWire
                 case 4: modified = from.Value; break;
                 case 5: version = from.Value; break;
                 case 6: lease = from.Value; break;
+                case 7: ttl = from.Value; break;
             }
         }
-        return new KvEntry(new KvBytes(key), value, created, modified, version, new KvLeaseId(lease));
+        return new KvEntry(new KvBytes(key), value, created, modified, version, new KvLeaseId(lease))
+        {
+            TimeToLive = KeyTtl.FromMilliseconds(ttl),
+        };
     }
 
     private static int FenceSize(Operation o) => WireSize.Delimited(o.FenceLock!.Length) + WireSize.Field(o.FenceToken);
