@@ -15,6 +15,7 @@ internal static class BackupKeyFile
         var key = new byte[Bytes];
         if (Convert.TryFromBase64String(text, key, out var length) && length == Bytes) return key;
         throw new CommandException(ExitCode.Usage,
-            $"{path} holds no key: 32 random bytes in base64, as openssl rand -base64 32 prints them");
+            $"{path} does not contain a valid key; expected 32 random bytes in base64, as printed by openssl rand "
+            + "-base64 32");
     }
 }

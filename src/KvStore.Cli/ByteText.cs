@@ -55,8 +55,8 @@ internal static class ByteText
     }
 
     private static CommandException HalfOfPair(string text, int at) => new(ExitCode.Usage,
-        $"character {at + 1}, U+{(int)text[at]:X4}, is half of a surrogate pair: no text, and no byte "
-        + "(--key-encoding hex takes any)");
+        $"character {at + 1}, U+{(int)text[at]:X4}, is half of a surrogate pair and cannot be encoded; use "
+        + "--key-encoding hex for binary keys");
 
     /// <summary>Whether it stands for nothing but UTF-8.</summary>
     public static bool IsText(string text)

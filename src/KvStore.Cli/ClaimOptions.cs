@@ -9,16 +9,17 @@ internal sealed class ClaimOptions
 {
     private readonly Option<string> _timeToLive = new("--ttl")
     {
-        Description = "How long it stays held when it can no longer be renewed; at least 1s", HelpName = "TIME",
+        Description = "The time to live (TTL): how long the lock stays held after its last renewal; at least 1s",
+        HelpName = "TIME",
         DefaultValueFactory = _ => "10s",
     };
     private readonly Option<string?> _wait = new("--wait")
     {
-        Description = "Give up after this time, with exit code 6. Default: waits for ever", HelpName = "TIME",
+        Description = "Give up after this time, with exit code 6. Default: wait indefinitely", HelpName = "TIME",
     };
     private readonly Option<string?> _value = new BytesOption<string?>("--value")
     {
-        Description = "Shown by kvctl lock describe, such as who holds it", HelpName = "TEXT",
+        Description = "A description of the lock holder, which kvctl lock describe shows", HelpName = "TEXT",
     };
 
     public static ClaimOptions On(Command command)
@@ -36,7 +37,7 @@ internal sealed class ClaimOptions
         var timeToLive = Durations.Parse(parsed.GetValue(_timeToLive)!, "--ttl", KvLeases.TimeToLiveMax);
         if (timeToLive < KvLeases.TimeToLiveMin)
             throw new CommandException(ExitCode.Usage,
-                $"--ttl: {parsed.GetValue(_timeToLive)} is too short; at least 1s");
+                $"--ttl: {parsed.GetValue(_timeToLive)} is too short; the minimum is 1s");
         return new KvLockOptions
         {
             TimeToLive = timeToLive,

@@ -29,7 +29,7 @@ internal sealed class CliConsole(Stream output, TextWriter error, Stream? input,
     public async Task<bool> ConfirmsAsync(string question, CancellationToken cancellationToken)
     {
         if (input is null || !IsTerminal()) return false;
-        error.WriteLine($"{question} Type yes:");
+        error.WriteLine($"{question} Type yes to confirm:");
         using var reader = new StreamReader(input, leaveOpen: true);
         var answer = await Task.Run(reader.ReadLine, cancellationToken).WaitAsync(cancellationToken)
             .ConfigureAwait(false);

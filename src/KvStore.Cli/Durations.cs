@@ -3,20 +3,20 @@ using KvStore.Client;
 
 namespace KvStore.Cli;
 
-/// <summary>Times as a user writes them.</summary>
+/// <summary>Parses durations such as <c>500ms</c> and <c>7d</c>.</summary>
 internal static class Durations
 {
     private static readonly (string Unit, double Seconds)[] Units = [("ms", 0.001), ("s", 1), ("m", 60), ("h", 3600),
         ("d", 86_400)];
 
-    /// <summary>The time of a call.</summary>
-    /// <exception cref="CommandException">It is none.</exception>
+    /// <summary>Parses a duration of at most the longest call timeout.</summary>
+    /// <exception cref="CommandException">The text is not a valid duration.</exception>
     public static TimeSpan Parse(string text, string name) => Parse(text, name, KvClientOptions.TimeoutMax);
 
     /// <param name="text">As in <c>500ms</c>.</param>
-    /// <param name="name">The option's.</param>
-    /// <param name="max">The longest.</param>
-    /// <exception cref="CommandException">It is none.</exception>
+    /// <param name="name">The option's name, for the error message.</param>
+    /// <param name="max">The longest duration to accept.</param>
+    /// <exception cref="CommandException">The text is not a valid duration.</exception>
     public static TimeSpan Parse(string text, string name, TimeSpan max)
     {
         foreach (var (unit, seconds) in Units)
@@ -27,6 +27,7 @@ internal static class Durations
                 return TimeSpan.FromSeconds(number * seconds);
         }
         throw new CommandException(ExitCode.Usage,
-            $"{name}: '{text}' is no time above 0 and up to {max.TotalHours:0}h; write it like 500ms, 2s or 1m");
+            $"{name}: '{text}' is not a valid duration; expected a value such as 500ms, 2s or 1m, above 0 and up to "
+            + $"{max.TotalHours:0}h");
     }
 }

@@ -8,16 +8,16 @@ internal static class ExitCodes
 {
     public const string Help = """
         Exit codes:
-          0  done
-          1  another error
-          2  wrong usage
-          3  no such key, keyspace, node, group, lease or lock
-          4  compare failed: a key is not as expected
-          5  unavailable: no node could serve the call, or all refused it as overloaded
-          6  deadline: no answer in time; a write may have taken effect
+          0  success
+          1  other error
+          2  invalid arguments or options
+          3  not found: the key, keyspace, node, group, lease or lock does not exist
+          4  comparison failed: a key is not as expected
+          5  unavailable: no node could serve the call, or all nodes were overloaded
+          6  timeout: a write may have taken effect
           7  fenced: the fencing token is not the newest
           8  permission denied
-          9  lock lost: the command that ran under it was ended
+          9  lock lost: the command that ran under the lock was terminated
         """;
 
     public static ExitCode Of(Exception error) => error switch

@@ -9,7 +9,7 @@ internal sealed class FenceOption
 {
     private readonly Option<string?> _option = new("--fence")
     {
-        Description = "Write only while this fencing token holds the lock, as kvctl lock prints it; else exit code 7",
+        Description = "Write only if this fencing token from kvctl lock is still current; otherwise exit with code 7",
         HelpName = "LOCK:TOKEN",
     };
 
@@ -32,6 +32,7 @@ internal sealed class FenceOption
             && token > 0
             ? new KvFence(text[..colon], token)
             : throw new CommandException(ExitCode.Usage,
-                $"--fence: '{text}' is no fence; write it like backup:4711, the lock's name and its fencing token");
+                $"--fence: '{text}' is not a valid fence; expected the lock name and its fencing token, such as "
+                + "backup:4711");
     }
 }

@@ -15,67 +15,71 @@ internal sealed class GlobalOptions
     public Option<string?> Endpoints { get; } = new("--endpoints")
     {
         Description =
-            $"Nodes, separated by commas; a port alone takes the host before it. Default: ${EndpointsVariable}, else "
-            + $"{DefaultEndpoints}",
+            "The node addresses, separated by commas. A bare port uses the preceding host. Default: "
+            + $"${EndpointsVariable}, then the profile, then {DefaultEndpoints}",
         HelpName = "URLS",
         Recursive = true,
     };
 
     public Option<string> Timeout { get; } = new("--timeout")
     {
-        Description = "Time for each call, e.g. 500ms, 2s, 1m", HelpName = "TIME", Recursive = true,
+        Description = "The timeout of each call, such as 500ms, 2s or 1m", HelpName = "TIME", Recursive = true,
         DefaultValueFactory = _ => "10s",
     };
 
     public Option<string> Keyspace { get; } = new("--keyspace")
     {
-        Description = "The keyspace", HelpName = "NAME", Recursive = true, DefaultValueFactory = _ => "default",
+        Description = "The keyspace to use", HelpName = "NAME", Recursive = true, DefaultValueFactory = _ => "default",
     };
 
     public Option<OutputFormat> Output { get; } = new("--output", "-o")
     {
-        Description = "How to print the result", HelpName = "text|json|table", Recursive = true,
+        Description = "The output format. Default: text", HelpName = "text|json|table", Recursive = true,
     };
 
     public Option<KeyEncoding> Keys { get; } = new("--key-encoding")
     {
-        Description = "How keys and prefixes are written, in arguments and in what is printed; by default as they are",
+        Description = "The encoding of keys and prefixes in arguments and output. Default: utf8, which leaves the "
+            + "bytes unchanged",
         HelpName = "utf8|hex|base64", Recursive = true,
     };
 
     public Option<string?> Authority { get; } = new("--ca")
     {
-        Description = $"The certificate of the nodes' authority, for a cluster with TLS. Default: ${AuthorityVariable}",
+        Description = $"The certificate authority (CA) file for a cluster with TLS. Default: ${AuthorityVariable}",
         HelpName = "FILE", Recursive = true,
     };
 
     public Option<string?> Certificate { get; } = new("--cert")
     {
-        Description = $"Your certificate. Default: ${CertificateVariable}", HelpName = "FILE", Recursive = true,
+        Description = $"The client certificate for mutual TLS (mTLS). Default: ${CertificateVariable}",
+        HelpName = "FILE", Recursive = true,
     };
 
     public Option<string?> Key { get; } = new("--key")
     {
-        Description = $"Your certificate's key. Default: ${KeyVariable}, else as the certificate, but with .key",
+        Description = $"The private key of the client certificate. Default: ${KeyVariable}, then the certificate's "
+            + "path with the extension .key",
         HelpName = "FILE", Recursive = true,
     };
 
     public Option<string?> User { get; } = new("--user")
     {
-        Description = $"Sign in as this user, by password instead of by certificate. Default: ${UserVariable}",
+        Description = $"Authenticate as this user with a password instead of a certificate. Default: ${UserVariable}",
         HelpName = "NAME", Recursive = true,
     };
 
     public Option<string?> PasswordFile { get; } = new("--password-file")
     {
-        Description = $"Holds the password of --user. Default: the password is ${PasswordVariable}, else it is typed",
+        Description = $"The file that contains the password of --user. Default: the password in ${PasswordVariable}, "
+            + "then the profile's file, then a prompt",
         HelpName = "FILE", Recursive = true,
     };
 
     public Option<string?> ProfileFile { get; } = new("--profile")
     {
-        Description = "A JSON file with Endpoints, AuthorityFile, CertificateFile, KeyFile, User and PasswordFile, "
-            + $"for what is not given otherwise. Default: ${ProfileVariable}, else {Profile.Usual} if it is there",
+        Description = "A JSON file with defaults for Endpoints, AuthorityFile, CertificateFile, KeyFile, User and "
+            + $"PasswordFile. Default: ${ProfileVariable}, then {Profile.Usual} if it exists",
         HelpName = "FILE", Recursive = true,
     };
 
@@ -106,7 +110,7 @@ internal sealed class GlobalOptions
             : Of(User, UserVariable) ?? (certificate is null ? profile.User : null);
         var passwordFile = Given(parsed.GetValue(PasswordFile));
         if (user is null && passwordFile is not null)
-            throw new CommandException(ExitCode.Usage, "--password-file holds the password of --user: name the user");
+            throw new CommandException(ExitCode.Usage, "--password-file requires a user name; specify --user");
         return new CommandContext(console, endpoints,
             new CredentialPaths(Of(Authority, AuthorityVariable) ?? profile.AuthorityFile,
                 certificate ?? profile.CertificateFile,

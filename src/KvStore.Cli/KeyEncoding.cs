@@ -29,8 +29,7 @@ internal static class KeyEncodings
         catch (FormatException)
         {
             throw new CommandException(ExitCode.Usage,
-                $"key '{text}' is not in the encoding that --key-encoding "
-                + $"{encoding.ToString().ToLowerInvariant()} names");
+                $"key '{text}' is not valid for --key-encoding {encoding.ToString().ToLowerInvariant()}");
         }
     }
 

@@ -12,5 +12,6 @@ internal static class LeaseIds
             && id is > 0 and <= long.MaxValue
         ? new KvLeaseId(id)
         : throw new CommandException(ExitCode.Usage,
-            $"lease: '{text}' is no lease id; kvctl lease grant and kvctl lease list print them");
+            $"'{text}' is not a valid lease id; expected the hexadecimal id that kvctl lease grant or kvctl lease list "
+            + "prints");
 }

@@ -17,9 +17,9 @@ internal static class PasswordInput
 
     /// <summary>The caller's own. Standard input that is no terminal belongs to the command.</summary>
     public static string Ask(CliConsole console, string user) => console.IsTerminal()
-        ? Typed(console, $"Password of {user}")
+        ? Typed(console, $"Password for {user}")
         : throw new CommandException(ExitCode.Usage,
-            $"user {user} needs a password: give --password-file or ${GlobalOptions.PasswordVariable}");
+            $"user {user} needs a password; specify --password-file or set ${GlobalOptions.PasswordVariable}");
 
     /// <summary>Typed twice, or the first line of standard input.</summary>
     public static async Task<string> AskNewAsync(CliConsole console, string user, CancellationToken cancellationToken)
@@ -29,13 +29,13 @@ internal static class PasswordInput
                 await StandardInput.ReadTextAsync(console, InputLimits.SecretBytesMax,
                     bytes => TextDecoding.Decode(bytes), cancellationToken).ConfigureAwait(false),
                 "standard input");
-        var password = Typed(console, $"New password of {user}");
-        return password == Typed(console, "Once more")
-            ? password : throw new CommandException(ExitCode.Usage, "the two passwords differ");
+        var password = Typed(console, $"New password for {user}");
+        return password == Typed(console, "Repeat the password")
+            ? password : throw new CommandException(ExitCode.Usage, "the passwords do not match");
     }
 
     private static string FirstLine(string text, string source) => text.Split('\r', '\n')[0] is { Length: > 0 } line
-        ? line : throw new CommandException(ExitCode.Usage, $"{source} holds no password in its first line");
+        ? line : throw new CommandException(ExitCode.Usage, $"{source} has no password on its first line");
 
     private static string Typed(CliConsole console, string prompt)
     {
@@ -47,7 +47,7 @@ internal static class PasswordInput
             while (Console.ReadKey(intercept: true) is { Key: not ConsoleKey.Enter } key)
             {
                 if (key is { Modifiers: ConsoleModifiers.Control, Key: ConsoleKey.C or ConsoleKey.D })
-                    throw new CommandException(ExitCode.Usage, "no password was typed");
+                    throw new CommandException(ExitCode.Usage, "no password was entered");
                 if (key.Key == ConsoleKey.Backspace) typed.Length = Math.Max(0, typed.Length - 1);
                 else if (!char.IsControl(key.KeyChar)) typed.Append(key.KeyChar);
             }

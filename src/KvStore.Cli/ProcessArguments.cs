@@ -11,7 +11,7 @@ internal static class ProcessArguments
         if (!arguments.Any(argument => argument.Contains('\uFFFD', StringComparison.Ordinal))) return arguments;
         if (File.Exists(CommandLine)) return Last(File.ReadAllBytes(CommandLine), arguments.Length);
         const string Unknown =
-            "an argument holds bytes that are no UTF-8, and this system does not tell which; write keys with "
+            "an argument is not valid UTF-8, and this operating system does not provide its raw bytes; pass keys with "
             + "--key-encoding hex or base64";
         throw new CommandException(ExitCode.Usage, Unknown);
     }

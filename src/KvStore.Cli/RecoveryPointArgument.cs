@@ -26,8 +26,8 @@ internal static partial class RecoveryPointArgument
         int Number(string group) =>
             parts.Groups[group].Success ? int.Parse(parts.Groups[group].Value, CultureInfo.InvariantCulture) : 0;
 
-        CommandException Invalid() => new(ExitCode.Usage, $"{option}: '{text}' is no moment in RFC 3339 format, "
-            + "which includes a time zone; write it like 2026-12-20T14:05:00Z or 2026-12-20T15:05:00+01:00");
+        CommandException Invalid() => new(ExitCode.Usage, $"{option}: '{text}' is not a valid RFC 3339 time with a "
+            + "time zone; write it like 2026-12-20T14:05:00Z or 2026-12-20T15:05:00+01:00");
     }
 
     [GeneratedRegex("^(?<date>[0-9]{4}-[0-9]{2}-[0-9]{2})[Tt ](?<minute>[0-9]{2}:[0-9]{2}):(?<second>[0-5][0-9]|60)"

@@ -42,7 +42,7 @@ internal sealed class WaitLimit : IDisposable
         catch (OperationCanceledException) when (_over.IsCancellationRequested && !interrupted.IsCancellationRequested)
         {
             throw new CommandException(ExitCode.Deadline,
-                $"{_what}: no answer in time; the cluster may have no quorum");
+                $"{_what}: timed out without a response; the cluster may have no quorum");
         }
     }
 

@@ -61,8 +61,9 @@ public sealed class ArgumentTests : IClassFixture<SingleNode>
             (await CliRun.OfAsync(
                 ["txn", "--when", "exists(636166e9)", "--then", "get 636166e9", "--key-encoding", "hex"], node)).Output,
                 StringComparison.Ordinal);
-        Assert.Equal((3, "kvctl: no key '0xff'\n"), await CodeAndErrorAsync(["get", ByteText.Of([0xFF])], node));
-        Assert.Equal((2, "kvctl: key 'xyz' is not in the encoding that --key-encoding hex names\n"),
+        Assert.Equal((3, "kvctl: key '0xff' does not exist\n"),
+            await CodeAndErrorAsync(["get", ByteText.Of([0xFF])], node));
+        Assert.Equal((2, "kvctl: key 'xyz' is not valid for --key-encoding hex\n"),
             await CodeAndErrorAsync(["get", "xyz", "--key-encoding", "hex"], node));
     }
 

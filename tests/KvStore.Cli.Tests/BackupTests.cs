@@ -80,7 +80,7 @@ public sealed class BackupTests(SingleNode node) : IClassFixture<SingleNode>, ID
         Assert.Equal((2, "", $"kvctl: {folder.Path} is encrypted with another key\n"),
             await RunAsync("show", folder.Path, "--key-file", KeyFile));
         await File.WriteAllTextAsync(KeyFile, "secret");
-        Assert.Contains("holds no key", (await RunAsync("show", folder.Path, "--key-file", KeyFile)).Error,
+        Assert.Contains("a valid key", (await RunAsync("show", folder.Path, "--key-file", KeyFile)).Error,
             StringComparison.Ordinal);
     }
 

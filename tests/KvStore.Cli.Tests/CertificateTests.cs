@@ -59,10 +59,10 @@ public sealed class CertificateTests : IDisposable
     }
 
     [Theory]
-    [InlineData("create node 1", 1, "there is no")]
-    [InlineData("create ca --cluster a/b", 2, "'a/b' is no name for a cluster")]
-    [InlineData("create node 0", 2, "NODE must be a whole number from 1")]
-    [InlineData("create client a/b", 2, "NAME must be")]
+    [InlineData("create node 1", 1, "does not exist")]
+    [InlineData("create ca --cluster a/b", 2, "'a/b' is not a valid cluster name")]
+    [InlineData("create node 0", 2, "NODE must be a positive integer")]
+    [InlineData("create client a/b", 2, "NAME must have")]
     [InlineData("create ca --days 0", 2, "--days is 0")]
     public async Task What_cannot_be_made_is_told_in_a_line(string command, int code, string mention) =>
         await Refuses(command, code, mention);
@@ -72,13 +72,13 @@ public sealed class CertificateTests : IDisposable
     {
         await Make("create ca");
         await Make("create node 1");
-        await Refuses("create ca", 1, "ca.crt is there already");
-        await Refuses("create node 1", 1, "node-1.crt is there already");
+        await Refuses("create ca", 1, "ca.crt already exists");
+        await Refuses("create node 1", 1, "node-1.crt already exists");
         await Refuses("create node 2 --host a_b!", 2, "'a_b!' is neither");
         await Refuses("renew ca", 2, "not renewed but replaced");
-        await Refuses("renew node-7", 1, "there is no");
+        await Refuses("renew node-7", 1, "does not exist");
         File.Copy(Path.Combine(_directory, "node-1.key"), Path.Combine(_directory, "ca.key"), overwrite: true);
-        await Refuses("create node 2", 1, "are no pair");
+        await Refuses("create node 2", 1, "are not a matching certificate and key");
         Assert.False(File.Exists(Path.Combine(_directory, "node-2.key")));
     }
 
@@ -89,7 +89,7 @@ public sealed class CertificateTests : IDisposable
         var request = new CertificateRequest("CN=Firm", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
         await File.WriteAllTextAsync(Path.Combine(_directory, "ca.key"), key.ExportPkcs8PrivateKeyPem());
         WriteAuthority();
-        await Refuses("create node 1 --cluster shop", 1, "ca.crt is not an authority's certificate");
+        await Refuses("create node 1 --cluster shop", 1, "ca.crt is not a CA certificate");
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
         WriteAuthority();
         await Make("create node 1 --cluster shop");

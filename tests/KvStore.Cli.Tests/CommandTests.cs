@@ -30,8 +30,8 @@ public sealed class CommandTests
         await Expect("incr n 5", 0, "5\n");
         await Expect("incr n -7", 0, "-2\n");
         await Expect("del a", 0, "revision 8\n");
-        await Expect("del a", 3, "", "kvctl: no key 'a'\n");
-        await Expect("get a", 3, "", "kvctl: no key 'a'\n");
+        await Expect("del a", 3, "", "kvctl: key 'a' does not exist\n");
+        await Expect("get a", 3, "", "kvctl: key 'a' does not exist\n");
         await Expect("incr n x", 2, "",
             "kvctl: Cannot parse argument 'x' for command 'incr' as expected type 'System.Int64'.\nTry: kvctl incr "
             + "--help\n");

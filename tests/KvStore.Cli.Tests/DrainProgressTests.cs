@@ -15,8 +15,8 @@ public sealed class DrainProgressTests
             Map(Group(0, leader: 2, [1, 2, 3, 4]), Group(1, leader: 1, [1, 2, 3], wanted: [1, 3, 4]),
                 Group(2, leader: 1, [1, 2, 3]), Group(3, leader: 1, [1, 2, 5]));
         Assert.Equal(
-            "group 1 is copied to node 4; group 2 waits for its turn; group 3 waits for node 5, which does not answer; "
-            + "group 0 gets another leader",
+            "group 1 is being copied to node 4; group 2 is queued; group 3 waits for node 5, which does not respond; "
+            + "group 0 is changing its leader",
             new DrainProgress(2).Reasons(map, [Says(1), Says(2), Says(3), Says(4), Silent(5)]));
         Assert.Equal("", new DrainProgress(2).Reasons(Map(Group(0, 1, [1, 2, 3]), Group(1, 1, [1, 3, 4])), []));
     }
@@ -25,7 +25,7 @@ public sealed class DrainProgressTests
     public void A_live_node_that_cannot_be_removed_names_the_dead_one()
     {
         var (map, progress) = (Map(Group(0, leader: 1, [1, 2, 3])), new DrainProgress(2));
-        Assert.Equal("node 2 waits for node 3, which does not answer: start, replace or remove that one",
+        Assert.Equal("node 2 waits for node 3, which does not respond: start, replace or remove that node",
             progress.WhyItStays(map, [Says(1), Says(2), Silent(3)]));
         Assert.Null(progress.WhyItStays(map, [Says(1), Says(2), Says(3)]));
     }

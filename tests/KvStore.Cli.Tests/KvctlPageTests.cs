@@ -5,7 +5,7 @@ using KvStore.Server.Tests;
 namespace KvStore.Cli.Tests;
 
 /// <summary>
-/// docs/reference/kvctl.md has every command and exit code. KVSTORE_REWRITE=1 writes the table of commands anew.
+/// docs/reference/kvctl.md has every command and exit code. KVSTORE_REWRITE=1 regenerates the command table.
 /// </summary>
 public sealed partial class KvctlPageTests
 {
@@ -18,7 +18,7 @@ public sealed partial class KvctlPageTests
         var begin = text.IndexOf("| command |", StringComparison.Ordinal);
         var end = text.IndexOf("\n\n", begin, StringComparison.Ordinal) + 1;
         var root = Kvctl.Build(new CliConsole(Stream.Null, TextWriter.Null, Stream.Null, _ => null));
-        var expected = "| command | does |\n|---|---|\n"
+        var expected = "| command | description |\n|---|---|\n"
             + string.Concat(root.Subcommands.SelectMany(c => Rows(c, "kvctl")));
         if (Environment.GetEnvironmentVariable("KVSTORE_REWRITE") == "1")
             File.WriteAllText(Page, text[..begin] + expected + text[end..]);
@@ -33,7 +33,7 @@ public sealed partial class KvctlPageTests
         Assert.Equal(Enum.GetValues<ExitCode>().Select(code => (int)code), rows);
     }
 
-    /// <summary>Those that only hold others say nothing of their own.</summary>
+    /// <summary>A command that only groups subcommands gets no row.</summary>
     private static IEnumerable<string> Rows(Command command, string path)
     {
         var name = $"{path} {command.Name}";

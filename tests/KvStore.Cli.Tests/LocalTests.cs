@@ -44,7 +44,7 @@ public sealed class LocalTests : IDisposable
         Assert.Equal(1, run.ExitCode);
         Assert.Matches(
             $"^kvctl: port {port}, which node 1 needs, is in use by .+ \\(process {Environment.ProcessId}\\); stop "
-            + "that, or choose other ports with --base-port\n$", run.Error);
+            + "that process, or choose other ports with --base-port\n$", run.Error);
         Assert.Empty(Directory.EnumerateFileSystemEntries(_directory));
     }
 
@@ -123,7 +123,7 @@ public sealed class LocalTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(_directory, "cluster.json"), "{");
         var run = await LocalAsync("status");
         Assert.Equal(1, run.ExitCode);
-        Assert.Contains("cluster.json is damaged", run.Error, StringComparison.Ordinal);
+        Assert.Contains("cluster.json is corrupt", run.Error, StringComparison.Ordinal);
     }
 
     private Task<CliRun> LocalAsync(string command, string server = "") =>

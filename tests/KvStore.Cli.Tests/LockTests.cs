@@ -20,8 +20,8 @@ public sealed class LockTests
     {
         var run = await CliRun.OfAsync(["put", "a", "b", "--fence", text]);
         Assert.Equal(
-            (2, $"kvctl: --fence: '{text}' is no fence; write it like backup:4711, the lock's name and its fencing "
-                + "token\n"), (run.ExitCode, run.Error));
+            (2, $"kvctl: --fence: '{text}' is not a valid fence; expected the lock name and its fencing token, "
+                + "such as backup:4711\n"), (run.ExitCode, run.Error));
     }
 
     [Fact]

@@ -33,15 +33,16 @@ public sealed class RecoveryPlanTests
         // A stopped replica is none, nor one that was removed.
         var error = Assert.Throws<CommandException>(() => RecoveryPlan.Of(map, [2, 3, 5],
             [Node(1, Replica(7, 11), Replica(8, 1)), Node(4, Replica(8, 15, role: "stopped"))]));
-        Assert.Equal("no replica is left of group 8: what they held is in a backup only. Nothing has changed",
+        Assert.Equal(
+            "no replica is left of group 8: that data can only be restored from a backup. Nothing has changed",
             error.Message);
     }
 
     [Fact]
     public void A_survivor_whose_replica_does_not_run_makes_no_quorum()
     {
-        const string Obstacle = "group 7 has no quorum without node 2, whose replica is damaged or gone: stop such a "
-            + "node once its other groups have copies elsewhere, and name it in --lost too";
+        const string Obstacle = "group 7 has no quorum without node 2, whose replica is damaged or gone: once that "
+            + "node's other groups have replicas elsewhere, stop it and add it to --lost";
         var (three, five) = (new KvGroup(7, 0, 0, Replicas(1, 2, 3)), new KvGroup(7, 0, 0, Replicas(1, 2, 3, 4, 5)));
         var (whole, wiped, refilled) = (Node(1, Replica(7, 11)), Node(2), Node(2, Replica(7, 22)));
         Assert.Equal(Obstacle, RecoveryPlan.Of(Map(three), [3], [whole, refilled]).Obstacle);

@@ -68,7 +68,7 @@ public sealed class TransactionTests
     [InlineData("value(a/1) ~ 1", "the sign is one of")]
     [InlineData("version(a/1) > x", "'x' is no number")]
     [InlineData("exists(a/1) = 1", "nothing follows exists")]
-    [InlineData("value(\"a) = 1", "a quote does not end")]
+    [InlineData("value(\"a) = 1", "the closing quote is missing")]
     [InlineData("value(\"\\q\") = 1", "unknown escape \\q")]
     public void Bad_compares_are_named(string line, string why) =>
         Assert.Contains(why,
@@ -79,10 +79,10 @@ public sealed class TransactionTests
     [InlineData("incr a/1", "an operation begins with get, put or del")]
     [InlineData("get", "the key is missing")]
     [InlineData("put a/1", "the value is missing")]
-    [InlineData("put a/1 two words", "'words' is too much; quote a text with blanks")]
+    [InlineData("put a/1 two words", "unexpected argument 'words'")]
     [InlineData("put a/1 x --lease", "--lease needs a value")]
     [InlineData("put a/1 x --lease y", "'y' is no lease id")]
-    [InlineData("get a/1 --first", "--first is no option of get")]
+    [InlineData("get a/1 --first", "--first is not an option of get")]
     public void Bad_operations_are_named(string line, string why) =>
         Assert.Contains(why,
             Assert.Throws<CommandException>(() => new TransactionScript(KeyEncoding.Utf8).Operation(line)).Message,

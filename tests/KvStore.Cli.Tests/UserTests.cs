@@ -50,15 +50,15 @@ public sealed class UserTests(UserTests.Cluster cluster) : IClassFixture<UserTes
     [InlineData("user delete root", 1, "last administrator")]
     [InlineData("user delete nobody", 3, "there is no user nobody")]
     [InlineData("user add bob --role none", 3, "there is no role none")]
-    [InlineData("user add bob --with-password", 2, "standard input holds no password")]
-    [InlineData("user add bob --password-file file", 2, "name the user")]
+    [InlineData("user add bob --with-password", 2, "standard input has no password")]
+    [InlineData("user add bob --password-file file", 2, "requires a user name")]
     [InlineData("get a --user ada", 2, "user ada needs a password")]
     [InlineData("get a --user ada --password-file none", 2, "the password file none cannot be read")]
-    [InlineData("role grant r read", 2, "name the keys")]
-    [InlineData("role grant r read --all --prefix a", 2, "name the keys")]
+    [InlineData("role grant r read", 2, "specify exactly one of")]
+    [InlineData("role grant r read --all --prefix a", 2, "specify exactly one of")]
     [InlineData("role grant r read --prefix ", 2, "--prefix is empty")]
-    [InlineData("role grant r all --all", 2, "'all' is no right")]
-    [InlineData("role grant r admin", 2, "admin needs --on")]
+    [InlineData("role grant r all --all", 2, "'all' is not a valid permission")]
+    [InlineData("role grant r admin", 2, "requires --on")]
     public async Task Bad_input_gets_one_line(string command, int exitCode, string cause)
     {
         var run = await cluster.RunAsync(command);

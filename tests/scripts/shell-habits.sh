@@ -64,7 +64,7 @@ gives 2 '*NAME must be UTF-8, but is 0xe9*' lock $'\xe9'
 # Many keys at once, and times of days.
 gives 0 20 del --prefix app/
 gives 0 0 scan app/ --count
-gives 2 '*names nothing*' del --prefix ""
+gives 2 '*an empty prefix or interval is not accepted*' del --prefix ""
 lease=$(kvctl lease grant 48h); gives 0 '*172800000*' lease ttl "$lease"
 kvctl lock habits --ttl 48h --wait 48h -- true
 

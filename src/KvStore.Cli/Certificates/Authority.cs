@@ -27,7 +27,7 @@ internal sealed partial class Authority : IDisposable
         _cluster = cluster;
         _certificate = files.Read();
         if (!_certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(basic => basic.CertificateAuthority))
-            throw new CommandException(ExitCode.Error, $"{files.Certificate} is not an authority's certificate");
+            throw new CommandException(ExitCode.Error, $"{files.Certificate} is not a CA certificate");
     }
 
     public static X509Certificate2 Create(string directory, string cluster, int days)
@@ -61,7 +61,7 @@ internal sealed partial class Authority : IDisposable
         {
             if (IPAddress.TryParse(host, out var address)) names.AddIpAddress(address);
             else if (Uri.CheckHostName(host) == UriHostNameType.Dns) names.AddDnsName(host);
-            else throw new CommandException(ExitCode.Usage, $"'{host}' is neither a host's name nor an IP address");
+            else throw new CommandException(ExitCode.Usage, $"'{host}' is neither a host name nor an IP address");
         }
 
         return Issue(files, files.Name, names, [ServerUsage, ClientUsage], days);
@@ -121,7 +121,8 @@ internal sealed partial class Authority : IDisposable
                 X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(signer));
         var now = DateTimeOffset.UtcNow;
         if (now >= _certificate.NotAfter)
-            throw new CommandException(ExitCode.Error, $"{_files.Certificate} ended on {_certificate.NotAfter:yyyy-MM-dd}");
+            throw new CommandException(ExitCode.Error,
+                $"{_files.Certificate} expired on {_certificate.NotAfter:yyyy-MM-dd}; create a new CA");
         var end = EndFor(files.Name, now, days);
         if (end > _certificate.NotAfter) end = _certificate.NotAfter;
         using var rsa = _certificate.GetRSAPrivateKey();
@@ -129,7 +130,8 @@ internal sealed partial class Authority : IDisposable
         var signature = rsa is not null
             ? X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1)
             : X509SignatureGenerator.CreateForECDsa(
-                curve ?? throw new CommandException(ExitCode.Error, $"{_files.Key} is neither for ECDSA nor for RSA"));
+                curve ?? throw new CommandException(ExitCode.Error,
+                    $"{_files.Key} is neither an ECDSA key nor an RSA key"));
         var certificate = request.Create(_certificate.SubjectName, signature, now - ClockDifference, end,
             RandomNumberGenerator.GetBytes(16));
         files.Write(certificate, key);
@@ -154,7 +156,8 @@ internal sealed partial class Authority : IDisposable
         return ClusterPattern().IsMatch(name)
             ? name
             : throw new CommandException(ExitCode.Usage,
-                $"{_files.Certificate} is of '{name}', which is no name for a cluster; give one with --cluster");
+                $"the common name of {_files.Certificate} is '{name}', which is not a valid cluster name; specify the "
+                + "name with --cluster");
     }
 
     private Uri UriFor(string role, string name) => new($"kvstore://{ClusterName()}/{role}/{Uri.EscapeDataString(name)}");
@@ -162,7 +165,8 @@ internal sealed partial class Authority : IDisposable
     private static string MustNameCluster(string cluster) => ClusterPattern().IsMatch(cluster)
         ? cluster
         : throw new CommandException(ExitCode.Usage,
-            $"'{cluster}' is no name for a cluster; it may have a-z, 0-9 and - inside");
+            $"'{cluster}' is not a valid cluster name; use 1 to 63 lowercase letters, digits and hyphens, with no "
+            + "hyphen at the start or end");
 
     private static X500DistinguishedName SubjectOf(string commonName)
     {

@@ -19,14 +19,14 @@ internal sealed record CertificateFiles(string Directory, string Name)
     {
         foreach (var file in (string[])[Certificate, Key])
             if (Path.Exists(file))
-                throw new CommandException(ExitCode.Error, $"{file} is there already; renew it, or remove it first");
+                throw new CommandException(ExitCode.Error, $"{file} already exists; renew it, or remove it first");
     }
 
     /// <exception cref="CommandException">They cannot be used.</exception>
     public X509Certificate2 Read()
     {
         foreach (var file in (string[])[Certificate, Key])
-            if (!File.Exists(file)) throw new CommandException(ExitCode.Error, $"there is no {file}");
+            if (!File.Exists(file)) throw new CommandException(ExitCode.Error, $"{file} does not exist");
         var key = ReadPem(Key);
         try
         {
@@ -35,7 +35,8 @@ internal sealed record CertificateFiles(string Directory, string Name)
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
             throw new CommandException(ExitCode.Error,
-                PrivateKeyPem.Problem(key, Key) ?? $"{Certificate} and {Key} are no pair: {e.Message}");
+                PrivateKeyPem.Problem(key, Key) ?? $"{Certificate} and {Key} are not a matching certificate and key: "
+                    + $"{e.Message}");
         }
     }
 
@@ -43,14 +44,14 @@ internal sealed record CertificateFiles(string Directory, string Name)
     /// <exception cref="CommandException">It cannot be used.</exception>
     public X509Certificate2 ReadWithoutKey()
     {
-        if (!File.Exists(Certificate)) throw new CommandException(ExitCode.Error, $"there is no {Certificate}");
+        if (!File.Exists(Certificate)) throw new CommandException(ExitCode.Error, $"{Certificate} does not exist");
         try
         {
             return X509Certificate2.CreateFromPem(ReadPem(Certificate));
         }
         catch (CryptographicException)
         {
-            throw new CommandException(ExitCode.Error, $"{Certificate} holds no certificate in PEM");
+            throw new CommandException(ExitCode.Error, $"{Certificate} does not contain a PEM certificate");
         }
     }
 

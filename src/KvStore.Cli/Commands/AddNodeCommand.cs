@@ -6,15 +6,20 @@ namespace KvStore.Cli.Commands;
 internal static class AddNodeCommand
 {
     private const string Does = """
-        Gives a node that is yet to start its id, and says how it is started.
-
-        A node that is started with --join needs this only where its certificate has to name the id.
+        Reserves an id for a new node, and prints the command that starts the node.
+        A node that starts with --join needs this step only if its certificate must contain the id.
         """;
 
     public static Command Build(CommandBuilder builder)
     {
-        var clients = new Argument<string>("CLIENT_ADDRESS") { Description = "Where it will serve clients: host:port" };
-        var peers = new Argument<string>("PEER_ADDRESS") { Description = "Where it will serve other nodes" };
+        var clients = new Argument<string>("CLIENT_ADDRESS")
+        {
+            Description = "The HOST:PORT at which the node will serve clients",
+        };
+        var peers = new Argument<string>("PEER_ADDRESS")
+        {
+            Description = "The HOST:PORT at which the node will serve other nodes",
+        };
         var command = CommandBuilder.New("add", Does, "kvctl node add 127.0.0.1:7109 127.0.0.1:7209");
         command.Add(clients);
         command.Add(peers);
@@ -30,8 +35,8 @@ internal static class AddNodeCommand
         var node = await client.Cluster.AddNodeAsync(clients, peers, cancellationToken).ConfigureAwait(false);
         context.Print(CommandResult.List(["node", "client_address", "peer_address"], [[node, clients, peers]]));
         var others = string.Join(',', map.Nodes.Where(each => each.Id != node).Select(each => each.ClientAddress));
-        context.Console.Error.WriteLine($"kvctl: node {node} is expected: KvStore.Server --join {others} "
-            + $"--ClientAddress {clients} --PeerAddress {peers}");
+        context.Console.Error.WriteLine($"kvctl: node {node} can now join; start it with: KvStore.Server --join "
+            + $"{others} --ClientAddress {clients} --PeerAddress {peers}");
         return ExitCode.Ok;
     }
 }

@@ -17,9 +17,9 @@ internal static class BackupRunCommand
         var (full, keyFile) = (new BackupOptions(), BackupCommand.KeyFile());
         var command =
             CommandBuilder.New("run",
-                "Runs a continuous backup for point-in-time recovery (`restore --at`) until it is interrupted, and "
-                + "prints the first recovery point. The cluster retains writes that are not stored yet, so the same "
-                + "command resumes without a gap.", "kvctl backup run backups --keep-for 7d");
+                "Runs a continuous backup for point-in-time recovery (PITR) until interrupted. Prints the first "
+                + "recovery point that `restore --at` accepts. The cluster retains writes that are not stored yet, so "
+                + "the same command resumes without a gap.", "kvctl backup run backups --keep-for 7d");
         command.Add(location);
         foreach (var option in (Option[])[every, fullEvery, keepFor]) command.Add(option);
         full.AddTo(command);
@@ -67,8 +67,8 @@ internal static class BackupRunCommand
         };
         var command =
             CommandBuilder.New("stop",
-                "Ends a continuous backup permanently. The cluster releases its retention hold and stops reporting its "
-                + "metrics. The backup files remain.", "kvctl backup stop backups");
+                "Stops a continuous backup permanently. The cluster releases its retention hold and stops reporting "
+                + "its metrics. The backup files remain.", "kvctl backup stop backups");
         command.Add(location);
         command.Add(name);
         return builder.Runs(command,
@@ -86,7 +86,8 @@ internal static class BackupRunCommand
     private static async Task<ExitCode> StopAsync(string? location, string? name, CommandContext context,
         CancellationToken cancellationToken)
     {
-        if (location is null == name is null) throw new CommandException(ExitCode.Usage, "give either DIR or --name");
+        if (location is null == name is null) throw new CommandException(ExitCode.Usage,
+            "specify either DIR or --name");
         using var reporter = new BackupReporter(context.Console);
         using var store = location is null ? null : BackupCommand.Open(location, null, context, reporter);
         return await context.WithClientAsync(

@@ -20,22 +20,24 @@ internal static class BenchCommand
     {
         var load = new Argument<Load>("LOAD")
         {
-            HelpName = "put|get", Description = "What to measure", DefaultValueFactory = _ => Load.Put,
+            HelpName = "put|get", Description = "The operation to measure", DefaultValueFactory = _ => Load.Put,
         };
-        var operations = Number("--operations", "How many operations", 100_000, 1, 1_000_000_000);
-        var callers = Number("--callers", "How many of them at once", 64, 1, 100_000);
-        var keys = Number("--keys", "Different keys", 10_000, 1, 100_000_000);
-        var keyBytes = Number("--key-bytes", "Length of a key", 16, 8, 4096);
-        var valueBytes = Number("--value-bytes", "Length of a value", 100, 0, 1 << 20);
+        var operations = Number("--operations", "The total number of operations", 100_000, 1, 1_000_000_000);
+        var callers = Number("--callers", "The number of concurrent callers", 64, 1, 100_000);
+        var keys = Number("--keys", "The number of distinct keys", 10_000, 1, 100_000_000);
+        var keyBytes = Number("--key-bytes", "The key size in bytes", 16, 8, 4096);
+        var valueBytes = Number("--value-bytes", "The value size in bytes", 100, 0, 1 << 20);
         var transport = new Option<KvTransport>("--transport")
         {
-            Description = "session (batched stream) or unary calls", HelpName = "session|unary",
+            Description = "Send operations on the SDK's batched stream (session) or as unary gRPC calls",
+            HelpName = "session|unary",
             DefaultValueFactory = _ => KvTransport.Session,
         };
         var command =
             CommandBuilder.New("bench",
-                "Measures operations a second and their latency. Writes keys like bench0, jench1, pench2, vench3: one "
-                + "for each range of a new cluster. Interrupted, it shows what it has measured.",
+                "Runs a benchmark and prints throughput and latency. It writes keys that start with bench, jench, "
+                + "pench and vench, one prefix for each range of the default keyspace. If interrupted, it prints the "
+                + "results so far.",
                 "kvctl bench put --operations 10000 --callers 64");
         command.Add(load);
         foreach (var option in (Option[])[operations, callers, keys, keyBytes, valueBytes, transport])

@@ -9,19 +9,21 @@ namespace KvStore.Cli.Commands;
 internal static class CertificateCommand
 {
     private const int AuthorityDays = 3650, Days = 365, DaysMax = 36_500;
+    private const string StaggeredDaysHelp = "The validity period in days. It is shortened by up to a twelfth, so that "
+        + "certificates do not all expire together";
 
     public static Command Build(CommandBuilder builder)
     {
         var directory = new Option<string>("--directory")
         {
-            Description = "Where the certificates are, and ca.crt and ca.key, which sign them", HelpName = "PATH",
+            Description = "The directory of the certificates, including the CA's ca.crt and ca.key", HelpName = "PATH",
             Recursive = true, DefaultValueFactory = _ => "certs",
         };
         var command =
-            CommandBuilder.New("cert", "Makes the certificates of a cluster, without a network.",
+            CommandBuilder.New("cert", "Creates and renews certificates for TLS and mutual TLS (mTLS). Works offline.",
                 "kvctl cert create ca && kvctl cert create node 1 --host 10.0.0.1 && kvctl cert create client app");
         command.Add(directory);
-        var create = CommandBuilder.New("create", "Makes a certificate and its key.", "kvctl cert create ca");
+        var create = CommandBuilder.New("create", "Creates a certificate and its private key.", "kvctl cert create ca");
         create.Add(CreateAuthority(builder, directory));
         create.Add(CreateNode(builder, directory));
         create.Add(CreateClient(builder, directory));
@@ -34,14 +36,15 @@ internal static class CertificateCommand
     {
         var cluster = new Option<string>("--cluster")
         {
-            Description = "The name of the cluster, which its certificates carry", HelpName = "NAME",
+            Description = "The cluster name, which every issued certificate contains", HelpName = "NAME",
             DefaultValueFactory = _ => "kvstore",
         };
-        var days = DaysOption(AuthorityDays, "How long it is valid");
+        var days = DaysOption(AuthorityDays, "The validity period in days");
         var command =
             CommandBuilder.New("ca",
-                "Makes the authority that signs all other certificates. Who has ca.key can make any; nodes and clients "
-                + "need only ca.crt.", "kvctl cert create ca --cluster shop");
+                "Creates the certificate authority (CA) that signs all other certificates. Keep ca.key secret, because "
+                + "it can issue any certificate. Nodes and clients need only ca.crt.",
+                "kvctl cert create ca --cluster shop");
         command.Add(cluster);
         command.Add(days);
         return builder.Runs(command, (parsed, context, _) =>
@@ -54,18 +57,18 @@ internal static class CertificateCommand
 
     private static Command CreateNode(CommandBuilder builder, Option<string> directory)
     {
-        var node = new Argument<int>("NODE") { Description = "The node's id" };
+        var node = new Argument<int>("NODE") { Description = "The node id" };
         node.Validators.Add(result =>
         {
-            if (result.GetValueOrDefault<int>() < 1) result.AddError("NODE must be a whole number from 1");
+            if (result.GetValueOrDefault<int>() < 1) result.AddError("NODE must be a positive integer");
         });
         var hosts = new Option<string[]>("--host")
         {
-            Description = "A name or IP address by which clients reach the node; any number of them. Its own machine "
-                + "reaches it as localhost, too", HelpName = "HOST",
+            Description = "A host name or IP address at which clients reach the node; may be repeated. localhost and "
+                + "the loopback addresses are always included", HelpName = "HOST",
         };
         return Signed(builder, directory,
-            CommandBuilder.New("node", "Makes a node's certificate.", "kvctl cert create node 1 --host 10.0.0.1"),
+            CommandBuilder.New("node", "Creates a node certificate.", "kvctl cert create node 1 --host 10.0.0.1"),
             [node, hosts], parsed => $"node-{parsed.GetValue(node).ToString(CultureInfo.InvariantCulture)}",
             (authority, files, days, parsed) => authority.IssueNode(files, parsed.GetValue(node),
                 [.. parsed.GetValue(hosts) ?? [], .. NodeHosts.OwnMachine], days));
@@ -73,15 +76,17 @@ internal static class CertificateCommand
 
     private static Command CreateClient(CommandBuilder builder, Option<string> directory)
     {
-        var name = new Argument<string>("NAME") { Description = "Whose certificate it is" };
+        var name = new Argument<string>("NAME") { Description = "The user name that the certificate authenticates" };
         name.Validators.Add(result =>
         {
             if (result.GetValueOrDefault<string>() is not { Length: > 0 and <= 64 } text
                 || text.AsSpan().ContainsAny('/', '\\', '\0') || text[0] == '.')
-                result.AddError("NAME must be 1 to 64 letters without / and without a dot at its begin");
+                result.AddError(
+                    "NAME must have 1 to 64 characters, must not contain / or \\, and must not start with a dot");
         });
         return Signed(builder, directory,
-            CommandBuilder.New("client", "Makes a client's certificate.", "kvctl cert create client app"),
+            CommandBuilder.New("client",
+                "Creates a client certificate for mutual TLS (mTLS).", "kvctl cert create client app"),
             [name], parsed => $"client-{parsed.GetValue(name)}",
             (authority, files, days, parsed) => authority.IssueClient(files, parsed.GetValue(name)!, days));
     }
@@ -92,9 +97,9 @@ internal static class CertificateCommand
     {
         var cluster = new Option<string?>("--cluster")
         {
-            Description = "The cluster's name, where the authority has another", HelpName = "NAME",
+            Description = "The cluster name. Default: the common name of the CA certificate", HelpName = "NAME",
         };
-        var days = DaysOption(Days, "How long it is valid; up to a twelfth less, so that not all end together");
+        var days = DaysOption(Days, StaggeredDaysHelp);
         foreach (var symbol in symbols)
         {
             if (symbol is Argument argument) command.Add(argument);
@@ -120,7 +125,7 @@ internal static class CertificateCommand
             Description = "The file name without .crt, such as node-1. Default: all certificates that ca.crt issued",
             Arity = ArgumentArity.ZeroOrMore,
         };
-        var days = DaysOption(Days, "How long it is valid; up to a twelfth less, so that not all end together");
+        var days = DaysOption(Days, StaggeredDaysHelp);
         var command =
             CommandBuilder.New("renew",
                 "Reissues certificates with the same names, a new key and a new expiry date.",

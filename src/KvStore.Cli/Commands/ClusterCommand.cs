@@ -9,15 +9,17 @@ internal static class ClusterCommand
     public static Command Build(CommandBuilder builder)
     {
         var command =
-            CommandBuilder.New("cluster", "Looks at the cluster as a whole, and upgrades it.", "kvctl cluster status");
+            CommandBuilder.New("cluster", "Inspects, upgrades and recovers the cluster.", "kvctl cluster status");
         command.Add(
             builder.Runs(
                 CommandBuilder.New("status",
-                    "Shows every node: whether it serves, what it leads, how large its log is.",
+                    "Shows each node's readiness, leaderships, replicas, keys, log size and release. Exits with code 5 "
+                    + "if a node is not ready.",
                     "kvctl cluster status -o table"), (_, context, token) => StatusAsync(context, token)));
         command.Add(
             builder.Runs(
-                CommandBuilder.New("map", "Shows every range: its keys, its group, the leading node.",
+                CommandBuilder.New("map",
+                    "Shows each range (shard) with its key interval, its Raft group and the group's leader.",
                     "kvctl cluster map"), (_, context, token) => MapAsync(context, token)));
         command.Add(UpgradeCommand.Build(builder));
         command.Add(RecoverCommand.Build(builder));
@@ -36,8 +38,8 @@ internal static class ClusterCommand
                     "newest_cluster_version"],
                 states.Select(s => s.Row)));
         foreach (var (index, recovery) in map.Recoveries.Index())
-            context.Console.Error.WriteLine($"kvctl: epoch {index + 1} began at {recovery.Time:u}, when a quorum was "
-                + $"lost with nodes {string.Join(", ", recovery.LostNodes)}");
+            context.Console.Error.WriteLine($"kvctl: epoch {index + 1} began at {recovery.Time:u}, with the recovery "
+                + $"from the loss of nodes {string.Join(", ", recovery.LostNodes)}");
         return states.All(s => s.Serves) ? ExitCode.Ok : ExitCode.Unavailable;
     }
 

@@ -20,7 +20,8 @@ internal sealed class CommandBuilder(GlobalOptions globals, CliConsole console)
     public static Argument<string[]> HeldCommand(string meanwhile) =>
         new BytesArgument<string[]>("COMMAND")
         {
-            Description = $"After --: runs while {meanwhile}, with $KVCTL_LOCK and $KVCTL_FENCING_TOKEN",
+            Description = $"The command to run while {meanwhile}, given after --. It receives $KVCTL_LOCK and "
+                + "$KVCTL_FENCING_TOKEN",
             Arity = ArgumentArity.ZeroOrMore,
         };
 

@@ -40,9 +40,10 @@ internal static class CompletionCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var shell = new Argument<Shell>("SHELL") { HelpName = "bash|zsh|fish", Description = "Your shell" };
+        var shell = new Argument<Shell>("SHELL") { HelpName = "bash|zsh|fish", Description =
+            "The shell to print the script for" };
         var command =
-            CommandBuilder.New("completion", "Prints a script that completes kvctl's commands and options.",
+            CommandBuilder.New("completion", "Prints a shell completion script for kvctl's commands and options.",
                 "source <(kvctl completion bash)");
         command.Add(shell);
         return builder.Runs(command, (parsed, context, _) =>

@@ -8,23 +8,32 @@ namespace KvStore.Cli.Commands;
 internal static class DeleteCommand
 {
     private const string Does = """
-        Deletes a key. Prints the revision of the write. A missing key gives exit code 3.
-
-        With --prefix, --start or --end it deletes all keys that these name, and prints how many there were. Keys with the same prefix up to the first '/' go in one atomic step.
+        Deletes a key, or all keys in a prefix or interval.
+        For one key, prints the revision of the write, or exits with code 3 if the key does not exist.
+        For many keys, prints their number. Keys that share their prefix up to the first '/' are deleted atomically.
         """;
 
     internal sealed record Options(KvBytes Key, KvWriteOptions Write);
 
     public static Command Build(CommandBuilder builder)
     {
-        var key = new BytesArgument<string?>("KEY") { Description = "The key", Arity = ArgumentArity.ZeroOrOne };
+        var key = new BytesArgument<string?>("KEY")
+        {
+            Description = "The key to delete", Arity = ArgumentArity.ZeroOrOne,
+        };
         var prefix = new BytesOption<string?>("--prefix")
         {
-            Description = "All keys that begin with it", HelpName = "P",
+            Description = "Delete all keys with this prefix", HelpName = "P",
         };
-        var start = new BytesOption<string?>("--start") { Description = "All keys from this one on", HelpName = "KEY" };
-        var end = new BytesOption<string?>("--end") { Description = "The key before which to stop", HelpName = "KEY" };
-        var all = new Option<bool>("--all") { Description = "All keys of the keyspace" };
+        var start = new BytesOption<string?>("--start")
+        {
+            Description = "Delete keys from this key (inclusive)", HelpName = "KEY",
+        };
+        var end = new BytesOption<string?>("--end")
+        {
+            Description = "Delete keys up to this key (exclusive)", HelpName = "KEY",
+        };
+        var all = new Option<bool>("--all") { Description = "Delete all keys in the keyspace" };
         var command = CommandBuilder.New("del", Does, "kvctl put old/1 x && kvctl del --prefix old/");
         command.Add(key);
         foreach (var option in (Option[])[prefix, start, end, all]) command.Add(option);
@@ -38,8 +47,8 @@ internal static class DeleteCommand
             // A variable that is not set must not delete everything.
             if (given != 1)
                 result.AddError(
-                    "give one of KEY, --prefix, --start with --end, and --all; an empty prefix or interval names "
-                    + "nothing");
+                    "specify exactly one of KEY, --prefix, --start/--end and --all; an empty prefix or interval is not "
+                    + "accepted");
         });
         return builder.Runs(command, (parsed, context, token) =>
         {
@@ -61,7 +70,7 @@ internal static class DeleteCommand
         var result = await client.DeleteAsync(options.Key, options.Write, cancellationToken).ConfigureAwait(false);
         if (!result.Existed)
         {
-            context.Console.Error.WriteLine($"kvctl: no key '{context.Show(options.Key)}'");
+            context.Console.Error.WriteLine($"kvctl: key '{context.Show(options.Key)}' does not exist");
             return ExitCode.NotFound;
         }
         context.Print(WriteResults.Revision(result.Revision));
@@ -79,7 +88,7 @@ internal static class DeleteCommand
         }
         catch (Exception e) when (deletion.Deleted > 0 && e is KvException or OperationCanceledException)
         {
-            context.Console.Error.WriteLine($"kvctl: {deletion.Deleted} keys were deleted before it failed");
+            context.Console.Error.WriteLine($"kvctl: {deletion.Deleted} keys were deleted before the command failed");
             throw;
         }
         context.Print(

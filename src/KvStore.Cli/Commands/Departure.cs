@@ -32,12 +32,12 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
                     await Task.Delay(LookInterval, cancellationToken).ConfigureAwait(false);
                     continue;
                 default:
-                    return Say($"node {node} is not drained any more: somebody took it back", ExitCode.Error);
+                    return Say($"node {node} is no longer draining: the drain was cancelled", ExitCode.Error);
             }
             var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
             var reasons = progress.Reasons(map, states);
             if (reasons.Length == 0)
-                return Say($"node {node} is empty; to take it out of the cluster: kvctl node remove {node}",
+                return Say($"node {node} is empty; to remove it from the cluster, run: kvctl node remove {node}",
                     ExitCode.Ok);
             obstacles.Observe(new Obstacles(map, states).ToDrain(node));
             var extent = progress.Extent(map, states, time.GetElapsedTime(begin), time.GetLocalNow());
@@ -61,14 +61,14 @@ internal sealed class Departure(KvClient client, CommandContext context, ulong n
         {
             // At first the node that gave the map may not have applied the removal.
             if (known.State != KvNodeState.Leaving && TimeProvider.System.GetElapsedTime(begin) >= TellInterval)
-                return Say($"node {node} stays in the cluster: somebody took its removal back", ExitCode.Error);
+                return Say($"node {node} stays in the cluster: its removal was cancelled", ExitCode.Error);
             var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
             obstacles.Observe(new Obstacles(map, states).ToRemove(node));
             if (new DrainProgress(node).WhyItStays(map, states) is { } reason && reason != told)
                 Say(told = reason, ExitCode.Ok);
             await Task.Delay(LookInterval, cancellationToken).ConfigureAwait(false);
         }
-        return Say($"node {node} has left the cluster: its process can be stopped, and its data removed", ExitCode.Ok);
+        return Say($"node {node} has left the cluster: you can stop its process and delete its data", ExitCode.Ok);
     }
 
     /// <summary>The newest map that any node gave: a node that has left answers with its last one.</summary>

@@ -14,7 +14,7 @@ internal sealed class DrainProgress(ulong node)
     public string Reasons(KvClusterMap map, IReadOnlyList<NodeState> states) => string.Join("; ",
         Left(map).Select(group => $"group {group.Id} {Reason(group, states)}").Concat(
             map.Groups.Where(group => group.Leader == node && !Left(map).Contains(group))
-                .Select(group => $"group {group.Id} gets another leader")));
+                .Select(group => $"group {group.Id} is changing its leader")));
 
     /// <summary>As in "2 of 4 replicas left, 1200 of 5000 keys, 950 keys/s, until about 14:07:31".</summary>
     public string Extent(KvClusterMap map, IReadOnlyList<NodeState> states, TimeSpan elapsed, DateTimeOffset now)
@@ -37,7 +37,7 @@ internal sealed class DrainProgress(ulong node)
         var voters = map.Groups.Where(group => group.Id == MetaGroup).SelectMany(group => group.Replicas)
             .Where(replica => replica.Kind == KvReplicaKind.Voter);
         return Answers(node, states) && WaitsFor(voters, states) is { } silent
-            ? $"node {node} {silent}: start, replace or remove that one" : null;
+            ? $"node {node} {silent}: start, replace or remove that node" : null;
     }
 
     /// <summary>The meta group's replica stays for as long as the node is in the cluster.</summary>
@@ -50,16 +50,16 @@ internal sealed class DrainProgress(ulong node)
         var coming =
             group.Wanted.FirstOrDefault(wanted => !group.Replicas.Any(
                 replica => replica.Id == wanted.Id && replica.Kind == KvReplicaKind.Voter));
-        if (coming is null) return group.Wanted.Count > 0 ? "is about to leave" : "waits for its turn";
+        if (coming is null) return group.Wanted.Count > 0 ? "is removing the old replica" : "is queued";
         return Answers(coming.Node, states)
-            ? $"is copied to node {coming.Node}" : $"waits for node {coming.Node}, which does not answer";
+            ? $"is being copied to node {coming.Node}" : $"waits for node {coming.Node}, which does not respond";
     }
 
     private string? WaitsFor(IEnumerable<KvReplica> replicas, IReadOnlyList<NodeState> states)
     {
         var silent = replicas.Select(replica => replica.Node).Distinct()
             .Where(other => other != node && !Answers(other, states)).ToList();
-        return silent.Count == 0 ? null : $"waits for node {string.Join(" and ", silent)}, which does not answer";
+        return silent.Count == 0 ? null : $"waits for node {string.Join(" and ", silent)}, which does not respond";
     }
 
     private static bool Answers(ulong id, IReadOnlyList<NodeState> states) =>

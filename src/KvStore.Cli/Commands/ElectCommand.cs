@@ -16,16 +16,16 @@ internal static class ElectCommand
         var name = Name();
         var value = new BytesArgument<string>("VALUE")
         {
-            Description = "What observers see of the leader, such as its address",
+            Description = "The value that observers see while this candidate leads, such as its address",
         };
         var command =
             CommandBuilder.New("elect",
-                "Campaigns in an election, and leads until it is interrupted; prints the fencing token when elected. "
-                + "With a command it leads while that runs, as kvctl lock does.",
+                "Campaigns in a leader election, prints the fencing token when elected, and leads until interrupted. "
+                + "With a command, it leads while the command runs, like kvctl lock.",
                 "kvctl elect scheduler 10.0.0.7:8080");
         command.Add(name);
         command.Add(value);
-        var held = CommandBuilder.HeldCommand("it leads");
+        var held = CommandBuilder.HeldCommand("this candidate leads");
         command.Add(held);
         var claim = ClaimOptions.On(command);
         command.Add(Leader(builder));
@@ -41,7 +41,8 @@ internal static class ElectCommand
     {
         var name = Name();
         var command =
-            CommandBuilder.New("leader", "Prints what the leader says of itself. Exit code 3 when nobody leads.",
+            CommandBuilder.New("leader",
+                "Prints the value of the current leader. Exits with code 3 if there is no leader.",
                 "kvctl elect leader scheduler");
         command.Add(name);
         return builder.Runs(command, (parsed, context, token) => LeaderAsync(parsed.GetValue(name)!, context, token));
@@ -52,14 +53,14 @@ internal static class ElectCommand
         var name = Name();
         var command =
             CommandBuilder.New("observe",
-                "Prints the leader now and after each change, until it is interrupted; an empty line when there is "
-                + "none.", "kvctl elect observe scheduler");
+                "Prints the leader's value now and after each change, until interrupted. An empty line means that "
+                + "there is no leader.", "kvctl elect observe scheduler");
         command.Add(name);
         return builder.RunsOn(command,
             (parsed, context, token) => ObserveAsync(parsed.GetValue(name)!, context, token));
     }
 
-    private static Argument<string> Name() => new("NAME") { Description = "The election" };
+    private static Argument<string> Name() => new("NAME") { Description = "The name of the election" };
 
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
         CancellationToken interrupted)
@@ -90,7 +91,7 @@ internal static class ElectCommand
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         if (await client.Elections.LeaderAsync(name, cancellationToken).ConfigureAwait(false) is not { } leader)
         {
-            context.Console.Error.WriteLine($"kvctl: nobody leads '{name}'");
+            context.Console.Error.WriteLine($"kvctl: election '{name}' has no leader");
             return ExitCode.NotFound;
         }
         context.Print(Show(leader, new TerminalText(context.Console)));

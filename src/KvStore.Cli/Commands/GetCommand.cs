@@ -17,15 +17,15 @@ internal static class GetCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var key = new BytesArgument<string>("KEY") { Description = "The key" };
+        var key = new BytesArgument<string>("KEY") { Description = "The key to read" };
         var flags = new ReadFlags();
-        var raw = new Option<bool>("--raw") { Description = "No newline after the value" };
+        var raw = new Option<bool>("--raw") { Description = "Do not print a newline after the value" };
         var revision = new Option<ulong>("--revision")
         {
-            Description = "The value as it was at this revision", HelpName = "N",
+            Description = "Read the value as it was at this revision", HelpName = "N",
         };
         var command =
-            CommandBuilder.New("get", "Prints the value of a key and nothing else. A missing key gives exit code 3.",
+            CommandBuilder.New("get", "Prints the value of a key. Exits with code 3 if the key does not exist.",
                 "kvctl put greeting hello && kvctl get greeting --quorum");
         command.Add(key);
         flags.AddTo(command);
@@ -50,7 +50,7 @@ internal static class GetCommand
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         if (await client.GetAsync(options.Key, options.Read, cancellationToken).ConfigureAwait(false) is not { } entry)
         {
-            context.Console.Error.WriteLine($"kvctl: no key '{context.Show(options.Key)}'");
+            context.Console.Error.WriteLine($"kvctl: key '{context.Show(options.Key)}' does not exist");
             return ExitCode.NotFound;
         }
         context.Print(Describe(entry, options.Ending, context.Keys));

@@ -8,12 +8,12 @@ internal static class GroupCommand
 {
     public static Command Build(CommandBuilder builder)
     {
-        var command = CommandBuilder.New("group", "Looks at Raft groups.", "kvctl group list");
+        var command = CommandBuilder.New("group", "Inspects Raft groups.", "kvctl group list");
         command.Add(
             builder.Runs(
                 CommandBuilder.New("list",
-                    "Shows the groups, who leads them and where their replicas are; a learner has a +. A voting "
-                    + "replica is healthy if it is running, knows its leader and has caught up.",
+                    "Lists the Raft groups with their leaders and replicas. A + marks a learner. A voting replica is "
+                    + "healthy if it is running, knows its leader and has caught up.",
                     "kvctl group list"), (_, context, token) => ListAsync(context, token)));
         return command;
     }

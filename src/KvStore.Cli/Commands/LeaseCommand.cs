@@ -18,14 +18,15 @@ internal static class LeaseCommand
     public static Command Build(CommandBuilder builder)
     {
         var command =
-            CommandBuilder.New("lease", "Works with leases: keys that were put with one are deleted when it ends.",
+            CommandBuilder.New("lease",
+                "Manages leases. Keys that are attached to a lease are deleted when it expires or is revoked.",
                 "kvctl put worker/1 here --lease $(kvctl lease grant 30s)");
         command.Add(Grant(builder));
         command.Add(Revoke(builder));
         command.Add(KeepAlive(builder));
         command.Add(TimeToLive(builder));
         command.Add(
-            builder.Runs(CommandBuilder.New("list", "Lists the live leases.", "kvctl lease list"),
+            builder.Runs(CommandBuilder.New("list", "Lists the ids of the active leases.", "kvctl lease list"),
                 (_, context, token) => ListAsync(context, token)));
         return command;
     }
@@ -35,15 +36,16 @@ internal static class LeaseCommand
         var time = new Argument<string>("TTL")
         {
             Description =
-                $"How long it lasts unless it is kept alive, e.g. 30s, 5m, 48h; from 1s to "
+                "The time to live without a renewal, such as 30s, 5m or 48h; from 1s to "
                 + $"{KvLeases.TimeToLiveMax.TotalHours:0}h",
         };
         var near = new BytesOption<string?>("--near")
         {
-            Description = "Grant it in the group that holds this key", HelpName = "KEY",
+            Description = "Grant the lease in the Raft group that stores this key", HelpName = "KEY",
         };
         var command =
-            CommandBuilder.New("grant", "Grants a lease and prints its id.", "kvctl lease grant 30s --near worker/1");
+            CommandBuilder.New("grant",
+                "Grants a lease with a time to live (TTL) and prints its id.", "kvctl lease grant 30s --near worker/1");
         command.Add(time);
         command.Add(near);
         return builder.Runs(command,
@@ -56,7 +58,7 @@ internal static class LeaseCommand
     {
         var lease = Id();
         var command =
-            CommandBuilder.New("revoke", "Ends a lease at once; its keys are deleted.",
+            CommandBuilder.New("revoke", "Revokes a lease immediately and deletes its keys.",
                 "kvctl lease revoke $(kvctl lease grant 30s)");
         command.Add(lease);
         return builder.Runs(command,
@@ -66,10 +68,10 @@ internal static class LeaseCommand
     private static Command KeepAlive(CommandBuilder builder)
     {
         var lease = Id();
-        var once = new Option<bool>("--once") { Description = "Renew it once and end" };
+        var once = new Option<bool>("--once") { Description = "Renew the lease once and exit" };
         var command =
             CommandBuilder.New("keep-alive",
-                "Renews a lease again and again until it is interrupted or the lease has ended.",
+                "Renews a lease periodically, until interrupted or until the lease expires or is revoked.",
                 "kvctl lease keep-alive $(kvctl lease grant 30s) --once");
         command.Add(lease);
         command.Add(once);
@@ -82,9 +84,9 @@ internal static class LeaseCommand
     private static Command TimeToLive(CommandBuilder builder)
     {
         var lease = Id();
-        var keys = new Option<bool>("--keys") { Description = "List the keys that end with it, too" };
+        var keys = new Option<bool>("--keys") { Description = "List the attached keys instead of the times" };
         var command =
-            CommandBuilder.New("ttl", "Shows how long a lease still lasts.",
+            CommandBuilder.New("ttl", "Shows the TTL of a lease and its remaining time.",
                 "kvctl lease ttl $(kvctl lease grant 30s) --keys");
         command.Add(lease);
         command.Add(keys);
@@ -94,7 +96,7 @@ internal static class LeaseCommand
     }
 
     private static Argument<string> Id() =>
-        new("LEASE") { Description = "The lease's id, as kvctl lease grant printed it" };
+        new("LEASE") { Description = "The lease id, as printed by kvctl lease grant" };
 
     internal static async Task<ExitCode> GrantAsync(TimeSpan timeToLive, KvBytes near, CommandContext context,
         CancellationToken cancellationToken)
@@ -118,7 +120,7 @@ internal static class LeaseCommand
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         await client.Leases.RevokeAsync(lease, cancellationToken).ConfigureAwait(false);
-        context.Console.Error.WriteLine($"kvctl: lease {lease} is revoked");
+        context.Console.Error.WriteLine($"kvctl: lease {lease} was revoked");
         return ExitCode.Ok;
     }
 

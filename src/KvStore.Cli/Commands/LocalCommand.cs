@@ -11,38 +11,39 @@ internal static class LocalCommand
     {
         var directory = new Option<string>("--directory")
         {
-            Description = "Where its data and logs are", HelpName = "PATH", Recursive = true,
+            Description = "The directory of the local cluster's data and logs", HelpName = "PATH", Recursive = true,
             DefaultValueFactory = _ => LocalStore.UsualDirectory,
         };
         var command =
-            CommandBuilder.New("local", "Runs a cluster of nodes on this machine, for development.",
+            CommandBuilder.New("local", "Runs a development cluster on this machine.",
                 "kvctl local up && kvctl local status && kvctl local down");
         command.Add(directory);
         command.Add(Up(builder, directory));
         command.Add(Down(builder, directory));
         command.Add(
-            builder.Runs(CommandBuilder.New("status", "Shows the processes of the nodes.", "kvctl local status"),
+            builder.Runs(CommandBuilder.New("status",
+                "Shows the process id, state and addresses of each local node.", "kvctl local status"),
                 (p, c, t) => Cluster(p, c, directory).StatusAsync(t)));
         command.Add(
             builder.Runs(
-                CommandBuilder.New("add", "Starts one more node, which joins the cluster while that serves.",
+                CommandBuilder.New("add", "Starts an additional node, which joins the running cluster.",
                     "kvctl local add"),
                 (p, c, t) => Cluster(p, c, directory).AddAsync(t)));
         command.Add(
-            OnNode("kill", "Kills a node with SIGKILL, as a crash would.",
+            OnNode("kill", "Kills a node with SIGKILL to simulate a crash.",
                 (cluster, node, _) => cluster.KillAsync(node)));
         command.Add(
-            OnNode("pause", "Stops a node with SIGSTOP: it keeps its connections but does nothing.",
+            OnNode("pause", "Pauses a node with SIGSTOP. Its connections stay open, but it does not respond.",
                 (cluster, node, _) => cluster.PauseAsync(node)));
-        command.Add(OnNode("resume", "Lets a paused node go on.", (cluster, node, _) => cluster.ResumeAsync(node)));
+        command.Add(OnNode("resume", "Resumes a paused node.", (cluster, node, _) => cluster.ResumeAsync(node)));
         command.Add(
-            OnNode("restart", "Stops a node gracefully if it runs, and starts it.",
+            OnNode("restart", "Starts a node, after stopping it gracefully if it is running.",
                 (cluster, node, token) => cluster.RestartAsync(node, token)));
         return command;
 
         Command OnNode(string name, string does, Func<LocalCluster, int, CancellationToken, Task<ExitCode>> run)
         {
-            var node = new Argument<int>("NODE") { Description = "The node's number, from 1" };
+            var node = new Argument<int>("NODE") { Description = "The node id, starting at 1" };
             var child = CommandBuilder.New(name, does, $"kvctl local {name} 1");
             child.Add(node);
             return builder.Runs(child, (p, c, t) => run(Cluster(p, c, directory), p.GetValue(node), t));
@@ -53,22 +54,23 @@ internal static class LocalCommand
     {
         var nodes = new Option<int>("--nodes")
         {
-            Description = "How many nodes", HelpName = "N", DefaultValueFactory = _ => LocalCluster.NodesAtFirst,
+            Description = "The number of nodes", HelpName = "N", DefaultValueFactory = _ => LocalCluster.NodesAtFirst,
         };
         var basePort = new Option<int>("--base-port")
         {
-            Description = "The first node's port for clients; peers use it + 100, metrics and health + 200",
+            Description = "The client port of the first node. Its peer port is 100 higher, and its HTTP port for "
+                + "metrics and health checks is 200 higher",
             HelpName = "PORT", DefaultValueFactory = _ => 7101,
         };
         nodes.Validators.Add(r => Check(r.GetValueOrDefault<int>(), 1, NodesMax, "--nodes", r));
         basePort.Validators.Add(r => Check(r.GetValueOrDefault<int>(), 1024, 65_000, "--base-port", r));
         var command =
             CommandBuilder.New("up",
-                "Starts the nodes in the background and waits until the cluster serves. Run again it starts what does "
-                + "not run.", "kvctl local up --nodes 3");
+                "Starts the nodes in the background and waits until the cluster is ready. Repeating the command starts "
+                + "the nodes that are not running.", "kvctl local up --nodes 3");
         var secure = new Option<bool>("--secure")
         {
-            Description = "With TLS, and certificates for the nodes and for kvctl, which finds its own by itself",
+            Description = "Enable TLS, and create certificates for the nodes and a profile for kvctl",
         };
         command.Add(nodes);
         command.Add(basePort);
@@ -81,9 +83,10 @@ internal static class LocalCommand
 
     private static Command Down(CommandBuilder builder, Option<string> directory)
     {
-        var wipe = new Option<bool>("--wipe") { Description = "Remove the data too" };
+        var wipe = new Option<bool>("--wipe") { Description = "Also delete the cluster's data" };
         var command =
-            CommandBuilder.New("down", "Stops the nodes gracefully, after 10 s forcibly.", "kvctl local down --wipe");
+            CommandBuilder.New("down", "Stops the nodes gracefully, and kills any that are still running after 10 s.",
+                "kvctl local down --wipe");
         command.Add(wipe);
         return builder.Runs(command,
             (p, c, t) =>

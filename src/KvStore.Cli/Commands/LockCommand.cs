@@ -11,13 +11,13 @@ internal static class LockCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var name = new Argument<string>("NAME") { Description = "The lock" };
+        var name = new Argument<string>("NAME") { Description = "The name of the lock" };
         var held = CommandBuilder.HeldCommand("the lock is held");
         var command =
             CommandBuilder.New("lock",
-                "Holds a lock while a command runs, and returns its exit code; without a command, until it is "
-                + "interrupted. All that the command started ends before the lock does; exit code 9 when the lock was "
-                + "lost.",
+                "Holds a distributed lock while a command runs, or until interrupted if no command is given. Returns "
+                + "the command's exit code, or 9 if the lock was lost. All processes that the command started are "
+                + "terminated before the lock is released.",
             "kvctl lock backup -- sh -c 'kvctl put backup/last \"$(date)\" --fence backup:$KVCTL_FENCING_TOKEN'");
         command.Add(name);
         command.Add(held);
@@ -31,10 +31,11 @@ internal static class LockCommand
 
     private static Command Describe(CommandBuilder builder)
     {
-        var name = new Argument<string>("NAME") { Description = "The lock" };
+        var name = new Argument<string>("NAME") { Description = "The name of the lock" };
         var command =
             CommandBuilder.New("describe",
-                "Shows who holds a lock, who waits for it, and for which groups the next one has to wait.",
+                "Shows a lock's holder, its fencing token, the number of waiters, and the groups that the next holder "
+                + "must wait for.",
                 "kvctl lock describe backup");
         command.Add(name);
         return builder.Runs(command, (parsed, context, token) => DescribeAsync(parsed.GetValue(name)!, context, token));

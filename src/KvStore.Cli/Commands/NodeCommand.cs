@@ -7,36 +7,34 @@ namespace KvStore.Cli.Commands;
 internal static class NodeCommand
 {
     private const string DoesDrain = """
-        Moves all leaderships and replicas of a node to others, and waits until it is empty.
-
-        It gets no new ones until `kvctl node undrain`. Ctrl-C ends only the waiting.
+        Moves all leaderships and replicas off a node, and waits until it is empty.
+        The node receives no new replicas until `kvctl node undrain`. Ctrl-C stops the waiting, but not the drain.
         """;
 
     private const string DoesRemove = """
-        Takes a drained node out of the cluster, for ever, and waits until it has left.
-
-        A node that still holds replicas is not removed. Its id is never given again.
+        Removes (decommissions) a drained node permanently, and waits until it has left.
+        A node that still has replicas is not removed. The node id is never reused.
         """;
 
     private const string DoesReplace = """
-        Gives the place of a node whose disk or machine is lost to a new one, and waits until that has its copies.
-
-        Start that first: with an empty data directory, and the lost node's configuration or --join and its NodeId.
-        Ctrl-C ends only the waiting.
+        Replaces a node whose disk or machine is lost, and waits until the new node has its replicas.
+        Start the new node first, with an empty data directory and either the lost node's configuration
+        or --join and the lost node's NodeId. Ctrl-C stops the waiting, but not the replacement.
         """;
 
     public static Command Build(CommandBuilder builder)
     {
-        var command = CommandBuilder.New("node", "Looks at nodes, and lets them come and go.", "kvctl node list");
+        var command = CommandBuilder.New("node", "Lists, adds, drains, removes and replaces nodes.", "kvctl node list");
         command.Add(
             builder.Runs(
                 CommandBuilder.New("list",
-                    "Shows the nodes of the cluster map: where they are, whether they are to stay, what they hold.",
+                    "Lists the nodes with their addresses, zone, membership state, and numbers of replicas and "
+                    + "leaderships.",
                     "kvctl node list -o json"), (_, context, token) => ListAsync(context, token)));
         command.Add(AddNodeCommand.Build(builder));
         command.Add(Waiting(builder, "drain", DoesDrain, DrainAsync));
         var undrain =
-            CommandBuilder.New("undrain", "Lets a node that was drained get replicas again.",
+            CommandBuilder.New("undrain", "Cancels a drain, so that the node can receive replicas again.",
                 "kvctl node drain 2 --no-wait && kvctl node undrain 2");
         var node = NodeOf(undrain);
         command.Add(builder.Runs(undrain,
@@ -64,7 +62,10 @@ internal static class NodeCommand
     private static Command Waiting(CommandBuilder builder, string name, string does,
         Func<ulong, bool, CommandContext, CancellationToken, Task<ExitCode>> run)
     {
-        var noWait = new Option<bool>("--no-wait") { Description = "Returns as soon as it is decided" };
+        var noWait = new Option<bool>("--no-wait")
+        {
+            Description = "Return as soon as the cluster has accepted the change",
+        };
         var command = CommandBuilder.New(name, does, $"kvctl node {name} 2");
         var node = NodeOf(command);
         command.Add(noWait);
@@ -74,7 +75,7 @@ internal static class NodeCommand
 
     private static Argument<ulong> NodeOf(Command command)
     {
-        var node = new Argument<ulong>("NODE") { Description = "The node's number, as kvctl node list shows it" };
+        var node = new Argument<ulong>("NODE") { Description = "The node id, as shown by kvctl node list" };
         command.Add(node);
         return node;
     }
@@ -92,7 +93,7 @@ internal static class NodeCommand
         catch (OperationCanceledException)
         {
             context.Console.Error.WriteLine(
-                $"kvctl: node {node} goes on being drained; to take that back: kvctl node undrain {node}");
+                $"kvctl: node {node} is still being drained; to cancel the drain, run: kvctl node undrain {node}");
             throw;
         }
     }

@@ -8,18 +8,18 @@ internal sealed class ReadFlags
 {
     public Option<bool> Quorum { get; } = new("--quorum")
     {
-        Description = "Ask a quorum, always: the same as --consistency quorum",
+        Description = "Confirm the read with a quorum; the same as --consistency quorum",
     };
 
     public Option<KvConsistency?> Consistency { get; } = new("--consistency")
     {
-        Description = "How fresh the answer must be (default linearizable)",
+        Description = "The consistency level of the read. Default: linearizable",
         HelpName = "linearizable|quorum|follower|bounded|stale",
     };
 
     public Option<string> MaxStaleness { get; } = new("--max-staleness")
     {
-        Description = "Greatest age of the answer with --consistency bounded", HelpName = "TIME",
+        Description = "The maximum age of the result with --consistency bounded", HelpName = "TIME",
         DefaultValueFactory = _ => "5s",
     };
 
@@ -31,7 +31,7 @@ internal sealed class ReadFlags
         command.Validators.Add(result =>
         {
             if (result.GetValue(Quorum) && result.GetValue(Consistency) is not (null or KvConsistency.Quorum))
-                result.AddError("--quorum and another --consistency exclude each other");
+                result.AddError("--quorum cannot be combined with a different --consistency");
         });
     }
 

@@ -18,12 +18,14 @@ internal static class RecoverCommand
     {
         var lost = new Option<ulong[]>("--lost")
         {
-            Description = "The nodes that never come back, such as 2,3", Required = true, HelpName = "NODE,...",
+            Description = "The ids of the nodes that are permanently lost, such as 2,3",
+            Required = true, HelpName = "NODE,...",
             AllowMultipleArgumentsPerToken = false, CustomParser = Nodes,
         };
-        var yes = new Option<bool>("--yes") { Description = "Does it without asking" };
+        var yes = new Option<bool>("--yes") { Description = "Do not ask for confirmation" };
         var command = CommandBuilder.New("recover",
-            "Lets the nodes that are left go on when a quorum is lost for good.",
+            "Performs disaster recovery: resumes service on the surviving nodes after a permanent loss of quorum. "
+            + "Acknowledged writes can be lost.",
             "kvctl cluster recover --lost 2,3");
         command.Add(lost);
         command.Add(yes);
@@ -38,7 +40,7 @@ internal static class RecoverCommand
         {
             if (!ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var node))
             {
-                result.AddError($"--lost is '{text}'; expected the ids of nodes, such as 2,3");
+                result.AddError($"--lost is '{text}'; expected node ids, such as 2,3");
                 return null;
             }
             nodes.Add(node);
@@ -61,7 +63,8 @@ internal static class RecoverCommand
         var error = context.Console.Error;
         if (!plan.TakeOvers.Any() && !AreGivenUp(map, options.Lost))
             throw new CommandException(ExitCode.Error,
-                "every group has a quorum: kvctl node replace or kvctl node drain loses nothing. Nothing has changed");
+                "every group has a quorum, so no recovery is needed; use kvctl node replace or kvctl node drain, which "
+                + "lose no data. Nothing has changed");
         context.Print(plan.Describe(askedAt));
         Waiting.Silenced = true;
         var reconciliation = new ReconciliationWait(options.Lost, TimeProvider.System);
@@ -76,10 +79,10 @@ internal static class RecoverCommand
         if (map.ClusterVersion < ReconciliationWait.ClusterVersion)
             error.WriteLine("kvctl: below cluster version 3, old fencing tokens can be accepted again and keys of "
                 + "expired leases can remain. Stop all lock holders first, and run kvctl cluster upgrade afterwards");
-        if (!options.Yes && !await context.Console.ConfirmsAsync("Go on without them?", cancellationToken)
+        if (!options.Yes && !await context.Console.ConfirmsAsync("Continue without the lost nodes?", cancellationToken)
             .ConfigureAwait(false))
         {
-            error.WriteLine("kvctl: nothing has changed; --yes does it without a question");
+            error.WriteLine("kvctl: nothing has changed; pass --yes to recover without confirmation");
             return ExitCode.Ok;
         }
         foreach (var step in plan.TakeOvers)
@@ -93,7 +96,8 @@ internal static class RecoverCommand
                 ? obstacle : $"{obstacle}. The recovered groups grant no locks until every group has a quorum");
         await reconciliation.RunAsync(client, error, cancellationToken).ConfigureAwait(false);
         foreach (var step in plan.TakeOvers)
-            error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} serves again"));
+            error.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"kvctl: group {step.Group} is available again"));
         return ExitCode.Ok;
     }
 
@@ -141,15 +145,16 @@ internal static class RecoverCommand
         {
             if (status is { NewestClusterVersion: < 2 })
                 throw new CommandException(ExitCode.Error,
-                    $"node {node.Id} runs an earlier release: start this one there. Nothing has changed");
+                    $"node {node.Id} runs an earlier release that does not support recovery; upgrade it first. Nothing "
+                    + "has changed");
             // One that was wiped may run, and wait for its place.
             if (lost.Contains(node.Id) && status is { Replicas.Count: > 0 })
                 throw new CommandException(ExitCode.Error,
-                    $"node {node.Id} is alive at {node.ClientAddress}: it is not lost. Nothing has changed");
+                    $"node {node.Id} is alive at {node.ClientAddress}; remove it from --lost. Nothing has changed");
             if (!lost.Contains(node.Id) && status is null)
                 throw new CommandException(ExitCode.Unavailable,
-                    $"node {node.Id} does not answer at {node.ClientAddress}: start it, or name it in --lost too. "
-                    + "Nothing has changed");
+                    $"node {node.Id} does not respond at {node.ClientAddress}; start it, or add it to --lost. Nothing "
+                    + "has changed");
         }
         return [.. states.Select(state => state.Status).OfType<KvNodeStatus>()];
     }

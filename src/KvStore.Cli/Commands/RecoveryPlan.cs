@@ -26,7 +26,7 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
     /// <summary>Which groups this plan cannot help, and what would; null: there is none.</summary>
     public string? Obstacle => !Steps.Any(step => step.IsStuck) ? null
         : string.Join("; ", Steps.Where(step => step.IsStuck).Select(step => $"group {step.Group} {step.Does}"))
-            + ": stop such a node once its other groups have copies elsewhere, and name it in --lost too";
+            + ": once that node's other groups have replicas elsewhere, stop it and add it to --lost";
 
     /// <summary>
     /// No survivor knows what the lost nodes acknowledged without it, so the number of lost writes has no bound.
@@ -73,8 +73,8 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
         return gone.Count == 0 ? new RecoveryPlan(steps)
             : throw new CommandException(ExitCode.Error,
                 $"no replica is left of {(gone.Count == 1 ? "group" : "groups")} "
-                + $"{string.Join(", ", gone.Select(id => id.ToString(CultureInfo.InvariantCulture)))}: "
-                + "what they held is in a backup only. Nothing has changed");
+                + $"{string.Join(", ", gone.Select(id => id.ToString(CultureInfo.InvariantCulture)))}: that data can "
+                + "only be restored from a backup. Nothing has changed");
     }
 
     private static Step StepOf(KvGroup group, IReadOnlyCollection<ulong> lost,

@@ -28,10 +28,10 @@ internal static class Refill
             obstacles.Observe(new Obstacles(map, states).ToReplace(node));
             if (toldAt is { } at && time.GetElapsedTime(at) < TellInterval) continue;
             var detail = toldAt is null || state.Serves ? "" : $"; {state.Status?.NotReadyReason ?? "no answer"}";
-            progress.WriteLine($"kvctl: node {node} has its place, and gets copies of {left} groups{detail}");
+            progress.WriteLine($"kvctl: node {node} was admitted and is copying {left} groups{detail}");
             toldAt = time.GetTimestamp();
         }
-        progress.WriteLine($"kvctl: node {node} serves");
+        progress.WriteLine($"kvctl: node {node} is ready");
     }
 
     /// <summary>Whether the node was admitted earlier, and the map still lists replicas of the lost node.</summary>

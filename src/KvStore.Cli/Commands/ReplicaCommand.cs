@@ -5,16 +5,16 @@ namespace KvStore.Cli.Commands;
 internal static class ReplicaCommand
 {
     private const string DoesReseed = """
-        Gives up what a node holds of a group, and copies it anew from the group's other replicas.
-
-        Damaged replicas are copied anew without it. While the copy is under way the group has one replica less; one that works is given up only while all others answer.
+        Discards a node's replica of a group, and copies it again from the group's other replicas.
+        Corrupt replicas are repaired automatically, without this command. The group has one replica fewer
+        during the copy, so a working replica is discarded only if all other replicas respond.
         """;
 
     public static Command Build(CommandBuilder builder)
     {
         var command = CommandBuilder.New("replica", "Verifies and repairs replicas.", "kvctl replica reseed 2 1");
-        var node = new Argument<ulong>("NODE") { Description = "The node's number, as kvctl node list shows it" };
-        var group = new Argument<ulong>("GROUP") { Description = "The group's number, as kvctl group list shows it" };
+        var node = new Argument<ulong>("NODE") { Description = "The node id, as shown by kvctl node list" };
+        var group = new Argument<ulong>("GROUP") { Description = "The group id, as shown by kvctl group list" };
         var reseed = CommandBuilder.New("reseed", DoesReseed, "kvctl replica reseed 2 1");
         reseed.Add(node);
         reseed.Add(group);
@@ -30,7 +30,7 @@ internal static class ReplicaCommand
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         var replica = await client.Cluster.ReseedReplicaAsync(node, group, cancellationToken).ConfigureAwait(false);
-        context.Console.Error.WriteLine($"kvctl: node {node} copies group {group} anew, as replica {replica}");
+        context.Console.Error.WriteLine($"kvctl: node {node} is copying group {group} again, as replica {replica}");
         return ExitCode.Ok;
     }
 }

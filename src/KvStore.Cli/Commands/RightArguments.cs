@@ -9,19 +9,25 @@ internal sealed class RightArguments
 {
     public const string Admin = "admin";
 
-    private readonly Argument<string> _right = new("RIGHT") { Description = "read, write, readwrite or admin" };
-    private readonly Option<string?> _prefix = Text("--prefix", "PREFIX", "On the keys that begin with it"),
-        _only = Text("--only", "KEY", "On this one key"),
-        _start = Text("--start", "KEY", "On the keys from this one"),
-        _end = Text("--end", "KEY", "On the keys before this one");
+    private readonly Argument<string> _right = new("RIGHT")
+    {
+        Description = "The permission: read, write, readwrite or admin",
+    };
+    private readonly Option<string?> _prefix = Text("--prefix", "PREFIX", "Apply to the keys with this prefix"),
+        _only = Text("--only", "KEY", "Apply to this key only"),
+        _start = Text("--start", "KEY", "Apply to the keys from this key (inclusive)"),
+        _end = Text("--end", "KEY", "Apply to the keys up to this key (exclusive)");
     private readonly Option<string?> _locks = new("--locks")
     {
-        Description = "On the locks and elections whose names begin with it", HelpName = "PREFIX",
+        Description = "Apply to the locks and elections whose names have this prefix", HelpName = "PREFIX",
     };
-    private readonly Option<bool> _all = new("--all") { Description = "On all keys; --keyspace '*': of all keyspaces" };
+    private readonly Option<bool> _all = new("--all")
+    {
+        Description = "Apply to all keys in the keyspace, or in every keyspace with --keyspace '*'",
+    };
     private readonly Option<string?> _on = new("--on")
     {
-        Description = "For admin: cluster, users, backups or metrics", HelpName = "WHAT",
+        Description = "The scope of an admin permission: cluster, users, backups or metrics", HelpName = "WHAT",
     };
 
     /// <summary>One of the two.</summary>
@@ -41,10 +47,12 @@ internal sealed class RightArguments
         var named = ((string?[])[prefix, only, start ?? end, locks]).Count(text => text is not null)
             + (parsed.GetValue(_all) ? 1 : 0);
         if (parsed.GetValue(_right) == Admin)
-            return named == 0 ? new Right(null, AdminOf(on)) : throw Usage("admin is no right on keys or locks");
+            return named == 0 ? new Right(null, AdminOf(on))
+                : throw Usage("the admin permission does not apply to keys or locks; use --on");
         var access = AccessOf(parsed.GetValue(_right));
         if (named != 1 || on is not null)
-            throw Usage("name the keys by one of --prefix, --only, --start with --end, --all and --locks");
+            throw Usage("specify exactly one of --prefix, --only, --start/--end, --all and --locks; --on applies only "
+                + "to admin");
         if (locks is not null) return new Right(KvPermission.OnLocks(access, locks), KvAdmin.None);
         var keys = prefix is not null ? KvRange.Prefix(context.Keys.Read(prefix))
             : only is not null ? KvRange.Single(context.Keys.Read(only))
@@ -60,7 +68,7 @@ internal sealed class RightArguments
         "read" => KvAccess.Read,
         "write" => KvAccess.Write,
         "readwrite" => KvAccess.ReadWrite,
-        _ => throw Usage($"'{word}' is no right: expected read, write, readwrite or admin"),
+        _ => throw Usage($"'{word}' is not a valid permission; expected read, write, readwrite or admin"),
     };
 
     private static KvAdmin AdminOf(string? word) => word switch
@@ -69,7 +77,7 @@ internal sealed class RightArguments
         "users" => KvAdmin.Users,
         "backups" => KvAdmin.Backups,
         "metrics" => KvAdmin.Metrics,
-        _ => throw Usage("admin needs --on with cluster, users, backups or metrics"),
+        _ => throw Usage("the admin permission requires --on with cluster, users, backups or metrics"),
     };
 
     private static BytesOption<string?> Text(string name, string helpName, string description) =>

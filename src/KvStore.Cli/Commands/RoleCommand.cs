@@ -9,16 +9,19 @@ internal static class RoleCommand
 {
     public static Command Build(CommandBuilder builder)
     {
-        var command = CommandBuilder.New("role", "Works with roles: what users may do.", "kvctl role list");
-        command.Add(OfName(builder, "add", "Adds a role that gives nothing yet.",
+        var command = CommandBuilder.New("role",
+            "Manages roles and their permissions for role-based access control (RBAC).", "kvctl role list");
+        command.Add(OfName(builder, "add", "Creates a role with no permissions.",
             roles => (name, token) => AddAsync(roles, name, token)));
-        command.Add(OfName(builder, "delete", "Deletes a role; its users lose it.", roles => roles.DeleteAsync));
-        command.Add(OfRight(builder, "grant", "Adds a right to a role.", (roles, name, right, token) =>
+        command.Add(OfName(builder, "delete",
+            "Deletes a role and revokes it from all users.", roles => roles.DeleteAsync));
+        command.Add(OfRight(builder, "grant", "Grants a permission to a role.", (roles, name, right, token) =>
             right.Keys is { } keys ? roles.GrantAsync(name, keys, token) : roles.GrantAsync(name, right.Admin, token)));
-        command.Add(OfRight(builder, "revoke", "Takes a right from a role, named as it was granted.",
+        command.Add(OfRight(builder, "revoke",
+            "Revokes a permission from a role. Specify the permission exactly as it was granted.",
             (roles, name, right, token) => right.Keys is { } keys
                 ? roles.RevokeAsync(name, keys, token) : roles.RevokeAsync(name, right.Admin, token)));
-        command.Add(builder.Runs(CommandBuilder.New("list", "Lists the roles, a line a right.", "kvctl role list"),
+        command.Add(builder.Runs(CommandBuilder.New("list", "Lists roles, one permission per line.", "kvctl role list"),
             (_, context, token) => context.WithClientAsync(client => ListAsync(client, context, token), token)));
         return command;
     }
@@ -78,5 +81,5 @@ internal static class RoleCommand
 
     private static string WordOf(Enum right) => right.ToString().ToLowerInvariant();
 
-    private static Argument<string> Name() => new("ROLE") { Description = "The role" };
+    private static Argument<string> Name() => new("ROLE") { Description = "The name of the role" };
 }

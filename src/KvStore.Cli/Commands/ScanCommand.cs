@@ -19,14 +19,17 @@ internal static class ScanCommand
     {
         var prefix = new BytesArgument<string?>("PREFIX")
         {
-            Description = "Only keys that begin with it", Arity = ArgumentArity.ZeroOrOne,
+            Description = "Scan only keys with this prefix", Arity = ArgumentArity.ZeroOrOne,
         };
-        var start = new BytesOption<string?>("--start") { Description = "The first key", HelpName = "KEY" };
-        var end = new BytesOption<string?>("--end") { Description = "The key before which to stop", HelpName = "KEY" };
-        var limit = new Option<long>("--limit") { Description = "Stop after N keys; 0: all", HelpName = "N" };
-        var keysOnly = new Option<bool>("--keys-only") { Description = "Keys without values" };
-        var count = new Option<bool>("--count") { Description = "Only the number of keys" };
-        var reverse = new Option<bool>("--reverse") { Description = "From the last key to the first" };
+        var start = new BytesOption<string?>("--start")
+        {
+            Description = "Start at this key (inclusive)", HelpName = "KEY",
+        };
+        var end = new BytesOption<string?>("--end") { Description = "Stop at this key (exclusive)", HelpName = "KEY" };
+        var limit = new Option<long>("--limit") { Description = "Stop after N keys; 0 means no limit", HelpName = "N" };
+        var keysOnly = new Option<bool>("--keys-only") { Description = "Print keys without their values" };
+        var count = new Option<bool>("--count") { Description = "Print only the number of keys" };
+        var reverse = new Option<bool>("--reverse") { Description = "Scan in descending key order" };
         var flags = new ReadFlags();
         var command =
             CommandBuilder.New("scan", "Prints keys and values in key order, separated by a tab.",
@@ -38,7 +41,7 @@ internal static class ScanCommand
         {
             if (result.GetValue(prefix) is not null
                 && (result.GetValue(start) is not null || result.GetValue(end) is not null))
-                result.AddError("PREFIX excludes --start and --end");
+                result.AddError("PREFIX cannot be combined with --start or --end");
             if (result.GetValue(limit) < 0) result.AddError("--limit must not be negative");
         });
         return builder.Runs(command, (parsed, context, token) =>

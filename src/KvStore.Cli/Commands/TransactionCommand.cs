@@ -11,24 +11,29 @@ namespace KvStore.Cli.Commands;
 internal static class TransactionCommand
 {
     private const string Does = """
-        Compares, and then one of two lists of operations, atomically. All keys share the prefix up to the first '/'. Exit code 0 when the compares held, 4 when they did not and the operations of the else branch were carried out.
-
-        Without options the transaction is read from standard input: compares, an empty line, the operations if they hold, an empty line, the operations otherwise.
-          compares:    value(KEY) = VALUE   version(KEY) > N   mod(KEY) <= N   create(KEY) != N   lease(KEY) = ID   exists(KEY)   missing(KEY)
-                       (START, END) instead of (KEY): for every key of the interval
+        Runs an atomic transaction: evaluates comparisons, then executes one of two lists of operations.
+        All keys must share their prefix up to the first '/'.
+        Exits with code 0 if all comparisons were true, and with code 4 if the else branch was executed.
+        Without --when, --then or --else, the transaction is read from standard input in three parts,
+        separated by empty lines: the comparisons, the then branch and the else branch.
+          comparisons: value(KEY) = VALUE   version(KEY) > N   mod(KEY) <= N   create(KEY) != N
+                       lease(KEY) = ID   exists(KEY)   missing(KEY)
+                       (START, END) instead of (KEY) compares every key in the interval
           operations:  get KEY [END] [--prefix] [--limit N] [--reverse] [--keys-only] [--count]
                        put KEY VALUE [--lease ID] [--prev]
                        del KEY [END] [--prefix] [--prev]
-        Texts with blanks or signs stand in double quotes, with \\ \" \n \t \xHH inside. Lines that begin with # say nothing.
+        Put text that contains spaces or operators in double quotes. The escapes are \\ \" \n \t and \xHH.
+        Lines that start with # are comments.
         """;
 
     internal sealed record Options(string[] When, string[] Then, string[] Else, KvWriteOptions Write);
 
     public static Command Build(CommandBuilder builder)
     {
-        var when = Lines("--when", "COMPARE", "A compare; may be given several times");
-        var then = Lines("--then", "OPERATION", "An operation if all compares hold; may be given several times");
-        var otherwise = Lines("--else", "OPERATION", "An operation otherwise; may be given several times");
+        var when = Lines("--when", "COMPARE", "A comparison that must be true; may be repeated");
+        var then = Lines("--then", "OPERATION", "An operation to execute if all comparisons are true; may be repeated");
+        var otherwise = Lines("--else", "OPERATION",
+            "An operation to execute if any comparison is false; may be repeated");
         var command =
             CommandBuilder.New("txn", Does,
                 """kvctl txn --when "missing(job/1)" --then "put job/1 mine" --else "get job/1" """.TrimEnd());
@@ -92,7 +97,7 @@ internal static class TransactionCommand
         KvGetResult get => ["get", get.Count, Entries(get.Entries, keys)],
         KvPutResult put => ["put", 1L, Entries(put.Previous is { } previous ? [previous] : [], keys)],
         KvDeleteResult delete => ["del", delete.Deleted, Entries(delete.Previous, keys)],
-        _ => throw new InvalidOperationException($"kvctl sends no operation that answers {result.GetType().Name}"),
+        _ => throw new InvalidOperationException($"unexpected operation result {result.GetType().Name}"),
     };
 
     private static string Text(KvOperationResult result, KeyEncoding keys, TerminalText shown) => result switch
@@ -101,7 +106,7 @@ internal static class TransactionCommand
         KvGetResult get => "get\n" + Lines(get.Entries, keys, shown),
         KvPutResult put => "put\n" + Lines(put.Previous is { } previous ? [previous] : [], keys, shown),
         KvDeleteResult delete => $"del {delete.Deleted}\n" + Lines(delete.Previous, keys, shown),
-        _ => throw new InvalidOperationException($"kvctl sends no operation that answers {result.GetType().Name}"),
+        _ => throw new InvalidOperationException($"unexpected operation result {result.GetType().Name}"),
     };
 
     private static string Lines(IEnumerable<KvEntry> entries, KeyEncoding keys, TerminalText shown) =>

@@ -8,10 +8,10 @@ internal static class TransferCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var group = new Argument<ulong>("GROUP") { Description = "The group's number, as kvctl group list shows it" };
-        var node = new Argument<ulong>("NODE") { Description = "The node that is to lead" };
+        var group = new Argument<ulong>("GROUP") { Description = "The group id, as shown by kvctl group list" };
+        var node = new Argument<ulong>("NODE") { Description = "The id of the node that should become the leader" };
         var command =
-            CommandBuilder.New("transfer", "Asks a group's leader to hand its leadership to another node.",
+            CommandBuilder.New("transfer", "Requests a leadership transfer of a Raft group to another node.",
                 "kvctl transfer 1 2");
         command.Add(group);
         command.Add(node);
@@ -26,7 +26,8 @@ internal static class TransferCommand
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         await client.Cluster.TransferLeadershipAsync(options.Group, options.Node, cancellationToken)
             .ConfigureAwait(false);
-        context.Console.Error.WriteLine($"kvctl: group {options.Group} was asked to let node {options.Node} lead");
+        context.Console.Error.WriteLine(
+            $"kvctl: requested a leadership transfer of group {options.Group} to node {options.Node}");
         return ExitCode.Ok;
     }
 }

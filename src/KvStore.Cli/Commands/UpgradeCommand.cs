@@ -7,16 +7,18 @@ namespace KvStore.Cli.Commands;
 internal static class UpgradeCommand
 {
     private const string Does = """
-        Lets the cluster do what its release has new: raises the cluster version to the newest that all nodes know.
-
-        From then on no node can go back to a release that does not know it. A node that knows only older versions, or is down, keeps the cluster where it is, and is named.
+        Enables the features of a new release after a rolling upgrade, by raising the cluster version.
+        The version rises to the newest one that all nodes support. Afterwards, a node cannot be rolled back
+        to a release without that version. A node that is down or runs an older release blocks the upgrade
+        and is reported.
         """;
 
     public static Command Build(CommandBuilder builder)
     {
         var dryRun = new Option<bool>("--dry-run")
         {
-            Description = "Only shows which versions the nodes know; exit code 1 if one of them is in the way",
+            Description =
+                "Only show the versions that the nodes support. Exits with code 1 if a node blocks the upgrade",
         };
         var command = CommandBuilder.New("upgrade", Does, "kvctl cluster upgrade --dry-run");
         command.Add(dryRun);
@@ -48,14 +50,14 @@ internal static class UpgradeCommand
         var newest = states.Max(state => state.Status?.NewestClusterVersion ?? map.ClusterVersion);
         List<string> obstacles =
         [
-            .. states.Where(state => state.Status is null).Select(state => $"node {state.Node.Id} does not answer"),
+            .. states.Where(state => state.Status is null).Select(state => $"node {state.Node.Id} does not respond"),
             .. states.Where(state => state.Status is { } status && status.NewestClusterVersion < newest)
                 .Select(state => $"node {state.Node.Id} runs release {state.Status!.Version}: upgrade it first"),
         ];
         foreach (var obstacle in obstacles) context.Console.Error.WriteLine($"kvctl: {obstacle}");
         context.Console.Error.WriteLine(
             $"kvctl: the cluster has version {map.ClusterVersion}"
-            + (newest > map.ClusterVersion && obstacles.Count == 0 ? $" and can have {newest}" : ""));
+            + (newest > map.ClusterVersion && obstacles.Count == 0 ? $" and can be upgraded to {newest}" : ""));
         return obstacles.Count == 0 ? ExitCode.Ok : ExitCode.Error;
     }
 }

@@ -7,22 +7,24 @@ namespace KvStore.Cli.Commands;
 
 internal static class UserCommand
 {
-    private const string PasswordSource = "typed, or the first line of standard input";
+    private const string PasswordSource = "entered at a prompt or read from the first line of standard input";
 
     public static Command Build(CommandBuilder builder)
     {
-        var command = CommandBuilder.New("user", "Works with the users of a cluster with TLS.", "kvctl user list");
+        var command = CommandBuilder.New("user",
+            "Manages users for authentication and access control. Requires a cluster with TLS.", "kvctl user list");
         command.Add(Init(builder));
         command.Add(Add(builder));
         command.Add(Delete(builder));
         command.Add(Password(builder));
-        command.Add(OfRole(builder, "grant", "Gives a user a role.", users => users.GrantAsync));
-        command.Add(OfRole(builder, "revoke", "Takes a role from a user.", users => users.RevokeAsync));
+        command.Add(OfRole(builder, "grant", "Grants a role to a user.", users => users.GrantAsync));
+        command.Add(OfRole(builder, "revoke", "Revokes a role from a user.", users => users.RevokeAsync));
         command.Add(builder.Runs(CommandBuilder.New("list", "Lists the users with their roles.", "kvctl user list"),
             (_, context, token) => context.WithClientAsync(
                 async client => context.Print(Show(await client.Users.ListAsync(token).ConfigureAwait(false))),
                 token)));
-        command.Add(builder.Runs(CommandBuilder.New("whoami", "Prints which user you are.", "kvctl user whoami"),
+        command.Add(builder.Runs(CommandBuilder.New("whoami",
+            "Prints the authenticated user and its roles.", "kvctl user whoami"),
             (_, context, token) => context.WithClientAsync(client => WhoAmIAsync(client, context, token), token)));
         return command;
     }
@@ -31,7 +33,8 @@ internal static class UserCommand
     {
         var (name, withPassword) = (Name(), WithPassword());
         var command = CommandBuilder.New("init",
-            "Makes the first administrator. From then on the cluster serves its users only.", "kvctl user init kvctl");
+            "Creates the first administrator and enables access control. Afterwards, the cluster serves only "
+            + "authenticated users.", "kvctl user init kvctl");
         command.Add(name);
         command.Add(withPassword);
         return RunsWithPassword(builder, command, name, parsed => parsed.GetValue(withPassword),
@@ -41,8 +44,11 @@ internal static class UserCommand
     private static Command Add(CommandBuilder builder)
     {
         var (name, withPassword) = (Name(), WithPassword());
-        var roles = new Option<string[]>("--role") { Description = "A role; may be repeated", HelpName = "ROLE" };
-        var command = CommandBuilder.New("add", "Adds a user.", "kvctl user add app --role app");
+        var roles = new Option<string[]>("--role")
+        {
+            Description = "A role to grant to the user; may be repeated", HelpName = "ROLE",
+        };
+        var command = CommandBuilder.New("add", "Creates a user.", "kvctl user add app --role app");
         command.Add(name);
         command.Add(roles);
         command.Add(withPassword);
@@ -55,9 +61,13 @@ internal static class UserCommand
     private static Command Password(CommandBuilder builder)
     {
         var name = Name();
-        var none = new Option<bool>("--none") { Description = "Take it away: the user signs in by certificate alone" };
+        var none = new Option<bool>("--none")
+        {
+            Description = "Remove the password, so that the user can authenticate only by certificate",
+        };
         var command =
-            CommandBuilder.New("password", $"Sets a user's password: {PasswordSource}.", "kvctl user password app");
+            CommandBuilder.New("password",
+                $"Sets a user's password, which is {PasswordSource}.", "kvctl user password app");
         command.Add(name);
         command.Add(none);
         return RunsWithPassword(builder, command, name, parsed => !parsed.GetValue(none),
@@ -67,7 +77,8 @@ internal static class UserCommand
     private static Command Delete(CommandBuilder builder)
     {
         var name = Name();
-        var command = CommandBuilder.New("delete", "Deletes a user, whose running calls end.", "kvctl user delete app");
+        var command = CommandBuilder.New("delete",
+            "Deletes a user and cancels its calls in progress.", "kvctl user delete app");
         command.Add(name);
         return builder.Runs(command, (parsed, context, token) =>
             context.WithClientAsync(client => client.Users.DeleteAsync(parsed.GetValue(name)!, token), token));
@@ -76,7 +87,7 @@ internal static class UserCommand
     private static Command OfRole(CommandBuilder builder, string verb, string does,
         Func<KvUsers, Func<string, string, CancellationToken, Task>> change)
     {
-        var (name, role) = (Name(), new Argument<string>("ROLE") { Description = "The role" });
+        var (name, role) = (Name(), new Argument<string>("ROLE") { Description = "The name of the role" });
         var command = CommandBuilder.New(verb, does, $"kvctl user {verb} ada admin");
         command.Add(name);
         command.Add(role);
@@ -105,7 +116,7 @@ internal static class UserCommand
     {
         var user = await client.Users.WhoAmIAsync(cancellationToken).ConfigureAwait(false)
             ?? throw new CommandException(ExitCode.NotFound,
-                "you are no user: the cluster has none, or your certificate is a node's");
+                "you are not authenticated as a user: the cluster has no users, or you are using a node certificate");
         context.Print(Show([user]));
     }
 
@@ -113,8 +124,8 @@ internal static class UserCommand
         users.Select(user => (object?[])[user.Name, string.Join(',', user.Roles), user.HasPassword]));
 
     private static Argument<string> Name() =>
-        new("NAME") { Description = "The user; a client's certificate of that name signs in as it" };
+        new("NAME") { Description = "The user name. A client certificate with this name authenticates as the user" };
 
     private static Option<bool> WithPassword() =>
-        new("--with-password") { Description = $"Give the user a password: {PasswordSource}" };
+        new("--with-password") { Description = $"Set a password, which is {PasswordSource}" };
 }

@@ -10,34 +10,42 @@ internal static class WatchCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var key = new BytesArgument<string?>("KEY") { Description = "The key", Arity = ArgumentArity.ZeroOrOne };
+        var key = new BytesArgument<string?>("KEY")
+        {
+            Description = "The key to watch", Arity = ArgumentArity.ZeroOrOne,
+        };
         var prefix = new BytesOption<string?>("--prefix")
         {
-            Description = "All keys that begin with it; \"\" for all keys", HelpName = "P",
+            Description = "Watch all keys with this prefix; \"\" selects all keys", HelpName = "P",
         };
         var range = new BytesOption<string[]>("--range")
         {
-            Description = "All keys from A on, before B; \"\" as B: to the last key", HelpName = "A> <B",
+            Description = "Watch the keys from A (inclusive) to B (exclusive); \"\" as B means no upper bound",
+            HelpName = "A> <B",
             Arity = new ArgumentArity(2, 2), AllowMultipleArgumentsPerToken = true,
         };
         var from = new Option<ulong>("--from-revision")
         {
             Description =
-                "What was written at this revision and later; the keys must lie in one range. Default: from now",
+                "Start at this revision (inclusive). All watched keys must be in one range. Default: only new changes",
                 HelpName = "R",
         };
-        var previous = new Option<bool>("--prev") { Description = "Print what was there before, too" };
-        var noPuts = new Option<bool>("--no-puts") { Description = "Only deletions" };
-        var noDeletes = new Option<bool>("--no-deletes") { Description = "Only values that were set" };
+        var previous = new Option<bool>("--prev") { Description = "Also print the previous value" };
+        var noPuts = new Option<bool>("--no-puts") { Description = "Omit put events" };
+        var noDeletes = new Option<bool>("--no-deletes") { Description = "Omit delete events" };
         var resume = new Option<string?>("--resume")
         {
-            Description = "Go on behind a resume token that -o json printed", HelpName = "TOKEN",
+            Description = "Resume after a resume token that -o json printed", HelpName = "TOKEN",
         };
-        var count = new Option<long>("--count") { Description = "Stop after N events; 0: never", HelpName = "N" };
+        var count = new Option<long>("--count")
+        {
+            Description = "Stop after N events; 0 means no limit", HelpName = "N",
+        };
         var command =
             CommandBuilder.New("watch",
-                "Prints what is written, as it comes, until Ctrl-C: revision, put or delete, key and value, separated "
-                + "by tabs. With -o json one object a line.", "kvctl watch --prefix user/ --count 1 --prev");
+                "Prints changes to keys as they happen, until interrupted. Each line has the revision, put or delete, "
+                + "the key and the value, separated by tabs. With -o json, each line is one JSON object.",
+                "kvctl watch --prefix user/ --count 1 --prev");
         command.Add(key);
         foreach (var option in (Option[])[prefix, range, from, previous, noPuts, noDeletes, resume, count])
             command.Add(option);
@@ -45,11 +53,11 @@ internal static class WatchCommand
         {
             var given = (result.GetValue(key) is not null ? 1 : 0) + (result.GetResult(prefix) is not null ? 1 : 0)
                 + (result.GetResult(range) is not null ? 1 : 0);
-            if (given != 1) result.AddError("give one of KEY, --prefix and --range");
+            if (given != 1) result.AddError("specify exactly one of KEY, --prefix and --range");
             if (result.GetValue(noPuts) && result.GetValue(noDeletes))
                 result.AddError("--no-puts and --no-deletes leave nothing to watch");
             if (result.GetValue(from) > 0 && result.GetValue(resume) is not null)
-                result.AddError("--from-revision and --resume exclude each other");
+                result.AddError("--from-revision cannot be combined with --resume");
             if (result.GetValue(count) < 0) result.AddError("--count must not be negative");
         });
         return builder.RunsOn(command, (parsed, context, token) =>

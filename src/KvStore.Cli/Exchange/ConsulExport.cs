@@ -10,7 +10,7 @@ internal static class ConsulExport
     {
         // Only "flags" shows that the value is base64. Other arrays, such as that of scan -o json, have plain text.
         if (!json.TryGetProperty("flags", out _))
-            throw new FormatException("has no flags, so the array is not the output of consul kv export");
+            throw new FormatException("flags is missing, so the array is not the output of consul kv export");
         if (!json.TryGetProperty("key", out var key) || key.ValueKind != JsonValueKind.String)
             throw new FormatException("key is missing or not a string");
         if (!json.TryGetProperty("value", out var value)) throw new FormatException("value is missing");

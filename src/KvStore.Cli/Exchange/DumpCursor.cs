@@ -43,7 +43,8 @@ internal sealed class DumpCursor
                     break;
                 case (JsonTokenType.True, 1) when _isAtMore: IsTruncated = true; break;
                 case (JsonTokenType.EndObject or JsonTokenType.EndArray, 0): HasEnded = true; break;
-                case (not JsonTokenType.StartObject, 1) when IsConsul: throw new FormatException("is no JSON object");
+                case (not JsonTokenType.StartObject, 1) when IsConsul: throw new FormatException(
+                    "expected a JSON object");
                 case (JsonTokenType.StartObject, 1) when IsConsul:
                 case (JsonTokenType.StartObject, 2) when _isInKeys:
                     if (!JsonDocument.TryParseValue(ref reader, out key)) return Stop(before);

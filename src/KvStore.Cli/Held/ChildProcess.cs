@@ -89,7 +89,7 @@ internal sealed class ChildProcess
                 if (Marshal.GetLastPInvokeError() == ProcessCalls.ErrorInterrupted) continue;
                 // Somebody else has taken its exit code, such as a parent that had SIGCHLD ignored.
                 _ended.SetException(
-                    new CommandException(ExitCode.Error, "the command has ended, but the system does not tell how"));
+                    new CommandException(ExitCode.Error, "the command has exited, but its exit code is unavailable"));
                 return;
             }
             if (child != Id) continue;

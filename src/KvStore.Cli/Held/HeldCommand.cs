@@ -84,7 +84,7 @@ internal sealed class HeldCommand(
                 await Task.Delay(LookEvery, tenure.Time, CancellationToken.None).ConfigureAwait(false);
         }
         foreach (var process in _descendants.OutOfReach)
-            console.Error.WriteLine($"kvctl: process {process} runs as another user and could not be ended");
+            console.Error.WriteLine($"kvctl: process {process} runs as another user and could not be terminated");
         return end == HeldEnd.Lost || !tenure.Lost.IsCancellationRequested;
     }
 }

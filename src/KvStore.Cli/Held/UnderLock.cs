@@ -29,7 +29,7 @@ internal static class UnderLock
 
     private static ExitCode Lost(string what, ExitCode code, CliConsole console)
     {
-        console.Error.WriteLine($"kvctl: {what} was lost: it could not be renewed, and another one may have it");
+        console.Error.WriteLine($"kvctl: {what} was lost: it could not be renewed, and another client may hold it now");
         return code;
     }
 }

@@ -49,14 +49,15 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         var nodes = asked ?? state?.Nodes.Count ?? NodesAtFirst;
         if (state is not null && (state.Nodes.Count != nodes || state.BasePort != basePort))
             throw new CommandException(ExitCode.Error,
-                $"{_store.Shown} holds a cluster of {state.Nodes.Count} nodes from port {state.BasePort}; start it "
-                + $"with --nodes {state.Nodes.Count} --base-port {state.BasePort}, or remove it: {Command("down --wipe")}");
+                $"{_store.Shown} contains a cluster of {state.Nodes.Count} nodes with base port {state.BasePort}; "
+                + $"start it with --nodes {state.Nodes.Count} --base-port {state.BasePort}, or remove it: "
+                + $"{Command("down --wipe")}");
         if (state is null && _store.LeftOver() is { } left)
             throw new CommandException(ExitCode.Error,
                 $"{left} is left over from another cluster; remove it: {Command("down --wipe")}");
         if (state is not null && tls == LocalTls.Wanted && !_store.Certificates.Exist)
             throw new CommandException(ExitCode.Error,
-                $"{_store.Shown} holds a cluster without TLS; remove it: {Command("down --wipe")}");
+                $"{_store.Shown} contains a cluster without TLS; remove it: {Command("down --wipe")}");
         state ??= await CreateAsync(nodes, basePort, tls, cancellationToken).ConfigureAwait(false);
         var wasUp = state.Nodes.All(n => NodeProcess.StateOf(n) == ProcessState.Running);
         Dictionary<int, Process> started;
@@ -64,7 +65,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         do started = await StartStoppedAsync(server, state, cancellationToken).ConfigureAwait(false);
         while (!await AreReadyAsync(state, started, cancellationToken).ConfigureAwait(false));
         if (state.JoiningNode is not null) _store.Write(state with { JoiningNode = null });
-        _progress.WriteLine(wasUp ? "the cluster is up already" : "the cluster is up");
+        _progress.WriteLine(wasUp ? "the cluster is already up" : "the cluster is up");
         await StatusAsync(cancellationToken).ConfigureAwait(false);
         if (context.Format == OutputFormat.Text) context.Console.Write(FirstSteps(state));
         return ExitCode.Ok;
@@ -104,7 +105,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         if (data == DataAfterwards.Wiped)
         {
             _store.Wipe();
-            _progress.WriteLine($"its data in {_store.Shown} is removed");
+            _progress.WriteLine($"the data in {_store.Shown} was removed");
         }
         return ExitCode.Ok;
     }
@@ -130,7 +131,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     {
         var node = Running(number);
         await KillAsync(node).ConfigureAwait(false);
-        _progress.WriteLine($"node {number} is killed");
+        _progress.WriteLine($"node {number} was killed");
         return ExitCode.Ok;
     }
 
@@ -144,7 +145,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     public Task<ExitCode> ResumeAsync(int number)
     {
         NodeProcess.Signal(Running(number), NodeProcess.SignalContinue);
-        _progress.WriteLine($"node {number} goes on");
+        _progress.WriteLine($"node {number} was resumed");
         return Task.FromResult(ExitCode.Ok);
     }
 
@@ -167,7 +168,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         var state = Existing();
         var running = state.Nodes.Where(each => NodeProcess.StateOf(each) == ProcessState.Running).ToList();
         if (running.Count == 0)
-            throw new CommandException(ExitCode.Error, $"no node of the cluster runs; start it: {Command("up")}");
+            throw new CommandException(ExitCode.Error, $"the cluster is not running; start it: {Command("up")}");
         if (state.Nodes.Find(each => each.NodeId == state.JoiningNode) is { } joining)
             return await ResumeAddAsync(state, joining, cancellationToken).ConfigureAwait(false);
         await using var client = ClientOf(state);
@@ -267,13 +268,13 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             {
                 if (started.TryGetValue(node.NodeId, out var process) && process.HasExited)
                     throw new CommandException(ExitCode.Error,
-                        $"node {node.NodeId} ended with exit code {process.ExitCode}: {LastLine(node)}");
+                        $"node {node.NodeId} exited with code {process.ExitCode}: {LastLine(node)}");
                 reason = await NodeStates.AskAsync(client, node, cancellationToken).ConfigureAwait(false);
                 if (reason == NodeStates.Removed
                     || reason.StartsWith($"node {node.NodeId} was wiped", StringComparison.Ordinal))
                 {
                     waiting.Remove(node);
-                    _progress.WriteLine($"node {node.NodeId} runs and has no place: {reason}");
+                    _progress.WriteLine($"node {node.NodeId} is running but is not a cluster member: {reason}");
                     continue;
                 }
 
@@ -287,7 +288,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
                 return false;
             if (Stopwatch.GetElapsedTime(begin) > ReadyTimeout)
                 throw new CommandException(ExitCode.Error,
-                    $"node {waiting[^1].NodeId} does not serve after {ReadyTimeout.TotalSeconds:0} s: {reason}; see "
+                    $"node {waiting[^1].NodeId} is not ready after {ReadyTimeout.TotalSeconds:0} s: {reason}; see "
                     + $"{waiting[^1].LogFile}");
             await Task.Delay(50, cancellationToken).ConfigureAwait(false);
         }
@@ -306,7 +307,8 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     {
         if (NodeProcess.Signal(node, NodeProcess.SignalKill)
             && !await NodeProcess.HasEndedAsync(node, KillTimeout).ConfigureAwait(false))
-            throw new CommandException(ExitCode.Error, $"node {node.NodeId} (process {node.ProcessId}) does not end");
+            throw new CommandException(ExitCode.Error,
+                $"node {node.NodeId} (process {node.ProcessId}) did not exit after SIGKILL");
     }
 
     private (LocalState State, LocalNode Node) Find(int number)
@@ -328,7 +330,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         var (_, node) = Find(number);
         return NodeProcess.StateOf(node) != ProcessState.Stopped
             ? node : throw new CommandException(ExitCode.Error,
-                $"node {number} does not run; start it: {Command($"restart {number}")}");
+                $"node {number} is not running; start it: {Command($"restart {number}")}");
     }
 
     private void Remember(LocalState state, LocalNode node, int processId)

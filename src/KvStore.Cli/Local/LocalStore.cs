@@ -35,7 +35,8 @@ internal sealed class LocalStore(string directory, string shown)
             // Told below.
         }
         throw new CommandException(ExitCode.Error,
-            $"{shown}/cluster.json is damaged or of another version of kvctl; stop its nodes and remove {shown}");
+            $"{shown}/cluster.json is corrupt or was written by another version of kvctl; stop the nodes and remove "
+            + $"{shown}");
     }
 
     public void Write(LocalState state)

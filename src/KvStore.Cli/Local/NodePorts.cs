@@ -26,10 +26,10 @@ internal static class NodePorts
                 var owner = PortOwner.Find(endpoint.Port);
                 if (Stopwatch.GetElapsedTime(began) > (owner is { Name: "" } ? EndingMax : SignalMax))
                 {
-                    var who = owner is null ? "somebody else" : $"{owner.Name} (process {owner.ProcessId})";
+                    var who = owner is null ? "another process" : $"{owner.Name} (process {owner.ProcessId})";
                     throw new CommandException(ExitCode.Error,
-                        $"port {endpoint.Port}, which node {node.NodeId} needs, is in use by {who}; stop that, or "
-                        + "choose other ports with --base-port");
+                        $"port {endpoint.Port}, which node {node.NodeId} needs, is in use by {who}; stop that process, "
+                        + "or choose other ports with --base-port");
                 }
                 await Task.Delay(20, cancellationToken).ConfigureAwait(false);
             }

@@ -19,7 +19,7 @@ internal static class ServerBinary
             .SelectMany(folder => (string[])[Path.Combine(folder, Dll), Path.Combine(folder, Name)])
             .FirstOrDefault(File.Exists)
             ?? throw new CommandException(ExitCode.Error,
-                $"{Name} is not built; run: dotnet build src/KvStore.Server  (or set {Variable})");
+                $"{Name} was not found; set {Variable} to its path, or build it with: dotnet build src/KvStore.Server");
     }
 
     /// <summary>The words that run it.</summary>

@@ -58,9 +58,10 @@ internal sealed class OperationArguments
     {
         if (_words.Find(
             w => !w.Quoted && w.Text.StartsWith("--", StringComparison.Ordinal)) is { Bytes: not null } unknown)
-            throw TransactionScript.Bad(Line, $"{unknown.Text} is no option of {Verb}");
+            throw TransactionScript.Bad(Line, $"{unknown.Text} is not an option of {Verb}");
         if (_words.Count > words)
-            throw TransactionScript.Bad(Line, $"'{_words[words].Text}' is too much; quote a text with blanks");
+            throw TransactionScript.Bad(Line,
+                $"unexpected argument '{_words[words].Text}'; put text with spaces in double quotes");
         _ = Key;
     }
 }

@@ -65,7 +65,8 @@ internal sealed class ScriptTokens
                 _at += length;
             }
         }
-        if (_at >= _line.Length) throw new CommandException(ExitCode.Usage, $"txn: a quote does not end: {_line}");
+        if (_at >= _line.Length) throw new CommandException(ExitCode.Usage,
+            $"txn: the closing quote is missing: {_line}");
         _at++;
         return new Token([.. bytes], Quoted: true);
     }
