@@ -6,6 +6,7 @@ using KvStore.Node.Reconciliation;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Consensus;
@@ -66,6 +67,15 @@ internal sealed class LeaderTasks
         return _versions.Refusal(change, map, _raft.Configuration.Members().Select(NodeOf), now) is { } refusal
             ? new NodeError(NodeErrorCode.FailedPrecondition, refusal) : _placement.Refusal(change, map, now);
     }
+
+    /// <summary>Returns why the node cannot be replaced now, or null if it can.</summary>
+    public NodeError? CheckReplaceable(NodeId node, MonotonicTime now) => _services.Map() switch
+    {
+        null => new NodeError(NodeErrorCode.Unavailable, "there is no cluster map yet"),
+        { ClusterVersion: < ClusterVersions.ChangingMap and var version } =>
+            new NodeError(NodeErrorCode.FailedPrecondition, ClusterVersions.TooOld(version)),
+        var map => _placement.CheckReplaceable(map, node, now),
+    };
 
     private NodeId NodeOf(ReplicaId member) =>
         member == _replica.Id ? _services.Options.Id : _services.Addresses.NodeOf(_replica.Group, member);

@@ -56,6 +56,10 @@ internal readonly struct LoopInput
         new(LoopInputKind.TakeOver, replica, order);
     public TakeOver Order => (TakeOver)_subject!;
 
+    public static LoopInput CheckReplacement(GroupReplica replica, ReplacementCheck check) =>
+        new(LoopInputKind.CheckReplacement, replica, check);
+    public ReplacementCheck Check => (ReplacementCheck)_subject!;
+
     public static LoopInput Durable(WalSubmission submission) => new(LoopInputKind.Durable, null, submission);
     public WalSubmission Submission => (WalSubmission)_subject!;
 
@@ -105,5 +109,5 @@ internal enum LoopInputKind
 {
     Add, ProposeBatch, ProposeCommand, Read, Frame, Unreachable, Transfer, TakeOver, Durable, Applied, Checkpointed,
     SnapshotInstalled, SnapshotSent, SnapshotContinued, StoreDamaged, Outdated, StopReplica, ForgetReplica,
-    Drain,
+    Drain, CheckReplacement,
 }

@@ -108,6 +108,9 @@ internal sealed class ReplicaDriver
         else _proposals.Add(proposal);
     }
 
+    public void CheckReplacement(ReplacementCheck check, MonotonicTime now) =>
+        check.Complete(_stopped ? Replica.StoppedError() : _leaderTasks.CheckReplaceable(check.Node, now));
+
     public void Read(ReadWaiter waiter)
     {
         if (_stopped) waiter.Fail(Replica.StoppedError());

@@ -1,3 +1,4 @@
+using KvStore.Node.Consensus;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Node.Startup;
@@ -40,7 +41,7 @@ public sealed class NodeMembership
     /// <summary>The current state.</summary>
     public MembershipState State =>
         _greetings.Awaited is not null ? MembershipState.Bootstrapping
-        : _directory.Identity.AwaitsPlace ? MembershipState.AwaitingReplacement
+        : _directory.Identity.Admission == AdmissionState.AwaitingReplacement ? MembershipState.AwaitingReplacement
         : _registry.View.Find(GroupId.Meta) is not null ? MembershipState.Member
         : !_rebuildsMetaReplica && _directory.Removed.HasAny(GroupId.Meta) ? MembershipState.Removed
         : MembershipState.Joining;
@@ -64,11 +65,11 @@ public sealed class NodeMembership
     internal uint? InitialMembersVersion => _greetings.CommonVersion;
 
     /// <summary>Records that the cluster has admitted this node as the replacement of a lost node.</summary>
-    /// <param name="lastLost">The highest replica id of the lost node. Only higher ids belong to this node.</param>
-    public void ReplaceLostNode(ReplicaId lastLost) => _background.Post(() =>
+    /// <param name="lostReplica">The highest replica id of the lost node. Only higher ids belong to this node.</param>
+    public void ReplaceLostNode(ReplicaId lostReplica) => _background.Post(() =>
     {
         if (!AwaitsAdmission) return;
-        _directory.TakePlace(lastLost);
+        _directory.Admit(lostReplica);
         _greetings.End();
         _acceptsMetaReplica = true;
     });
@@ -76,9 +77,24 @@ public sealed class NodeMembership
     /// <summary>Records why the cluster has not admitted this node yet, for the readiness probe.</summary>
     public void AdmissionRefused(string reason) => _refusal = reason;
 
+    /// <summary>
+    /// Asks whether another node is down and may be replaced. Only the leader of the meta group can tell.
+    /// </summary>
+    /// <returns>The reason why the node cannot be replaced now, or null if it can.</returns>
+    public Task<NodeError?> CheckReplaceableAsync(NodeId node)
+    {
+        var check = new ReplacementCheck(node);
+        if (_failure.Exception is not null) check.Complete(_failure.AsError() with { OutcomeUnknown = false });
+        else if (_registry.View.Find(GroupId.Meta) is not { } meta)
+            check.Complete(new NodeError(NodeErrorCode.NotLeader, "this node has no replica of the meta group"));
+        else if (!meta.View.IsLeader) check.Complete(meta.NotLeaderError());
+        else meta.Loop.Post(LoopInput.CheckReplacement(meta, check));
+        return check.Result;
+    }
+
     /// <summary>Whether this node must host the replica: it is assigned here, and neither lost nor removed.</summary>
     internal bool Owns(ReplicaDescriptor replica) => replica.Node == _options.Id
-        && replica.Id > _directory.Identity.JoinedAfter.GetValueOrDefault() && !_directory.Removed.Has(replica.Id);
+        && _directory.Identity.MayOwn(replica.Id) && !_directory.Removed.Has(replica.Id);
 
     /// <summary>Starts bootstrapping if the node has no cluster map.</summary>
     internal void Start()
@@ -117,9 +133,9 @@ public sealed class NodeMembership
     /// Stops the node when a peer reports that the cluster has abandoned its replicas. Together with other lost nodes
     /// they could form a quorum and serve outdated data.
     /// </summary>
-    internal void ReplicasAbandoned(ReplicaId lastLost) => _background.Post(() =>
+    internal void ReplicasAbandoned(ReplicaId lostReplica) => _background.Post(() =>
     {
-        if (lastLost <= _directory.Identity.JoinedAfter.GetValueOrDefault() || !_registry.View.Replicas.Any()) return;
+        if (!_directory.Identity.MayOwn(lostReplica) || !_registry.View.Replicas.Any()) return;
         _failure.Report("peers", new NodeStartException(
             $"the data in {_directory.Path} is obsolete, because the cluster was recovered without this node or has "
             + $"replaced it: start this node with an empty data directory, then run kvctl node replace {_options.Id}"));

@@ -56,16 +56,33 @@ internal sealed class PlacementDuties(GroupReplica replica, DriverServices servi
         if (map.Find(new NodeId(id)) is not { IsExpected: false } node
             || node.Incarnation.Span.SequenceEqual(incarnation.Span))
             return null;
-        if (followers.LeadsFor(now) < services.Options.ElectionTimeoutMax)
-            return new NodeError(NodeErrorCode.Unavailable,
-                "the leader of the meta group was just elected and does not know yet which nodes are alive; try again");
-        if (SilenceOf(map, node.Id, now) < services.Options.ElectionTimeoutMax)
-            return new NodeError(NodeErrorCode.FailedPrecondition,
-                $"node {node.Id} is alive, and only a node that has lost its data can be replaced. To retire a running "
-                + "node, drain and remove it");
+        if (CheckDown(map, node.Id, now) is { } error) return error;
         // Its place is given by a command alone: a directory that is only not there at the moment would lose it.
         return change.AddNode is null ? null
             : new NodeError(NodeErrorCode.NotFound, $"node {node.Id} was wiped: kvctl node replace {node.Id}");
+    }
+
+    /// <summary>Returns why the node cannot be replaced now, or null if it has joined before and is down.</summary>
+    public NodeError? CheckReplaceable(ClusterMap map, NodeId node, MonotonicTime now) => map.Find(node) switch
+    {
+        null => new NodeError(NodeErrorCode.NotFound, $"there is no node {node}"),
+        { IsExpected: true } expected => new NodeError(NodeErrorCode.FailedPrecondition,
+            $"node {node} has not joined yet and cannot be replaced; it is expected at {expected.ClientAddress} and "
+            + $"{expected.PeerAddress}"),
+        _ => CheckDown(map, node, now),
+    };
+
+    /// <summary>Returns an error unless the node has been unresponsive for a full election timeout.</summary>
+    private NodeError? CheckDown(ClusterMap map, NodeId node, MonotonicTime now)
+    {
+        if (followers.LeadsFor(now) < services.Options.ElectionTimeoutMax)
+            return new NodeError(NodeErrorCode.Unavailable,
+                "the leader of the meta group was just elected and does not know yet which nodes are alive; try again");
+        if (SilenceOf(map, node, now) < services.Options.ElectionTimeoutMax)
+            return new NodeError(NodeErrorCode.FailedPrecondition,
+                $"node {node} is alive, and only a node that has lost its data can be replaced. To retire a running "
+                + "node, drain and remove it");
+        return null;
     }
 
     /// <summary>Every node has a replica of the meta group, which answers its leader.</summary>

@@ -23,7 +23,8 @@ internal sealed class DataDirectory : IDisposable
     public Tombstones Removed { get; }
 
     /// <summary>Its replica of the meta group is the one that a founder gets at the first start.</summary>
-    public bool IsAsFounded => Identity.JoinedAfter is null && !Removed.HasAny(GroupId.Meta);
+    public bool IsAsFounded =>
+        Identity.Admission == AdmissionState.InitialMember && !Removed.HasAny(GroupId.Meta);
 
     /// <exception cref="NodeStartException">In use, or of another node. Whether it is of another cluster
     /// <see cref="FirstStart"/> finds out.</exception>
@@ -68,7 +69,7 @@ internal sealed class DataDirectory : IDisposable
         var path = options.DataDirectory;
         if (NodeIdentity.Read(fileSystem, path) is { } identity)
         {
-            if (!identity.HasPlace)
+            if (identity.Admission == AdmissionState.Unassigned)
                 throw new NodeStartException(
                     $"the data directory {path} belongs to a node that has not joined its cluster yet: start the node "
                     + "with 'join', or delete the directory");
@@ -103,10 +104,10 @@ internal sealed class DataDirectory : IDisposable
         bool IsNewVolume(string child) => fileSystem.DirectoryExists(child) && fileSystem.List(child) is ["lost+found"];
     }
 
-    /// <summary>Durable when it returns.</summary>
-    public void TakePlace(ReplicaId joinedAfter)
+    /// <summary>Durably records that the cluster has admitted the node as a replacement.</summary>
+    public void Admit(ReplicaId lostReplica)
     {
-        var identity = Identity with { JoinedAfter = joinedAfter };
+        var identity = Identity with { Admission = AdmissionState.Admitted, LostReplica = lostReplica };
         identity.Write(_fileSystem, Path);
         Identity = identity;
     }

@@ -4,8 +4,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Node.Startup;
 
 /// <summary>
-/// The data directory of a node that has no place in its cluster yet, held for as long as it asks for one. The
-/// incarnation that it asks with is durable before: a node that asks again, after a crash too, is given the same place.
+/// The data directory of a node that has no node id yet. It stays locked while the node asks to join. Its incarnation
+/// is durable before the first request, so a repeated request, even after a crash, gets the same id.
 /// </summary>
 public sealed class JoiningDirectory : IDisposable
 {
@@ -19,7 +19,7 @@ public sealed class JoiningDirectory : IDisposable
 
     public ReadOnlyMemory<byte> Incarnation { get; }
 
-    /// <summary>Null when the directory has an identity: its node joined, or founded its cluster.</summary>
+    /// <summary>Opens the directory, or returns null if it already has a node id.</summary>
     /// <exception cref="NodeStartException">The directory is in use, damaged, or cannot be written.</exception>
     public static JoiningDirectory? Open(string path, IFileSystem fileSystem, ulong seed)
     {
@@ -29,7 +29,7 @@ public sealed class JoiningDirectory : IDisposable
         {
             held = DataDirectory.Hold(path, fileSystem);
             var identity = NodeIdentity.Read(fileSystem, path);
-            if (identity is { HasPlace: true })
+            if (identity is { Admission: not AdmissionState.Unassigned })
             {
                 held.Dispose();
                 return null;
@@ -38,8 +38,10 @@ public sealed class JoiningDirectory : IDisposable
             if (identity is null)
             {
                 DataDirectory.RefuseLeftovers(path, fileSystem);
-                identity =
-                    new NodeIdentity(default, NodeId.None, NodeIdentity.DrawIncarnation(new SeededRandom(seed)));
+                identity = new NodeIdentity(default, NodeId.None, NodeIdentity.DrawIncarnation(new SeededRandom(seed)))
+                {
+                    Admission = AdmissionState.Unassigned,
+                };
                 identity.Write(fileSystem, path);
             }
 
@@ -57,12 +59,20 @@ public sealed class JoiningDirectory : IDisposable
         }
     }
 
-    /// <summary>From here on the directory is that of a node of the cluster.</summary>
-    /// <param name="clusterId">Whose.</param>
-    /// <param name="node">The id that the cluster gave.</param>
-    /// <param name="joinedAfter">Replicas of the node up to this one were lost with an earlier machine.</param>
-    public void Take(ReadOnlyMemory<byte> clusterId, NodeId node, ReplicaId joinedAfter) =>
-        new NodeIdentity(clusterId, node, Incarnation) { JoinedAfter = joinedAfter }.Write(_fileSystem, _path);
+    /// <summary>Durably records that the cluster has admitted the node.</summary>
+    /// <param name="clusterId">The cluster's id.</param>
+    /// <param name="node">The node id that the cluster assigned.</param>
+    /// <param name="lostReplica">The highest replica id that was lost with an earlier directory, or none.</param>
+    public void Admit(ReadOnlyMemory<byte> clusterId, NodeId node, ReplicaId lostReplica) =>
+        new NodeIdentity(clusterId, node, Incarnation)
+        {
+            Admission = AdmissionState.Admitted, LostReplica = lostReplica,
+        }.Write(_fileSystem, _path);
+
+    /// <summary>Durably records that the node waits for an operator to let it replace a lost node.</summary>
+    public void AwaitReplacement(ReadOnlyMemory<byte> clusterId, NodeId node) =>
+        new NodeIdentity(clusterId, node, Incarnation) { Admission = AdmissionState.AwaitingReplacement }
+            .Write(_fileSystem, _path);
 
     public void Dispose() => _lock.Dispose();
 }

@@ -13,25 +13,26 @@ public sealed record NodeIdentity(ReadOnlyMemory<byte> ClusterId, NodeId Node, R
 {
     public const int IncarnationBytes = 16;
 
+    /// <summary>How the directory obtained its identity, or what it still waits for.</summary>
+    public AdmissionState Admission { get; init; }
+
     /// <summary>
-    /// Of a node that joined a running cluster: only greater replica ids are its own, others were lost with an earlier
-    /// machine. Null for a founder.
+    /// The highest replica id that was lost with an earlier directory of this node, or none. It increases with each
+    /// replacement, so it also orders the directories that have held one node identity.
     /// </summary>
-    public ReplicaId? JoinedAfter { get; init; }
+    public ReplicaId LostReplica { get; init; }
 
-    /// <summary>As <see cref="JoinedAfter"/>: the node is to get the place of a lost one, and has it not yet.</summary>
-    public static readonly ReplicaId NoPlaceYet = new(ulong.MaxValue);
+    /// <summary>The lost replica of a node that joined a running cluster, or null for an initial member.</summary>
+    internal ReplicaId? JoinedAfter => Admission == AdmissionState.InitialMember ? null : LostReplica;
 
-    internal bool AwaitsPlace => JoinedAfter == NoPlaceYet;
-
-    /// <summary>Orders the directories that have had one node's place: that of a later one is greater.</summary>
-    public ReplicaId Place => AwaitsPlace ? ReplicaId.None : JoinedAfter.GetValueOrDefault();
+    /// <summary>The value of <c>joined-after</c> that encodes a directory that awaits a replacement.</summary>
+    private const ulong StoredAwaitingReplacement = ulong.MaxValue;
 
     internal const string FileName = "IDENTITY";
     private const string FirstLine = "kvstore-identity 1";
 
-    /// <summary>The directory of a node that joins has an incarnation first, and then a place in the cluster.</summary>
-    internal bool HasPlace => Node != NodeId.None;
+    /// <summary>Whether a replica of this node with that id belongs to this directory, not to a lost one.</summary>
+    internal bool MayOwn(ReplicaId replica) => Admission != AdmissionState.AwaitingReplacement && replica > LostReplica;
 
     /// <summary>The id that the node's WAL seeds its checksums with.</summary>
     internal ulong WalId => BinaryPrimitives.ReadUInt64LittleEndian(Incarnation.Span);
@@ -48,11 +49,11 @@ public sealed record NodeIdentity(ReadOnlyMemory<byte> ClusterId, NodeId Node, R
             var incarnation = Convert.FromHexString(words["incarnation"]);
             if (incarnation.Length != IncarnationBytes)
                 throw new InvalidDataException($"the incarnation is not {IncarnationBytes} bytes long");
-            return new NodeIdentity(Convert.FromHexString(words["cluster"]),
-                new NodeId(ulong.Parse(words["node"], CultureInfo.InvariantCulture)), incarnation)
+            var node = new NodeId(ulong.Parse(words["node"], CultureInfo.InvariantCulture));
+            var (admission, lost) = DecodeAdmission(node, words.GetValueOrDefault("joined-after"));
+            return new NodeIdentity(Convert.FromHexString(words["cluster"]), node, incarnation)
             {
-                JoinedAfter = words.TryGetValue("joined-after", out var replica)
-                    ? new ReplicaId(ulong.Parse(replica, CultureInfo.InvariantCulture)) : null,
+                Admission = admission, LostReplica = lost,
             };
         }
         catch (Exception damage) when (damage is InvalidDataException or FormatException or KeyNotFoundException
@@ -68,7 +69,23 @@ public sealed record NodeIdentity(ReadOnlyMemory<byte> ClusterId, NodeId Node, R
         DurableFile.Write(fileSystem, directory, FileName, ChecksummedText.Encode(FirstLine,
         [$"cluster {Convert.ToHexStringLower(ClusterId.Span)}", $"node {Node}",
             $"incarnation {Convert.ToHexStringLower(Incarnation.Span)}",
-            .. JoinedAfter is { } replica ? (string[])[$"joined-after {replica}"] : []]));
+            .. EncodeAdmission()]));
+
+    private string[] EncodeAdmission() => Admission switch
+    {
+        AdmissionState.AwaitingReplacement => [$"joined-after {StoredAwaitingReplacement}"],
+        AdmissionState.Admitted => [$"joined-after {LostReplica}"],
+        _ => [],
+    };
+
+    private static (AdmissionState, ReplicaId) DecodeAdmission(NodeId node, string? joinedAfter)
+    {
+        if (node == NodeId.None) return (AdmissionState.Unassigned, ReplicaId.None);
+        if (joinedAfter is null) return (AdmissionState.InitialMember, ReplicaId.None);
+        var stored = ulong.Parse(joinedAfter, CultureInfo.InvariantCulture);
+        return stored == StoredAwaitingReplacement
+            ? (AdmissionState.AwaitingReplacement, ReplicaId.None) : (AdmissionState.Admitted, new ReplicaId(stored));
+    }
 
     internal static byte[] DrawIncarnation(SeededRandom random)
     {

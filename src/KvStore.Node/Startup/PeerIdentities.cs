@@ -53,7 +53,9 @@ public sealed class PeerIdentities
     /// Asked by the transport with what a peer's Hello says, before any frame of it is taken. Null: welcome; the
     /// incarnation is durable when this returns. Else why the connection must be refused, in one line with the remedy.
     /// </summary>
-    /// <param name="said">Its <see cref="NodeIdentity.Place"/>, which may be newer than this node's map.</param>
+    /// <param name="said">
+    /// The peer's <see cref="NodeIdentity.LostReplica"/>, which may be newer than this node's map.
+    /// </param>
     /// <exception cref="IOException">The file could not be written.</exception>
     public string? Refuse(NodeId peer, ReadOnlySpan<byte> clusterId, ReadOnlySpan<byte> incarnation,
         ReplicaId said = default)
@@ -67,19 +69,19 @@ public sealed class PeerIdentities
                 + $"{NodeIdentity.IncarnationBytes}";
         lock (_lock)
         {
-            var place = PlaceOf(peer, incarnation, said);
+            var lost = LostBefore(peer, incarnation, said);
             if (_known.TryGetValue(peer, out var known) && incarnation.SequenceEqual(known.Incarnation))
             {
-                if (place < LostReplicaOf(peer))
+                if (lost < LostReplicaOf(peer))
                     return $"the cluster has gone on without node {peer}: the directory of this one is of no use";
-                if (place == known.Lost) return null;
+                if (lost == known.Lost) return null;
             }
-            else if (place < LostReplicaOf(peer) || (_known.ContainsKey(peer) && place == known.Lost))
+            else if (lost < LostReplicaOf(peer) || (_known.ContainsKey(peer) && lost == known.Lost))
             {
                 return $"node {peer} was wiped: kvctl node replace {peer}";
             }
 
-            _known[peer] = new Peer(incarnation.ToArray(), place);
+            _known[peer] = new Peer(incarnation.ToArray(), lost);
             DurableFile.Write(_fileSystem, _directory, FileName,
                 ChecksummedText.Encode(FirstLine,
                     _known.Select(
@@ -90,8 +92,8 @@ public sealed class PeerIdentities
     }
 
     /// <summary>
-    /// What a node lost that has the place of another one: its replicas up to this one. It stands in the file, too,
-    /// since the map that a start finds may be older than the one by which the node was taken.
+    /// The highest lost replica id that is known for any incarnation of the peer. The file stores it too, because the
+    /// map after a restart may be older than the map that admitted the peer.
     /// </summary>
     internal ReplicaId LostReplicaOf(NodeId peer)
     {
@@ -99,24 +101,27 @@ public sealed class PeerIdentities
         lock (_lock) return _known.TryGetValue(peer, out var known) && known.Lost > lost ? known.Lost : lost;
     }
 
-    /// <summary>The peer was welcome when it connected, and has lost its place since.</summary>
+    /// <summary>Whether the peer was accepted when it connected, but has been replaced or abandoned since.</summary>
     internal bool IsOutdated(NodeId peer)
     {
         if (Map()?.Find(peer) is not { LostReplica.Value: > 0 } node) return false;
         lock (_lock)
             return !_known.TryGetValue(peer, out var known)
-                || PlaceOf(peer, known.Incarnation, ReplicaId.None) < node.LostReplica;
+                || LostBefore(peer, known.Incarnation, ReplicaId.None) < node.LostReplica;
     }
 
-    /// <summary>The most that the directory itself, the map or the file says: each of them may be behind.</summary>
-    private ReplicaId PlaceOf(NodeId peer, ReadOnlySpan<byte> incarnation, ReplicaId said)
+    /// <summary>
+    /// The highest replica id that was lost before this incarnation of the peer. The peer's own report, the map and the
+    /// file may each be outdated, so the maximum counts.
+    /// </summary>
+    private ReplicaId LostBefore(NodeId peer, ReadOnlySpan<byte> incarnation, ReplicaId said)
     {
-        var place = said.Value;
+        var lost = said.Value;
         if (Map()?.Find(peer) is { } given && incarnation.SequenceEqual(given.Incarnation.Span))
-            place = Math.Max(place, given.LostReplica.Value);
+            lost = Math.Max(lost, given.LostReplica.Value);
         if (_known.TryGetValue(peer, out var known) && incarnation.SequenceEqual(known.Incarnation))
-            place = Math.Max(place, known.Lost.Value);
-        return new ReplicaId(place);
+            lost = Math.Max(lost, known.Lost.Value);
+        return new ReplicaId(lost);
     }
 
     private static ulong Number(string text) => ulong.Parse(text, CultureInfo.InvariantCulture);

@@ -15,26 +15,27 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Server.Membership;
 
 /// <summary>
-/// The way of a node into a running cluster: it asks the nodes that <see cref="KvStoreServerOptions.Join"/> names for a
-/// place, until one of them gives it or says why there is none, and keeps it in its data directory.
+/// Requests this node's admission to a running cluster. It retries the nodes in
+/// <see cref="KvStoreServerOptions.Join"/>, or the other initial members, until one admits or refuses it.
+/// <see cref="KvStore.Node.Membership.NodeMembership"/> owns the resulting state.
 /// </summary>
 /// <param name="options">The node's settings.</param>
-/// <param name="files">The disk of the data directory.</param>
-/// <param name="tls">How it speaks TLS; null: it does not.</param>
-/// <param name="logger">Told of what it waits for.</param>
+/// <param name="files">The file system of the data directory.</param>
+/// <param name="tls">The node's TLS configuration, or null for plain text.</param>
+/// <param name="logger">Receives the reasons why the node is still waiting.</param>
 internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem files, NodeTls? tls, ILogger logger)
 {
-    private static readonly TimeSpan CallTime = TimeSpan.FromSeconds(10);
-    /// <summary>In which the founders of a new cluster get to know each other.</summary>
-    private static readonly TimeSpan MomentOfFounders = TimeSpan.FromSeconds(1);
-    private const int AttemptsAtLostPlace = 6;
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
-    /// <summary>A start does not wait for long for a node that only confirms what the directory says.</summary>
-    private static readonly TimeSpan CompareTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
+    /// <summary>The time that the initial members of a new cluster get to greet each other.</summary>
+    private static readonly TimeSpan BootstrapDelay = TimeSpan.FromSeconds(1);
+    private const int ReplacementAttempts = 6;
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
+    /// <summary>The timeout for reading a cluster id. It is short, because the call must not delay a start.</summary>
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>The URLs of the setting; null when one is none.</summary>
-    /// <param name="join">The setting.</param>
-    /// <param name="mode">Those without a scheme have TLS where it is required.</param>
+    /// <summary>Parses a list of endpoints. Returns null if the list is empty or an entry is invalid.</summary>
+    /// <param name="join">The comma-separated endpoints.</param>
+    /// <param name="mode">An endpoint without a scheme uses HTTPS if this mode requires TLS.</param>
     public static IReadOnlyList<string>? AddressesOf(string join, TlsMode mode)
     {
         var urls = new List<string>();
@@ -50,9 +51,12 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         return urls.Count > 0 ? urls : null;
     }
 
-    /// <summary>Returns when the data directory is that of a node of the cluster.</summary>
-    /// <exception cref="NodeStartException">The cluster says why it does not take this node.</exception>
-    public async Task EnterAsync(CancellationToken cancellationToken)
+    /// <summary>
+    /// Obtains a node identity for a new data directory. Returns when the directory is admitted or is awaiting a
+    /// replacement, and immediately if it already has an identity or the node is not configured to join.
+    /// </summary>
+    /// <exception cref="NodeStartException">The cluster refused the node.</exception>
+    public async Task JoinAsync(CancellationToken cancellationToken)
     {
         if (AddressesOf(options.Join, options.Tls) is not { } nodes) return;
         var seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
@@ -62,66 +66,64 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         for (var attempt = 0; ; attempt++)
         {
             var url = nodes[attempt % nodes.Count];
-            var answer = await AskAsync(url, request, cancellationToken).ConfigureAwait(false);
-            if (answer.Place is { } place)
+            var response = await RequestAdmissionAsync(url, request, cancellationToken).ConfigureAwait(false);
+            // A node that lost its disk a moment ago still counts as alive, so its replacement retries a few times.
+            var mayRetry = options.NodeId > 0 && attempt < ReplacementAttempts;
+            switch (response)
             {
-                directory.Take(place.ClusterId.Memory, new NodeId(place.NodeId), new ReplicaId(place.LostReplicaId));
-                JoinLog.Joined(logger, place.NodeId, Convert.ToHexStringLower(place.ClusterId.Span));
-                return;
+                case { Outcome: AdmissionOutcome.Admitted, Identity: { } given }:
+                    directory.Admit(
+                        given.ClusterId.Memory, new NodeId(given.NodeId), new ReplicaId(given.LostReplicaId));
+                    JoinLog.Joined(logger, given.NodeId, Convert.ToHexStringLower(given.ClusterId.Span));
+                    return;
+                case { Outcome: AdmissionOutcome.AwaitingOperator }:
+                    if (await ClusterAtAsync(url, cancellationToken).ConfigureAwait(false) is not { Length: > 0 } id)
+                        break;
+                    // The node starts without replicas, so that its readiness probe can name the command to run.
+                    directory.AwaitReplacement(Convert.FromHexString(id), new NodeId(options.NodeId));
+                    return;
+                case { Outcome: AdmissionOutcome.Invalid }:
+                case { Outcome: AdmissionOutcome.Refused } when !mayRetry:
+                    throw new NodeStartException($"the cluster at {url} refused this node: {response.Reason}");
+                case { Outcome: AdmissionOutcome.Unsupported }:
+                    throw new NodeStartException(
+                        $"cannot join through {url}: it is not a KvStore node of a release that supports joining");
             }
-
-            // Whoever has lost its disk a moment ago still counts as alive.
-            var mayChange = options.NodeId > 0 && attempt < AttemptsAtLostPlace;
-            if (answer.Code == StatusCode.InvalidArgument
-                || (answer.Code == StatusCode.FailedPrecondition && !mayChange))
-                throw new NodeStartException($"the cluster at {url} does not take this node: {answer.Reason}");
-            if (answer.Code == StatusCode.Unimplemented)
-                throw new NodeStartException($"{url} is no node of a release that others can join");
-            if (answer.Code == StatusCode.NotFound
-                && await ClusterAtAsync(url, cancellationToken).ConfigureAwait(false) is { Length: > 0 } cluster)
-            {
-                // The node opens, and waits for the place of the lost one.
-                directory.Take(Convert.FromHexString(cluster), new NodeId(options.NodeId), NodeIdentity.NoPlaceYet);
-                return;
-            }
-
-            JoinLog.Waits(logger, url, answer.Reason);
-            await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+            JoinLog.Waits(logger, url, response.Reason);
+            await Task.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);
         }
     }
 
     /// <summary>
-    /// A node that has lost its disk, or comes in the place of one that has, asks for its place until somebody gives it
-    /// (kvctl node replace). A founder of a new cluster, or one that was never there before, is known to the others
-    /// after a moment, and asks for nothing.
+    /// Requests admission for a started node that has no replicas, until an operator runs <c>kvctl node replace</c>. An
+    /// initial member of a new cluster normally finishes bootstrapping before the first request is due.
     /// </summary>
-    public async Task ReturnAsync(KvNode node, CancellationToken cancellationToken)
+    public async Task AwaitAdmissionAsync(KvNode node, CancellationToken cancellationToken)
     {
         var founders = options.Founders.Where(founder => founder.NodeId != options.NodeId);
         var others = options.Join.Length > 0 ? options.Join
             : string.Join(',', founders.Select(founder => founder.ClientAddress));
         var nodes = AddressesOf(others, options.Tls) ?? [];
         var request = Request(node.Id.Value, node.Identity.Incarnation);
-        await Task.Delay(MomentOfFounders, cancellationToken).ConfigureAwait(false);
+        await Task.Delay(BootstrapDelay, cancellationToken).ConfigureAwait(false);
         for (var attempt = 0; node.Membership.AwaitsAdmission && nodes.Count > 0; attempt++)
         {
             var url = nodes[attempt % nodes.Count];
-            // The place would be of no use to it.
-            var answer = await ClusterAtAsync(url, cancellationToken).ConfigureAwait(false) is { } there
+            // This directory could not use an identity in another cluster, so it must not request one.
+            var response = await ClusterAtAsync(url, cancellationToken).ConfigureAwait(false) is { } there
                 && there != Convert.ToHexStringLower(node.ClusterId.Span)
-                ? new Answer(null, StatusCode.FailedPrecondition,
-                    $"the cluster at {url} was founded with another 'token' or other 'founders': correct them, or "
-                    + $"give --join {url} instead, and start with an empty data directory")
-                : await AskAsync(url, request, cancellationToken).ConfigureAwait(false);
-            if (answer.Place is { } place && place.ClusterId.Span.SequenceEqual(node.ClusterId.Span))
-                node.Membership.ReplaceLostNode(new ReplicaId(place.LostReplicaId));
-            else if (answer.Code is StatusCode.NotFound or StatusCode.FailedPrecondition)
+                ? new AdmissionResponse(AdmissionOutcome.Refused,
+                    $"the cluster at {url} was bootstrapped with a different Token or Founders: correct them, or "
+                    + $"use --join {url} instead, and start with an empty data directory")
+                : await RequestAdmissionAsync(url, request, cancellationToken).ConfigureAwait(false);
+            if (response.Identity is { } given && given.ClusterId.Span.SequenceEqual(node.ClusterId.Span))
+                node.Membership.ReplaceLostNode(new ReplicaId(given.LostReplicaId));
+            else if (response.Outcome is AdmissionOutcome.AwaitingOperator or AdmissionOutcome.Refused)
             {
-                node.Membership.AdmissionRefused(answer.Reason);
-                JoinLog.Waits(logger, url, answer.Reason);
+                node.Membership.AdmissionRefused(response.Reason);
+                JoinLog.Waits(logger, url, response.Reason);
             }
-
-            await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -133,27 +135,27 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         Release = typeof(ClusterJoiner).Assembly.GetName().Version!.ToString(3),
     };
 
-    /// <summary>Refuses a directory of another cluster than the one that the node is told to join.</summary>
-    /// <exception cref="NodeStartException">It is of another one.</exception>
-    public async Task CompareAsync(ReadOnlyMemory<byte> clusterId, CancellationToken cancellationToken)
+    /// <summary>Checks that the data directory belongs to the cluster that the node is configured to join.</summary>
+    /// <exception cref="NodeStartException">The directory belongs to another cluster.</exception>
+    public async Task CheckClusterAsync(ReadOnlyMemory<byte> clusterId, CancellationToken cancellationToken)
     {
         if (AddressesOf(options.Join, options.Tls) is not { } nodes) return;
-        // It may be down: the directory says enough, and nodes of other clusters refuse this one.
+        // The endpoint may be down. The node can still start, because nodes of another cluster would refuse it.
         if (await ClusterAtAsync(nodes[0], cancellationToken).ConfigureAwait(false) is not { } there) return;
         if (there != Convert.ToHexStringLower(clusterId.Span))
             throw new NodeStartException(
-                $"the data directory {options.DataDirectory} belongs to another cluster than {nodes[0]}, which 'join' "
-                + "names: give the node a directory of its own, or correct 'join'");
+                $"the data directory {options.DataDirectory} belongs to another cluster than {nodes[0]}, which the "
+                + "setting Join names; use a new data directory, or correct Join");
     }
 
-    /// <summary>Null when the node does not answer.</summary>
+    /// <summary>Returns the cluster id that the endpoint reports, or null if the call fails.</summary>
     private async Task<string?> ClusterAtAsync(string url, CancellationToken cancellationToken)
     {
         using var channel = NodeChannel.Open(url, tls: tls?.ClientToAny());
         try
         {
             var status = await new Cluster.ClusterClient(channel).StatusAsync(new StatusRequest(),
-                deadline: DateTime.UtcNow + CompareTime, cancellationToken: cancellationToken)
+                deadline: DateTime.UtcNow + StatusTimeout, cancellationToken: cancellationToken)
                 .ResponseAsync.ConfigureAwait(false);
             return status.ClusterId;
         }
@@ -163,23 +165,20 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         }
     }
 
-    /// <exception cref="OperationCanceledException">As the caller wants.</exception>
-    private async Task<Answer> AskAsync(string url, AddNodeRequest request, CancellationToken cancellationToken)
+    private async Task<AdmissionResponse> RequestAdmissionAsync(
+        string url, AddNodeRequest request, CancellationToken cancellationToken)
     {
         using var channel = NodeChannel.Open(url, tls: tls?.ClientToAny());
         try
         {
-            var place = await new Members.MembersClient(channel).AddNodeAsync(request,
-                deadline: DateTime.UtcNow + CallTime, cancellationToken: cancellationToken)
-                .ResponseAsync.ConfigureAwait(false);
-            return new Answer(place, StatusCode.OK, "");
+            return AdmissionResponse.Of(await new Members.MembersClient(channel).AddNodeAsync(request,
+                deadline: DateTime.UtcNow + CallTimeout, cancellationToken: cancellationToken)
+                .ResponseAsync.ConfigureAwait(false));
         }
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            return new Answer(null, e.StatusCode, e.Status.Detail);
+            return AdmissionResponse.Of(e.Status);
         }
     }
-
-    private readonly record struct Answer(AddNodeResponse? Place, StatusCode Code, string Reason);
 }

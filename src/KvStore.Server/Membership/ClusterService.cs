@@ -12,18 +12,23 @@ using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Membership;
 
-/// <summary>kvstore.v1.Cluster: the map, this node's status, leadership transfer.</summary>
+/// <summary>
+/// Implements kvstore.v1.Cluster: the cluster map, node status, verification and leadership transfer.
+/// </summary>
 internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time)
     : V1.Cluster.ClusterBase
 {
-    /// <summary>Less than a client waits for a map. The last one names other nodes that it can ask itself.</summary>
+    /// <summary>
+    /// Shorter than a client's timeout for the map. After it, the client gets this node's last map, which lists other
+    /// nodes to try.
+    /// </summary>
     private static readonly TimeSpan AskOthersFor = TimeSpan.FromSeconds(1);
 
     private readonly MonotonicTime _started = time.Now;
     private readonly ulong _process = (ulong)Random.Shared.Next(1, int.MaxValue);
 
     /// <summary>
-    /// Who knows only the address of a node that has left finds the cluster by it, as long as that still runs.
+    /// A removed node forwards this call, so a client that knows only its address still finds the cluster.
     /// </summary>
     public override async Task<V1.ClusterMap> GetMap(GetMapRequest request, ServerCallContext context)
     {
@@ -40,7 +45,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 }
                 catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
                 {
-                    // Another one may answer.
+                    // Try the next node.
                 }
             }
         }
@@ -51,7 +56,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
     {
         if (node.Map is not { } map)
             throw Errors.ToRpc(
-                new NodeError(NodeErrorCode.Unavailable, "the cluster has not finished its first start"));
+                new NodeError(NodeErrorCode.Unavailable, "the cluster is still bootstrapping; retry shortly"));
         var answer = new V1.ClusterMap
         {
             ClusterId = Convert.ToHexStringLower(node.ClusterId.Span), Revision = map.Revision,

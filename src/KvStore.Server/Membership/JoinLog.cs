@@ -4,9 +4,9 @@ namespace KvStore.Server.Membership;
 
 internal static partial class JoinLog
 {
-    [LoggerMessage(1, LogLevel.Information, "This is node {Node} of cluster {Cluster} from here on.")]
+    [LoggerMessage(1, LogLevel.Information, "Joined as node {Node} of cluster {Cluster}.")]
     public static partial void Joined(ILogger logger, ulong node, string cluster);
 
-    [LoggerMessage(2, LogLevel.Warning, "Waits for a place in the cluster; {Url} says: {Reason}")]
+    [LoggerMessage(2, LogLevel.Warning, "Waiting to join the cluster. The response from {Url} was: {Reason}")]
     public static partial void Waits(ILogger logger, string url, string reason);
 }

@@ -15,14 +15,16 @@ using NodeState = KvStore.StateMachine.Placement.NodeState;
 
 namespace KvStore.Server.Membership;
 
-/// <summary>kvstore.v1.Members: changes of the cluster map, proposed by the leader of the meta group.</summary>
+/// <summary>
+/// Implements kvstore.v1.Members. The leader of the meta group proposes the changes to the cluster map.
+/// </summary>
 internal sealed class MembersService(KvNode node, Router router, ITimeSource time) : Members.MembersBase
 {
-    private readonly ReplacementRequests _places = new(time);
+    private readonly ReplacementRequests _replacements = new(time);
 
     private static readonly NodeError EarlierLeader =
         new(NodeErrorCode.FailedPrecondition,
-            "the node that leads the meta group runs an earlier release, which changes no members: upgrade it first");
+            "the leader of the meta group runs an earlier release that cannot change the membership; upgrade it first");
 
     public override Task<AddNodeResponse> AddNode(AddNodeRequest request, ServerCallContext context) =>
         ServeAsync(context, async () =>
@@ -41,15 +43,16 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
             }
             catch (NodeException e) when (e.Error.Code == NodeErrorCode.NotFound)
             {
-                _places.Note(added);
+                // NotFound means that the node has a lost node's id and must wait for ReplaceNode.
+                _replacements.Note(added);
                 throw;
             }
 
-            var place = NodeRecord.Parser.ParseFrom(result.Response);
+            var admitted = NodeRecord.Parser.ParseFrom(result.Response);
             return new AddNodeResponse
             {
-                NodeId = place.NodeId, ClusterId = UnsafeByteOperations.UnsafeWrap(node.ClusterId),
-                LostReplicaId = place.LostReplicaId,
+                NodeId = admitted.NodeId, ClusterId = UnsafeByteOperations.UnsafeWrap(node.ClusterId),
+                LostReplicaId = admitted.LostReplicaId,
             };
         }, (leader, options) => leader.AddNodeAsync(request, options));
 
@@ -61,18 +64,18 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
                 throw new NodeException(new NodeError(NodeErrorCode.NotFound, $"there is no node {id}"));
             if (request.RequestId != 0 && lost.ReplaceRequest == request.RequestId) return new ReplaceNodeResponse();
             var wasReplaced = lost is { LostReplica.Value: > 0, IsGivenUp: false };
-            if (!wasReplaced) await RefuseAliveAsync(request.NodeId, context).ConfigureAwait(false);
-            if (await _places.FindAsync(id, lost.Incarnation, context.CancellationToken).ConfigureAwait(false)
+            if (!wasReplaced) await RequireDownAsync(id, context).ConfigureAwait(false);
+            if (await _replacements.FindAsync(id, lost.Incarnation, context.CancellationToken).ConfigureAwait(false)
                 is not { } newcomer)
             {
                 // No other process is waiting, so this repeats the request that admitted the present one.
                 return wasReplaced ? new ReplaceNodeResponse() : throw new NodeException(
                     new NodeError(NodeErrorCode.FailedPrecondition,
-                        $"nobody asks for the place of node {id}: start it with an empty data directory, then repeat "
-                        + "this"));
+                        $"no replacement for node {id} is waiting to join; start one with an empty data directory, "
+                        + "then repeat the command"));
             }
 
-            if (wasReplaced) await RefuseAliveAsync(request.NodeId, context).ConfigureAwait(false);
+            if (wasReplaced) await RequireDownAsync(id, context).ConfigureAwait(false);
             var change = new ReplaceNode
             {
                 NodeId = request.NodeId, Incarnation = newcomer.Incarnation, ClientAddress = newcomer.ClientAddress,
@@ -82,29 +85,23 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
             return new ReplaceNodeResponse();
         }, (leader, options) => leader.ReplaceNodeAsync(request, options));
 
-    /// <summary>The leader refuses a stranger in any node's place, and says whether that node lives.</summary>
-    private async Task RefuseAliveAsync(ulong id, ServerCallContext context)
+    /// <exception cref="NodeException">The node is alive, or this node cannot tell.</exception>
+    private async Task RequireDownAsync(NodeId id, ServerCallContext context)
     {
-        var stranger = new NodeRecord { NodeId = id, Incarnation = ByteString.CopyFrom(Guid.NewGuid().ToByteArray()) };
-        try
-        {
-            await ChangeAsync(new ChangeClusterMap { AddNode = stranger }, context).ConfigureAwait(false);
-        }
-        catch (NodeException e) when (e.Error.Code == NodeErrorCode.NotFound)
-        {
-            // It does not.
-        }
+        if (await node.Membership.CheckReplaceableAsync(id).WaitAsync(context.CancellationToken)
+            .ConfigureAwait(false) is { } error)
+            throw new NodeException(error);
     }
 
     /// <summary>Nodes of two major versions do not understand each other.</summary>
     private string? ReleaseProblem(AddNodeRequest request)
     {
         if (node.Map is { } map && request.ClusterVersion > 0 && request.ClusterVersion < map.ClusterVersion)
-            return $"the cluster has version {map.ClusterVersion}, and the node's release knows "
-                + $"{request.ClusterVersion} at most: start one of a newer release";
+            return $"the cluster has version {map.ClusterVersion}, but the node's release supports only version "
+                + $"{request.ClusterVersion}; upgrade the node";
         var here = typeof(MembersService).Assembly.GetName().Version!;
         return Version.TryParse(request.Release, out var there) && there.Major != here.Major
-            ? $"the cluster runs release {here.ToString(3)}, and the node is of {request.Release}: nodes of two major "
+            ? $"the cluster runs release {here.ToString(3)}, but the node runs {request.Release}; nodes of two major "
                 + "versions cannot be in one cluster" : null;
     }
 
@@ -146,7 +143,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
         if (node.Map?.Find(group) is { } changing && changing.Wanted.FirstOrDefault(wanted => wanted.Node == on
             && !changing.Replicas.Any(held => held.Id == wanted.Id && held.Kind == wanted.Kind)) is { } coming)
             return new ReseedReplicaResponse { ReplicaId = coming.Id.Value };
-        // The older one, while another one takes its place.
+        // If a replica is being replaced, the node has two. Choose the older one.
         var replica = node.Map?.Find(group)?.Replicas.Where(each => each.Node == on).MinBy(each => each.Id)
             ?? throw new NodeException(
                 new NodeError(NodeErrorCode.NotFound, $"node {on} has no replica of group {group}"));
@@ -163,7 +160,10 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
         return new RaiseClusterVersionResponse { ClusterVersion = Math.Max(version, node.Map?.ClusterVersion ?? 0) };
     }, (leader, options) => leader.RaiseClusterVersionAsync(request, options));
 
-    /// <summary>Every node has a replica of the meta group, and keeps it to the end: it brings the map.</summary>
+    /// <summary>
+    /// Lists the data groups on a node. Every node keeps its replica of the meta group until it is removed, because
+    /// that replica delivers the cluster map.
+    /// </summary>
     private static List<GroupId> GroupsOn(ClusterMap map, NodeId id) =>
         [.. map.Groups.Where(group => group.Id != GroupId.Meta
             && group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == id)).Select(group => group.Id)];
@@ -182,7 +182,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
         }
     }
 
-    /// <exception cref="NodeException">Nothing has changed, or it says that it may have.</exception>
+    /// <exception cref="NodeException">The change failed. The error says if its outcome is unknown.</exception>
     private async Task<CommandResult> ChangeAsync(ChangeClusterMap change, ServerCallContext context)
     {
         var completion = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -5,13 +5,13 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Server.Membership;
 
 /// <summary>
-/// Who asks for the place of which lost node, as the leader of the meta group has heard: it is given to the one that
-/// asks when an operator says so. They ask again and again, so nothing is kept for long. Thread-safe.
+/// The processes that are waiting to replace a lost node, as seen by the leader of the meta group. An operator's
+/// ReplaceNode call admits the most recent one. They repeat their requests, so entries can expire quickly. Thread-safe.
 /// </summary>
 internal sealed class ReplacementRequests(ITimeSource time)
 {
     private static readonly TimeSpan Kept = TimeSpan.FromSeconds(10);
-    /// <summary>A new leader has heard of nobody yet.</summary>
+    /// <summary>How long to wait for a request, because a new leader has not received any yet.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
@@ -23,10 +23,10 @@ internal sealed class ReplacementRequests(ITimeSource time)
         lock (_lock) _newest[new NodeId(newcomer.NodeId)] = (newcomer, time.Now);
     }
 
-    /// <summary>Null when nobody asks.</summary>
-    /// <param name="node">Whose place it is.</param>
-    /// <param name="holder">The incarnation that has it: what that one asked before it had it counts no more.</param>
-    /// <param name="cancellationToken">Ends the wait for a request.</param>
+    /// <summary>Returns the process that is waiting to replace the node, or null if there is none.</summary>
+    /// <param name="node">The lost node.</param>
+    /// <param name="holder">The node's current incarnation, whose earlier requests are ignored.</param>
+    /// <param name="cancellationToken">Cancels the wait for a request.</param>
     public async Task<NodeRecord?> FindAsync(
         NodeId node, ReadOnlyMemory<byte> holder, CancellationToken cancellationToken)
     {

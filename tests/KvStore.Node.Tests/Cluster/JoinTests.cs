@@ -183,7 +183,7 @@ public class JoinTests
     {
         var id = Ask(cluster, node, out var place);
         using var directory = JoiningDirectory.Open(Directory(node), node.Disk, seed: 1)!;
-        directory.Take(cluster.Map.ClusterId, id, new ReplicaId(place.LostReplicaId));
+        directory.Admit(cluster.Map.ClusterId, id, new ReplicaId(place.LostReplicaId));
         node.Configure = options => options with { Id = NodeId.None, Founders = [] };
         return id;
     }

@@ -92,6 +92,9 @@ public sealed class JoinTests : IAsyncLifetime
         Assert.EndsWith($"node 2 is expected at {clients} and {peers}",
             await RefusalAsync(Joining(_third.Options) with { NodeId = 2 }), StringComparison.Ordinal);
 
+        var early = await Assert.ThrowsAsync<KvPreconditionFailedException>(() => client.Cluster.ReplaceNodeAsync(2));
+        Assert.Contains($"expected at {clients} and {peers}", early.Message, StringComparison.Ordinal);
+
         await using var second = await SingleNode.StartAsync(Joining(_second.Options));
         Assert.Equal(2UL, (await client.Cluster.StatusAsync(clients)).NodeId);
     }
@@ -111,7 +114,7 @@ public sealed class JoinTests : IAsyncLifetime
         };
         await using var server = new KvStoreServer(options, NullLoggerFactory.Instance);
         await server.StartAsync(CancellationToken.None);
-        await Patiently.UntilAsync(() => server.NotReadyReason!.Contains("give --join", StringComparison.Ordinal),
+        await Patiently.UntilAsync(() => server.NotReadyReason!.Contains("use --join", StringComparison.Ordinal),
             "the node says what to do");
         await using var client = await _first.ConnectAsync();
         Assert.Single((await client.Cluster.MapAsync()).Nodes);
@@ -123,7 +126,7 @@ public sealed class JoinTests : IAsyncLifetime
         var taken = Joining(_second.Options) with { PeerAddress = _first.Options.PeerAddress,
             PeerListenAddress = _second.Options.PeerAddress };
         Assert.Equal(
-            $"the cluster at {_first.Endpoint} does not take this node: {_first.Options.PeerAddress} is the address of "
+            $"the cluster at {_first.Endpoint} refused this node: {_first.Options.PeerAddress} is the address of "
             + "node 1", await RefusalAsync(taken));
         await using var client = await _first.ConnectAsync();
         Assert.Single((await client.Cluster.MapAsync()).Nodes);
@@ -131,7 +134,7 @@ public sealed class JoinTests : IAsyncLifetime
 
     [Theory]
     [InlineData("99.0.0", ClusterVersions.Newest, "nodes of two major versions cannot be in one cluster")]
-    [InlineData("", 1, "the node's release knows 1 at most")]
+    [InlineData("", 1, "the node's release supports only version 1")]
     public async Task A_node_of_a_release_that_does_not_fit_is_refused(string release, uint version, string reason)
     {
         await using var client = await _first.ConnectAsync();

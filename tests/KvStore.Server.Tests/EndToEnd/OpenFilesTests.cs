@@ -50,7 +50,7 @@ public sealed class OpenFilesTests
             using var http = new HttpClient();
             Assert.Equal("ok\n", await http.GetStringAsync(new Uri($"http://127.0.0.1:{ports[2]}/readyz")));
             Assert.Single(node.Output,
-                line => line.Contains("ClientAddress: the limit of 226 connections is reached", StringComparison.Ordinal));
+                line => line.Contains("ClientAddress: the limit of 226 connections", StringComparison.Ordinal));
         }
         finally
         {

@@ -53,7 +53,7 @@ internal sealed class Operator(SimulationRun run)
             await UntilAsync($"node {node.Id} gets a place",
                 () => Map.Find(node.Id)?.Incarnation.Span.SequenceEqual(incarnation.Span) is true,
                 () => askWith(incarnation));
-            directory.Take(Map.ClusterId, node.Id, Map.Find(node.Id)!.LostReplica);
+            directory.Admit(Map.ClusterId, node.Id, Map.Find(node.Id)!.LostReplica);
         }
         node.Configure = options => options with { Id = NodeId.None, Founders = [] };
         run.Cluster.PutInService(node);

@@ -41,7 +41,8 @@ internal sealed class Repairs(SimulationRun run)
         else await run.Operator.JoinAsync(node, Replace);
         await run.Operator.UntilAsync($"node {node.Id} is back after the loss of its disk",
             () => node.IsUp && node.Node.Map?.Find(node.Id) is { } own
-                && own.LostReplica == node.Node.Identity.JoinedAfter,
+                && node.Node.Identity.Admission == AdmissionState.Admitted
+                && own.LostReplica == node.Node.Identity.LostReplica,
             AskForPlace);
         run.Count("disks replaced");
 
