@@ -427,6 +427,9 @@ public sealed class KvNode : IDisposable
         Map?.Find(range) is { } known
             ? _replicas.View.Find(known.Group)?.Machine?.Owned.Find(range)?.Store.CompactRevision : null;
 
+    /// <summary>The group's current time in microseconds, or null if this node has no replica of the group.</summary>
+    internal ulong? GroupTimeOf(GroupId group) => _replicas.View.Find(group)?.GroupTimeAt(_services.Time.Now);
+
     public NodeStatus Status() =>
         new(Id, ClusterId, NotReadyReason, [.. _replicas.View.Replicas.Select(ReplicaStatus.Of)], _wal.Bytes);
 

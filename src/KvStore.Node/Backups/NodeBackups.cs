@@ -55,6 +55,8 @@ internal sealed class NodeBackups(KvNode node)
 
     public async Task StartAboveAsync(ulong number, ulong leaseNumber, MonotonicTime deadline)
     {
+        RequireAtMost("number", number, CounterLimits.StartAboveMax);
+        RequireAtMost("lease_number", leaseNumber, CounterLimits.LeaseNumberMax);
         var map = MapOf(ClusterVersions.Restoring, "restoring a backup");
         var command = new GroupCommand { StartAbove = new StartAbove { Number = number, LeaseNumber = leaseNumber } };
         if ((await ProposeToAllAsync(map, command, deadline)).Any(result => result.Status != CommandStatus.Ok))
@@ -86,6 +88,11 @@ internal sealed class NodeBackups(KvNode node)
             else done.SetException(new NodeException(error));
         });
         return done.Task;
+    }
+
+    private static void RequireAtMost(string field, ulong value, ulong limit)
+    {
+        if (value > limit) throw Error(NodeErrorCode.InvalidArgument, CounterLimits.Exceeded(field, value, limit));
     }
 
     private static void RequireName(string name)

@@ -38,8 +38,5 @@ internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
     private async Task<T> ReadAsync<T>(GroupId group, Func<LeaseTable, ulong, T> read,
         CancellationToken cancellationToken) =>
         await reads.InspectAsync(group, ReadConsistency.Linearizable,
-            (machine, replica) => read(machine.Leases, GroupTime(replica)), cancellationToken);
-
-    private ulong GroupTime(GroupReplica replica) =>
-        (ulong)Math.Max(0, replica.GroupTimeOffset + time.Now.Nanoseconds / 1000);
+            (machine, replica) => read(machine.Leases, replica.GroupTimeAt(time.Now)), cancellationToken);
 }

@@ -88,6 +88,11 @@ public sealed class NodeLocks
     public void Proclaim(string name, ulong token, ulong number, ReadOnlyMemory<byte> value, MonotonicTime deadline,
         Action<NodeError?> completed)
     {
+        if (CheckCounter("number", number) is { } refusal)
+        {
+            completed(refusal);
+            return;
+        }
         var command = new ProclaimValue
         {
             Lock = name, Token = token, Number = number, Value = Google.Protobuf.ByteString.CopyFrom(value.Span),
@@ -139,6 +144,7 @@ public sealed class NodeLocks
     private NodeError? Refuse(LockAcquisition acquisition, out GroupId home)
     {
         if (RefuseHere(acquisition.Lock, out home) is { } error) return error;
+        if (CheckCounter("write_id.sequence", acquisition.Sequence) is { } refusal) return refusal;
         if (acquisition.Lease.IsNone)
             return new NodeError(NodeErrorCode.InvalidArgument,
                 "lease: a lease is required to acquire a lock");
@@ -150,6 +156,10 @@ public sealed class NodeLocks
             $"lease {acquisition.Lease} belongs to group {acquisition.Lease.Owner}, but lock '{acquisition.Lock}' "
             + $"belongs to group {home}: grant the lease near the lock");
     }
+
+    private static NodeError? CheckCounter(string field, ulong value) => value <= CounterLimits.ValueMax
+        ? null
+        : new NodeError(NodeErrorCode.InvalidArgument, CounterLimits.Exceeded(field, value, CounterLimits.ValueMax));
 
     private NodeError? Refuse(string name, out GroupId home)
     {

@@ -115,6 +115,9 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     public long GroupTimeOffset { get => Volatile.Read(ref _groupTimeOffset); set =>
         Volatile.Write(ref _groupTimeOffset, value); }
 
+    /// <summary>The group time, in microseconds, that corresponds to a time of this node's clock.</summary>
+    public ulong GroupTimeAt(MonotonicTime now) => (ulong)Math.Max(0, GroupTimeOffset + now.Nanoseconds / 1000);
+
     public void RaiseFreshSince(MonotonicTime time)
     {
         var seen = Volatile.Read(ref _freshSince);

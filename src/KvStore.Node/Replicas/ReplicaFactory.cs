@@ -126,6 +126,7 @@ internal sealed class ReplicaFactory(
         };
         var clock = new GroupClock(machine.GroupTimeMicroseconds, now);
         clock.Observe(start.Entries, now);
+        replica.GroupTimeOffset = (long)clock.At(now) - now.Nanoseconds / 1000;
         var applier = new ReplicaApplier(replica, store, machine, workers.ApplierServicesOf(group));
         var driver = new ReplicaDriver(replica, applier, raft, clock, workers.DriverServicesOf(group))
         {

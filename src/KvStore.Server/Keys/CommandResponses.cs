@@ -109,7 +109,7 @@ internal static class CommandResponses
         Header = header,
         Revision = result.Revision.Value,
         Swapped = result.Flag,
-        Current = result.Current is { } current ? ToProto(current) : null,
+        Current = result.Current is { } current ? ToProto(current, ttlMilliseconds: (ulong)result.Number) : null,
     };
 
     public static IncrementResponse Increment(in CommandResult result, ResponseHeader? header = null) =>
@@ -123,7 +123,10 @@ internal static class CommandResponses
         return response;
     }
 
-    public static KeyValue ToProto(in Storage.Engine.KeyValue value) => new()
+    public static KeyValue ToProto(in Storage.Engine.KeyValue value, TtlClock clock) =>
+        ToProto(value, clock.RemainingMilliseconds(value));
+
+    public static KeyValue ToProto(in Storage.Engine.KeyValue value, ulong ttlMilliseconds = 0) => new()
     {
         Key = UnsafeByteOperations.UnsafeWrap(value.Key),
         Value = UnsafeByteOperations.UnsafeWrap(value.Value),
@@ -131,5 +134,6 @@ internal static class CommandResponses
         ModRevision = value.Modified.Value,
         Version = value.Version,
         Lease = value.Lease,
+        TtlMs = ttlMilliseconds,
     };
 }

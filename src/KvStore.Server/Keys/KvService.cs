@@ -57,6 +57,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
                 Put = new PutRequest
                 {
                     Key = request.Key, Value = request.Value, Lease = request.Lease, Version = request.Version,
+                    TtlMs = request.TtlMs, KeepTtl = request.KeepTtl,
                 },
             },
             CommandResponses.Put,
@@ -93,7 +94,13 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         limits.CheckKey(request.Key);
         return Write(context,
             new WriteHead(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
-            new Operation { Increment = new IncrementRequest { Key = request.Key, Delta = request.Delta } },
+            new Operation
+            {
+                Increment = new IncrementRequest
+                {
+                    Key = request.Key, Delta = request.Delta, TtlMs = request.TtlMs, KeepTtl = request.KeepTtl,
+                },
+            },
             CommandResponses.Increment,
             (channel, options) => new Kv.KvClient(channel).IncrementAsync(request, options).ResponseAsync);
     }
@@ -210,7 +217,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             {
                 RangeId = range.Id.Value, Epoch = range.Epoch, Revision = answer.Revision.Value,
             },
-            Kv = answer.Value is { } value ? CommandResponses.ToProto(value) : null,
+            Kv = answer.Value is { } value ? CommandResponses.ToProto(value, new TtlClock(node, range.Group)) : null,
         };
     }
 

@@ -57,7 +57,8 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
             Count = (ulong)answer.Count,
             Next = Next(range, request, answer),
         };
-        foreach (var value in answer.Values) response.Kvs.Add(CommandResponses.ToProto(value));
+        var clock = new TtlClock(node, range.Group);
+        foreach (var value in answer.Values) response.Kvs.Add(CommandResponses.ToProto(value, clock));
         return response;
     }
 

@@ -12,6 +12,7 @@ using KvStore.Server.Routes;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using Proto = KvStore.Protocol.V1;
 
@@ -45,6 +46,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
                 {
                     TimeToLiveUs = request.TtlMs * 1000, TableBytesMax = (ulong)limits.LeaseBytesMax,
                     Granter = access.UserOf(context),
+                    EndsWithKeys = request.EndsWithKeys && ranges.Map.ClusterVersion >= ClusterVersions.KeyTtl,
                 },
             };
             var result = await CallAsync(group, command, CallRetry.WhenRefused, context).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using KvStore.Node;
+using KvStore.Server.Keys;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
@@ -6,7 +7,7 @@ using KvStore.Storage.Engine;
 namespace KvStore.Server.Session;
 
 /// <summary>Gets of one batch that are read together, since each may wait for the disk.</summary>
-internal sealed class GetsTogether(int count)
+internal sealed class GetsTogether(int count, TtlClock clock)
 {
     public const int Max = 64;
 
@@ -33,7 +34,11 @@ internal sealed class GetsTogether(int count)
         var read =
             await owned.Store.GetManyAsync(_keys.AsMemory(0, taken), _values,
                 SessionOutput.PieceBytesMax - buffer.Length).ConfigureAwait(false);
-        for (var i = 0; i < read; i++) buffer.Get(_ids[i], _values[i] is not null, _values[i].GetValueOrDefault());
+        for (var i = 0; i < read; i++)
+        {
+            var value = _values[i].GetValueOrDefault();
+            buffer.Get(_ids[i], _values[i] is not null, value, clock.RemainingMilliseconds(value));
+        }
         return (read, _ends[read - 1]);
     }
 

@@ -1,3 +1,4 @@
+using KvStore.Server.Keys;
 using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Server.Session;
@@ -6,7 +7,7 @@ namespace KvStore.Server.Session;
 /// The piece of the answer to a batch of gets that is read next. It keeps its place in the batch, and may be read again
 /// before it is taken.
 /// </summary>
-internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output)
+internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output, TtlClock clock)
 {
     private const int BytesPerGet = 64;
 
@@ -26,7 +27,7 @@ internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output
         try
         {
             var buffer = new ResultBuffer(Math.Min(Left * BytesPerGet, SessionOutput.PieceBytesMax));
-            var together = new GetsTogether(Math.Min(Left, GetsTogether.Max));
+            var together = new GetsTogether(Math.Min(Left, GetsTogether.Max), clock);
             (_gets, _next) = (0, _from);
             while (_gets < Left && buffer.Length < SessionOutput.PieceBytesMax)
             {

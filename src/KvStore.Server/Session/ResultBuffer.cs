@@ -41,12 +41,14 @@ internal sealed class ResultBuffer
         _length += to.Length;
     }
 
-    public void Get(ulong id, bool found, in KvStore.Storage.Engine.KeyValue value)
+    public void Get(ulong id, bool found, in KvStore.Storage.Engine.KeyValue value, ulong ttlMilliseconds = 0)
     {
-        // OperationResult { id = 1, get = 3 { kv = 2 { value = 2, create = 3, mod = 4, version = 5, lease = 6 } } }
+        // OperationResult { id = 1, get = 3 { kv = 2 {
+        //     value = 2, create = 3, mod = 4, version = 5, lease = 6, ttl_ms = 7 } } }
         var kv = found
             ? WireSize.Delimited(value.Value.Length) + WireSize.Field(value.Create.Value)
                 + WireSize.Field(value.Modified.Value) + WireSize.Field(value.Version) + WireSize.Field(value.Lease)
+                + WireSize.Field(ttlMilliseconds)
             : 0;
         var get = found ? WireSize.Delimited(kv) : 0;
         var to = Begin(id, WireSize.Delimited(get));
@@ -59,6 +61,7 @@ internal sealed class ResultBuffer
             to.Field(4, value.Modified.Value);
             to.Field(5, value.Version);
             to.Field(6, value.Lease);
+            to.Field(7, ttlMilliseconds);
         }
 
         _length += to.Length;

@@ -43,7 +43,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
             }
 
             var route = new RangeRoute(range.Id, range.Epoch);
-            var piece = new ReadPiece(batch, output);
+            var piece = new ReadPiece(batch, output, new TtlClock(node, range.Group));
             while (answered < header.Count)
             {
                 piece.Left = header.Count - answered;
@@ -153,6 +153,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                 new GetQuery(new RangeRoute(range.Id, range.Epoch), get.Key.Memory, (ReadConsistency)get.Consistency,
             TimeSpan.FromMilliseconds(get.MaxStalenessMs), get.Revision == 0 ? null : new Revision(get.Revision)),
             cancellationToken).ConfigureAwait(false);
-        return new GetResponse { Kv = answer.Value is { } value ? CommandResponses.ToProto(value) : null };
+        var clock = new TtlClock(node, range.Group);
+        return new GetResponse { Kv = answer.Value is { } value ? CommandResponses.ToProto(value, clock) : null };
     }
 }

@@ -5,7 +5,7 @@ using KeyValue = KvStore.Storage.Engine.KeyValue;
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>Whether compares hold in the newest state of a range.</summary>
-internal sealed class CompareEvaluation(TransactionReads reads)
+internal sealed class CompareEvaluation(TransactionReads reads, VersionOverflow overflow)
 {
     public bool AllHold(IEnumerable<Compare> compares)
     {
@@ -37,12 +37,12 @@ internal sealed class CompareEvaluation(TransactionReads reads)
         return !IsOnExistence(compare) || !compare.Exists;
     }
 
-    private static bool Holds(Compare compare, in KeyValue found) => IsOnValue(compare)
+    private bool Holds(Compare compare, in KeyValue found) => IsOnValue(compare)
         ? IsIn(compare.Relation, found.Value.Span.SequenceCompareTo(compare.Value.Span))
         : Holds(compare, new KeyState(found.Create, found.Modified, found.Version, found.Lease));
 
     /// <summary>A key that does not exist has the default state: version 0.</summary>
-    private static bool Holds(Compare compare, in KeyState state) => compare.TargetCase switch
+    private bool Holds(Compare compare, in KeyState state) => compare.TargetCase switch
     {
         Compare.TargetOneofCase.Version => IsIn(compare.Relation, state.Version.CompareTo(compare.Version)),
         Compare.TargetOneofCase.CreateRevision =>
@@ -50,8 +50,14 @@ internal sealed class CompareEvaluation(TransactionReads reads)
         Compare.TargetOneofCase.ModRevision =>
             IsIn(compare.Relation, state.Modified.Value.CompareTo(compare.ModRevision)),
         Compare.TargetOneofCase.Lease => IsIn(compare.Relation, state.Lease.CompareTo(compare.Lease)),
-        _ => state.Version != 0 == compare.Exists,
+        _ => Exists(state) == compare.Exists,
     };
+
+    /// <summary>
+    /// Earlier releases treat a key whose version has wrapped to 0 as missing, and replicas must agree with them.
+    /// </summary>
+    private bool Exists(in KeyState state) =>
+        overflow == VersionOverflow.Saturate ? state.Modified.Value != 0 : state.Version != 0;
 
     private static bool IsIn(CompareRelation relation, int order) => relation switch
     {
