@@ -174,7 +174,7 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
         try
         {
             var refusal = port.Life.Node.Node.Peers.Refuse(
-                other.Node, identity.ClusterId.Span, identity.Incarnation.Span, identity.Place);
+                other.Node, identity.ClusterId.Span, identity.Incarnation.Span, identity.LostReplica);
             if (refusal is not null) trace.Line(() => $"node {port.Node} refuses node {other.Node}: {refusal}");
             return refusal is null;
         }
