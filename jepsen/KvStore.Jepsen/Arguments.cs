@@ -18,7 +18,7 @@ internal sealed class Arguments
                 ? arguments[i][2..] : throw new UsageException($"'{arguments[i]}': expected --option value");
             if (!known.Contains(name))
                 throw new UsageException(
-                    $"--{name}: unknown option; known are {string.Join(", ", known.Select(k => "--" + k))}");
+                    $"--{name}: unknown option; expected one of {string.Join(", ", known.Select(k => "--" + k))}");
             var value = Switches.Contains(name) ? ""
                 : arguments.ElementAtOrDefault(++i) ?? throw new UsageException($"--{name}: expected a value after it");
             if (!_values.TryAdd(name, value)) throw new UsageException($"--{name}: given twice");

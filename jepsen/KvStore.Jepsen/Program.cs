@@ -14,6 +14,7 @@ try
     if (args.Contains("--help"))
     {
         Console.WriteLine(usage);
+        Console.WriteLine(HelpText.Details);
         return 0;
     }
 

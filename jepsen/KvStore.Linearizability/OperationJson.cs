@@ -45,7 +45,7 @@ internal static class OperationJson
         {
             var member = MemberAt(ref reader);
             if ((seen & member) != 0)
-                throw new OperationSyntaxException($"member \"{NameOf(member)}\" stands there twice");
+                throw new OperationSyntaxException($"member \"{NameOf(member)}\" appears twice");
             seen |= member;
             reader.Read();
             switch (member)

@@ -54,7 +54,7 @@ internal static class ReplyJson
             else
             {
                 throw new OperationSyntaxException(
-                    $"{what} holds \"{reader.GetString()}\" twice or for nothing: expected taken, res");
+                    $"{what} has a duplicate or unknown member \"{reader.GetString()}\": expected taken, res");
             }
         }
         if (taken is null || !found) throw new OperationSyntaxException($"{what} needs taken and res");

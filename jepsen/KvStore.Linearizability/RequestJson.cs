@@ -45,7 +45,7 @@ internal static class RequestJson
             else if (otherwise is null && reader.ValueTextEquals("else"u8)) otherwise = Steps(ref reader, "\"else\"");
             else
                 throw new OperationSyntaxException(
-                    $"{what} holds \"{reader.GetString()}\" twice or for nothing: expected if, then, else");
+                    $"{what} has a duplicate or unknown member \"{reader.GetString()}\": expected if, then, else");
         }
         if (conditions is null || then is null || otherwise is null)
             throw new OperationSyntaxException($"{what} needs if, then and else");

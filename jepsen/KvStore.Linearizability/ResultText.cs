@@ -46,9 +46,9 @@ internal static class ResultText
         text.AppendLine().Append(CultureInfo.InvariantCulture, $"  {violation.Operation}");
         if (violation.PossibleStates.Count > 0)
             text.AppendLine().Append(CultureInfo.InvariantCulture,
-                $"what the store can have held then: {string.Join(" or ", violation.PossibleStates)}");
+                $"possible states at that point: {string.Join(" or ", violation.PossibleStates)}");
         DescribePrefix(violation, text);
-        text.AppendLine().Append("running at the same time, or of unknown outcome:");
+        text.AppendLine().Append("concurrent operations, and operations of unknown outcome:");
         foreach (var neighbour in violation.Neighbours.OrderBy(n => n.Call).Take(NeighboursShown))
             text.AppendLine().Append(CultureInfo.InvariantCulture, $"  {neighbour}");
         if (violation.Neighbours.Count == 0) text.Append(" nothing");
@@ -62,12 +62,13 @@ internal static class ResultText
         if (violation.CutShort is { } reason)
         {
             text.AppendLine().Append(CultureInfo.InvariantCulture,
-                $"an order of what returned before it was not looked for to the end: {Describe(reason)}");
+                $"the search for an order of the earlier operations was abandoned: {Describe(reason)}");
             return;
         }
         var hidden = Math.Max(0, violation.LongestPrefix.Count - PrefixShown);
         text.AppendLine().Append(CultureInfo.InvariantCulture,
-            $"one order of all that returned before it ({violation.LongestPrefix.Count} operations{(hidden > 0 ? $", the last {PrefixShown}" : "")}):");
+            $"a valid order of the operations that returned before it ({violation.LongestPrefix.Count} "
+            + $"operations{(hidden > 0 ? $", the last {PrefixShown}" : "")}):");
         foreach (var placed in violation.LongestPrefix.Skip(hidden))
             text.AppendLine().Append(CultureInfo.InvariantCulture, $"  {placed.Operation} → {placed.StateAfter}");
     }

@@ -14,7 +14,7 @@ public sealed class HistoryFormatTests
     [InlineData("""{"key":"x","op":"put","in":1,"out":null,"call":0,"return":5,"ok":true}""", "\"client\" is missing")]
     [InlineData("""{"client":1,"key":"x","op":"put","in":1,"out":null,"call":0,"return":5}""", "\"ok\" is missing")]
     [InlineData("""{"client":1,"client":2,"key":"x","op":"put","in":1,"out":null,"call":0,"return":5,"ok":true}""",
-        "\"client\" stands there twice")]
+        "\"client\" appears twice")]
     [InlineData("""{"client":1.5,"key":"x","op":"put","in":1,"out":null,"call":0,"return":5,"ok":true}""",
         "\"client\" must be a 32-bit integer, not 1.5")]
     [InlineData("""{"client":1,"key":7,"op":"put","in":1,"out":null,"call":0,"return":5,"ok":true}""",

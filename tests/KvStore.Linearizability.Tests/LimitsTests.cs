@@ -123,7 +123,7 @@ public sealed class LimitsTests
             var stage = (result.Verdict, result.Violation?.CutShort is UnresolvedReason.Steps);
             if (stages.LastOrDefault() != stage || stages.Count == 0) stages.Add(stage);
             if (stage.Item2)
-                Assert.Contains("was not looked for to the end: the step limit was reached", result.ToString());
+                Assert.Contains("was abandoned: the step limit was reached", result.ToString());
             if (stage.Item2) Assert.Empty(result.Violation!.LongestPrefix);
         }
 

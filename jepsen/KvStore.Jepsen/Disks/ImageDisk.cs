@@ -56,7 +56,7 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
         }
 
         throw new InvalidOperationException(
-            $"{Image} was written to during each of {CopyAttemptsMax} copies, though its node stands still");
+            $"{Image} changed during each of {CopyAttemptsMax} copies, although its node is paused");
     }
 
     /// <summary>Writes of the disk so far, as the kernel counts them.</summary>
@@ -115,7 +115,7 @@ internal sealed class ImageDisk(string home, DiskKind kind) : INodeDisk
                 await Shell.TryAsync("mount", "-o", $"remount,{size}", _backing).ConfigureAwait(false);
             if (code == 0) return;
             if (attempt == ShrinkAttemptsMax)
-                throw new InvalidOperationException($"{_backing} could not be made small: {error.Trim()}");
+                throw new InvalidOperationException($"{_backing} could not be shrunk: {error.Trim()}");
         }
     }
 

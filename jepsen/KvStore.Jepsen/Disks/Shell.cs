@@ -23,7 +23,8 @@ internal static class Shell
     public static async Task<(int Code, string Output, string Error)> TryAsync(string tool, params string[] arguments)
     {
         var start =
-            new ProcessStartInfo(PathOf(tool) ?? throw new InvalidOperationException($"{tool} is not there"), arguments)
+            new ProcessStartInfo(PathOf(tool) ?? throw new InvalidOperationException(
+                $"{tool} is not installed"), arguments)
         {
             UseShellExecute = false, RedirectStandardOutput = true, RedirectStandardError = true,
         };

@@ -15,7 +15,7 @@ internal sealed class ClockNemesis : INemesis
 
     public string Name => "clock";
 
-    public string Summary => "clocks that are years apart and run 2.5 % too fast or too slow, by turns too";
+    public string Summary => "set clocks years apart and run them 2.5 % fast or slow, steadily or alternately";
 
     public Func<int, NodeClock>? Clocks(Random random) => _ => New(random);
 
@@ -28,8 +28,9 @@ internal sealed class ClockNemesis : INemesis
         var clock = New(field.Random);
         var fault =
             field.Log.Begin(Name,
-                $"node {victim + 1} gets another clock: "
-                + $"{clock.RatePartsPerMillion / 10_000.0:+0.0;-0.0} %{(clock.StrobeMilliseconds > 0 ? $" by turns of {clock.StrobeMilliseconds} ms" : "")}, {clock.AheadSeconds} s ahead");
+                $"clock of node {victim + 1} skewed: {clock.RatePartsPerMillion / 10_000.0:+0.0;-0.0} "
+                + $"%{(clock.StrobeMilliseconds > 0 ? $" alternating every {clock.StrobeMilliseconds} ms" : "")}, "
+                + $"{clock.AheadSeconds} s ahead");
         field.Cluster.Nodes[victim].Kill();
         field.Cluster.SetClock(victim, clock);
         await field.HoldAsync(0.05, 0.5).ConfigureAwait(false);

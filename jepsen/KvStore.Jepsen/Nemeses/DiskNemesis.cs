@@ -11,7 +11,7 @@ internal sealed class DiskNemesis : INemesis
 
     public string Name => "disk";
 
-    public string Summary => "a full, a stalled, a dying disk of one node (needs root)";
+    public string Summary => "fill, stall or fail the disk of one node (needs root)";
 
     public DiskKind Disk => DiskKind.ImageInMemory;
 
@@ -33,7 +33,7 @@ internal sealed class DiskNemesis : INemesis
                     .ConfigureAwait(false);
                 break;
             default:
-                var fault = field.Log.Begin(Name, $"disk of node {victim + 1} dies");
+                var fault = field.Log.Begin(Name, $"disk of node {victim + 1} fails");
                 node.ExpectEnd();
                 await disk.DieAsync().ConfigureAwait(false);
                 // A node whose sync fails has to end by itself. One that had nothing to write may not.

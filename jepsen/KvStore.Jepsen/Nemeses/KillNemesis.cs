@@ -5,7 +5,7 @@ internal sealed class KillNemesis : INemesis
 {
     public string Name => "kill";
 
-    public string Summary => "kill -9 of one node (a leader more often), a quorum or all, and start again";
+    public string Summary => "kill one node (preferably a leader), a quorum or all nodes, and restart them";
 
     public async Task StrikeAsync(Battlefield field)
     {

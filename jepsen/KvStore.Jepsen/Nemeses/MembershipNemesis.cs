@@ -11,7 +11,7 @@ internal sealed class MembershipNemesis : INemesis
 
     public string Name => "membership";
 
-    public string Summary => "drain a node and take it back, or wipe one and replace it";
+    public string Summary => "drain and undrain a node, or wipe and replace it";
 
     public bool MovesReplicas => true;
 
@@ -93,7 +93,7 @@ internal sealed class MembershipNemesis : INemesis
         while (!await TryAsync(field, call).ConfigureAwait(false))
         {
             if (TimeProvider.System.GetElapsedTime(began) > UndoTime)
-                throw new TimeoutException($"a change of members could not be undone for {UndoTime.TotalSeconds} s");
+                throw new TimeoutException($"a membership change could not be undone within {UndoTime.TotalSeconds} s");
             await Task.Delay(Pause).ConfigureAwait(false);
         }
     }

@@ -25,7 +25,7 @@ internal static class NemesisList
     [
         .. names.Split(',').Distinct().Select(name => All.FirstOrDefault(n => n.Name == name)
             ?? throw new UsageException(
-                $"--nemesis {name}: there is no such nemesis; known are {string.Join(", ", All.Select(n => n.Name))}, "
-                + "none")),
+                $"--nemesis {name}: there is no such nemesis; expected one of "
+                + $"{string.Join(", ", All.Select(n => n.Name))}, none")),
     ];
 }

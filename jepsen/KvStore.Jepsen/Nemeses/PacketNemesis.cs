@@ -12,8 +12,7 @@ internal sealed class PacketNemesis : INemesis
     public string Name => "packets";
 
     public string Summary =>
-        "drop packets between nodes: all of them, one node, the leader, one way; take a node's machine off the net and "
-        + "its power (needs root)";
+        "drop packets between nodes, or power off a node's machine (needs root)";
 
     public Wiring Wiring => Wiring.Packets;
 
@@ -23,12 +22,13 @@ internal sealed class PacketNemesis : INemesis
         if (field.IsOver) return;
         switch (field.Random.Next(6))
         {
-            case <= 1: await DropAsync(field, "all nodes apart", (_, _) => true, 14, 17).ConfigureAwait(false); break;
+            case <= 1: await DropAsync(field, "isolate all nodes", (_, _) => true, 14, 17).ConfigureAwait(false); break;
             case 2:
                 await DropAsync(field, $"leader, node {leader + 1}, apart",
                     (from, to) => from == leader || to == leader, 2, 17).ConfigureAwait(false); break;
             case 3:
-                await DropAsync(field, $"leader, node {leader + 1}, is not heard", (from, _) => from == leader, 2, 17)
+                await DropAsync(field,
+                    $"drop packets from the leader, node {leader + 1}", (from, _) => from == leader, 2, 17)
                     .ConfigureAwait(false); break;
             case 4: await CutPowerAsync(field, leader).ConfigureAwait(false); break;
             default: await CutPowerAsync(field, field.Some(1)[0]).ConfigureAwait(false); break;
@@ -49,7 +49,7 @@ internal sealed class PacketNemesis : INemesis
     {
         using var claim = await field.ClaimAsync(victim).ConfigureAwait(false);
         if (field.IsOver) return;
-        var fault = field.Log.Begin(Name, $"machine of node {victim + 1} gone");
+        var fault = field.Log.Begin(Name, $"power off the machine of node {victim + 1}");
         await field.Packets.UnplugAsync(victim).ConfigureAwait(false);
         field.Cluster.Nodes[victim].Kill();
         await field.Packets.TakeAwayAsync(victim).ConfigureAwait(false);

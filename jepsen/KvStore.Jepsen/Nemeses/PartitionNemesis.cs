@@ -12,8 +12,7 @@ internal sealed class PartitionNemesis : INemesis
     public string Name => "partition";
 
     public string Summary =>
-        "cut links between nodes: halves, one node, the leader, one way, bridge, ring; slow links; connections reset; "
-        + "the leader hidden from clients";
+        "cut or delay links between nodes, reset connections, hide the leader from clients";
 
     public Wiring Wiring => Wiring.Proxies;
 
@@ -49,8 +48,8 @@ internal sealed class PartitionNemesis : INemesis
 
     // Either what the node says is not heard, or it hears nothing.
     private Task OneWayAsync(Battlefield field, int node) => field.Random.Next(2) == 0
-        ? CutAsync(field, $"leader, node {node + 1}, is not heard", (from, _) => from == node)
-        : CutAsync(field, $"leader, node {node + 1}, hears nothing", (_, to) => to == node);
+        ? CutAsync(field, $"cut links from the leader, node {node + 1}", (from, _) => from == node)
+        : CutAsync(field, $"cut links to the leader, node {node + 1}", (_, to) => to == node);
 
     // Two halves that only one node sees both of.
     private Task BridgeAsync(Battlefield field)
@@ -87,7 +86,7 @@ internal sealed class PartitionNemesis : INemesis
     {
         var node = field.Some(1)[0];
         var delay = TimeSpan.FromMilliseconds(field.Random.Next(20, 400));
-        var fault = field.Log.Begin(Name, $"links of node {node + 1} slow by {delay.TotalMilliseconds:0} ms");
+        var fault = field.Log.Begin(Name, $"delay links of node {node + 1} by {delay.TotalMilliseconds:0} ms");
         SetAll(field, (from, to) => from == node || to == node, LinkCondition.Slow(delay, 1 << 20));
         await field.HoldAsync(0.5, 5).ConfigureAwait(false);
         SetAll(field, (from, to) => from == node || to == node, LinkCondition.Good);
@@ -97,7 +96,7 @@ internal sealed class PartitionNemesis : INemesis
     // It leads on, and no client hears of it.
     private async Task HideAsync(Battlefield field, int node)
     {
-        var fault = field.Log.Begin(Name, $"clients do not reach the leader, node {node + 1}");
+        var fault = field.Log.Begin(Name, $"hide the leader, node {node + 1}, from clients");
         foreach (var link in field.Network.Clients(node)) link.Condition = LinkCondition.Cut;
         await field.HoldAsync(0.5, 3).ConfigureAwait(false);
         foreach (var link in field.Network.Clients(node)) link.Condition = LinkCondition.Good;
@@ -106,7 +105,7 @@ internal sealed class PartitionNemesis : INemesis
 
     private async Task ResetAsync(Battlefield field)
     {
-        var fault = field.Log.Begin(Name, "reset connections at random, between nodes and of clients");
+        var fault = field.Log.Begin(Name, "reset random node and client connections");
         for (var i = field.Random.Next(3, 20); i > 0; i--)
         {
             var pair = field.Some(2);

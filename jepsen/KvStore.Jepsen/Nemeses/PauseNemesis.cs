@@ -5,7 +5,7 @@ internal sealed class PauseNemesis : INemesis
 {
     public string Name => "pause";
 
-    public string Summary => "SIGSTOP of one node (a leader more often), a quorum or all for 0.1 to 4 s, then SIGCONT";
+    public string Summary => "pause one node (preferably a leader), a quorum or all nodes for 0.1 to 4 s";
 
     public async Task StrikeAsync(Battlefield field)
     {

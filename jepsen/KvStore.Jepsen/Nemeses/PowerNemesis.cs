@@ -10,7 +10,7 @@ internal sealed class PowerNemesis : INemesis
 {
     public string Name => "power";
 
-    public string Summary => "cut the power of one node, a quorum or all: what was not synced is gone (needs root)";
+    public string Summary => "cut the power of one node, a quorum or all nodes, losing unsynced writes (needs root)";
 
     public DiskKind Disk => DiskKind.Image;
 

@@ -16,7 +16,7 @@ internal sealed class RecoveryNemesis : INemesis
 
     public string Name => "recovery";
 
-    public string Summary => "lose a group's quorum for good while its survivor is behind, then recover and replace";
+    public string Summary => "destroy a group's quorum while its survivor is behind, then recover and replace";
 
     public string? Unavailable => File.Exists(Kvctl) ? null : "KVSTORE_KVCTL does not name the kvctl program";
 

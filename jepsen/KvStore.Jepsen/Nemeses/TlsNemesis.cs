@@ -13,7 +13,7 @@ internal sealed class TlsNemesis : INemesis
 
     public string Name => "tls";
 
-    public string Summary => "Tls from off over optional to required, node by node; then new certificates";
+    public string Summary => "change Tls from off to optional to required, node by node, then renew the certificates";
 
     public async Task StrikeAsync(Battlefield field)
     {
@@ -65,7 +65,8 @@ internal sealed class TlsNemesis : INemesis
         while (!await field.Cluster.Certificates!.IsShownAsync(node).ConfigureAwait(false))
         {
             if (TimeProvider.System.GetElapsedTime(began) > ShowTimeMax)
-                throw new TimeoutException($"node {node.Id} does not show its newest certificate: {node.LastLine()}");
+                throw new TimeoutException(
+                    $"node {node.Id} does not present its newest certificate: {node.LastLine()}");
             await Task.Delay(Pause).ConfigureAwait(false);
         }
     }

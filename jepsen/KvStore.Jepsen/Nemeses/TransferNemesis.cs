@@ -7,7 +7,7 @@ internal sealed class TransferNemesis : INemesis
 {
     public string Name => "transfer";
 
-    public string Summary => "hand the leadership of groups to other nodes";
+    public string Summary => "transfer the leadership of groups to other nodes";
 
     public TimeSpan CalmMax => TimeSpan.FromMilliseconds(700);
 

@@ -47,7 +47,7 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
 
     public void Start()
     {
-        if (IsRunning) throw new InvalidOperationException($"node {id} runs already");
+        if (IsRunning) throw new InvalidOperationException($"node {id} is already running");
         if (EndedByItself) _unexplained.Add(_process!.ExitCode);
         // The shell puts the output into the file, so that nobody has to read a pipe; exec keeps the process id. In a
         // session of its own a node does not get the terminal's Ctrl-C.

@@ -120,10 +120,10 @@ internal sealed class ProcessCluster : IAsyncDisposable
             while (true)
             {
                 if (node is { EndedByItself: true, ExitCode: UsageExitCode })
-                    throw new UsageException($"node {node.Id} refuses its settings: {node.LastLine()}");
+                    throw new UsageException($"node {node.Id} rejected its settings: {node.LastLine()}");
                 if (node.EndedByItself)
                     throw new InvalidOperationException(
-                        $"node {node.Id} ended by itself (exit code {node.ExitCode}):\n{node.LogTail()}");
+                        $"node {node.Id} exited unexpectedly (exit code {node.ExitCode}):\n{node.LogTail()}");
                 if (!node.IsRunning) break;
                 try
                 {

@@ -175,8 +175,8 @@ internal sealed class JepsenRun
         if (problem is not null) return problem;
         if (!entries.Any(e => e.Outcome == Outcome.Completed)) return "no operation succeeded";
         if (NeverDone(entries) is { } never) return $"no {never} succeeded";
-        if (_nemeses.Count == 0 && _skipped.Count > 0) return "no fault could be made";
-        return Idle() is { } idle ? $"{idle.Name} never struck; the run was too short" : null;
+        if (_nemeses.Count == 0 && _skipped.Count > 0) return "no fault could be injected";
+        return Idle() is { } idle ? $"{idle.Name} injected no fault; the run was too short" : null;
     }
 
     private static string? NeverDone(IEnumerable<Entry> entries) =>
@@ -194,5 +194,5 @@ internal sealed class JepsenRun
 
     private static string? EndedByItself(ProcessCluster cluster) =>
         cluster.Nodes.FirstOrDefault(n => n.UnexplainedEnds.Count > 0) is { } node
-            ? $"node {node.Id} ended by itself with exit code {node.UnexplainedEnds[0]}: see node-{node.Id}/log" : null;
+            ? $"node {node.Id} exited unexpectedly with code {node.UnexplainedEnds[0]}: see node-{node.Id}/log" : null;
 }

@@ -25,13 +25,12 @@ internal static class RunCommand
             NemesisList.Find(
                 arguments.Text("nemesis")
                     ?? throw new UsageException(
-                        $"--nemesis is missing; known are {string.Join(", ", NemesisList.All.Select(n => n.Name))}, "
-                        + "none"));
+                        "--nemesis is missing; expected one of "
+                        + $"{string.Join(", ", NemesisList.All.Select(n => n.Name))}, none"));
         if (nemeses.Any(n => n.Wiring == Wiring.Packets)
             && nemeses.FirstOrDefault(n => n.Wiring == Wiring.Proxies) is { } other)
             throw new UsageException(
-                $"--nemesis: packets and {other.Name} do not go together: one drops packets between the nodes, the "
-                + "other needs proxies there");
+                $"--nemesis: packets cannot be combined with {other.Name}, which needs proxies between the nodes");
         if (nemeses.Any(n => n is RecoveryNemesis)) workload = LossyHistory.Adapt(workload);
         var isSecure = arguments.Text("secure") is not null;
         if (isSecure) nemeses = [.. nemeses, new TlsNemesis()];
@@ -40,7 +39,7 @@ internal static class RunCommand
                 FormattableString.Invariant(
                     $"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{workload.Name}-{string.Join('-', nemeses.Select(n => n.Name).DefaultIfEmpty("none"))}"));
         if (Directory.Exists(directory) || File.Exists(directory))
-            throw new UsageException($"--out {directory}: exists already");
+            throw new UsageException($"--out {directory}: already exists");
         var options = new RunOptions
         {
             Workload = workload,

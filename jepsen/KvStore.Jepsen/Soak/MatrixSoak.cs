@@ -27,7 +27,7 @@ internal static class MatrixSoak
                 arguments.Text("out")
                     ?? Path.Combine(RunCommand.ResultsDirectory(),
                         FormattableString.Invariant($"{DateTime.UtcNow:yyyyMMdd-HHmmss}-soak")));
-        if (Directory.Exists(directory)) throw new UsageException($"--out {directory}: exists already");
+        if (Directory.Exists(directory)) throw new UsageException($"--out {directory}: already exists");
         var time =
             arguments.Duration("time", TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(1), TimeSpan.FromHours(24));
         var seed = arguments.Integer("seed", Environment.TickCount & int.MaxValue, 0, int.MaxValue - 10_000);

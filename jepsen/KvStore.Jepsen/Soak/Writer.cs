@@ -49,7 +49,7 @@ internal sealed class Writer(int number, KvClient client, AckClock acks)
             for (var i = 0; i < chunk.Length; i++)
             {
                 var entry = await reads[i].ConfigureAwait(false);
-                if (entry is null) wrong.Add($"{chunk[i]}: acknowledged and gone");
+                if (entry is null) wrong.Add($"{chunk[i]}: acknowledged but missing");
                 else if (entry.Value.ValueText != Value(chunk[i]))
                     wrong.Add($"{chunk[i]}: holds '{entry.Value.ValueText}'");
             }

@@ -32,7 +32,7 @@ internal static class ElectionHistory
         var seen = entries.Count(e => e is { Op: Leader, Outcome: Outcome.Completed });
         return new Judgement(Verdict.Linearizable,
             string.Create(CultureInfo.InvariantCulture,
-                $"{Verdict.Linearizable}: {elected.Count} leaders, {seen} questions who leads"), drawn);
+                $"{Verdict.Linearizable}: {elected.Count} leaders, {seen} leader queries"), drawn);
     }
 
     private static HistoryFault? OldLeader(string file, string election, IReadOnlyList<Entry> entries)
@@ -46,8 +46,8 @@ internal static class ElectionHistory
                 if (newest is null || returned[next].Token > newest.Token) newest = returned[next];
             if (newest is not null && sighting.Token < newest.Token)
                 return new HistoryFault(election,
-                    $"{election}: line {sighting.Entry.Line} ({sighting.Entry.Op}) is of token {sighting.Token}, "
-                    + $"though token {newest.Token} had led before it was called (line {newest.Entry.Line})");
+                    $"{election}: line {sighting.Entry.Line} ({sighting.Entry.Op}) has token {sighting.Token}, "
+                    + $"although token {newest.Token} had led before it was called (line {newest.Entry.Line})");
         }
 
         return InventedValue(file, election, entries);
@@ -76,7 +76,7 @@ internal static class ElectionHistory
                 ?? throw new UsageException($"{file}:{entry.Line}: \"out\" of a leader needs token and value");
             if (!given.Contains(value))
                 return new HistoryFault(election,
-                    $"{election}: line {entry.Line} saw the value \"{value}\", which nobody gave");
+                    $"{election}: line {entry.Line} saw the value \"{value}\", which no candidate proclaimed");
         }
 
         return null;

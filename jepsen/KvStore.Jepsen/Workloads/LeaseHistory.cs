@@ -66,18 +66,20 @@ internal static class LeaseHistory
         var answered = entries.Where(entry => entry.Outcome == Outcome.Completed).ToList();
         foreach (var entry in answered)
         {
-            if (entry.Op == FinalRead && IsTrue(file, entry)) return $"line {entry.Line}: the key is there at the end";
+            if (entry.Op == FinalRead && IsTrue(file, entry))
+                return $"line {entry.Line}: the key still exists at the end of the run";
             if (IsRefusal(file, entry, answered)
                 && !entries.Any(
                     other => other.Op == Revoke && other.Call < entry.Return && other.Outcome != Outcome.Failed)
                 && CertainUntil(file, answered, entry, timeToLive) is { } until && entry.Return < until)
-                return $"line {entry.Line}: \"{entry.Op}\" found that it had ended "
-                    + $"{(until - entry.Return) / 1e9:0.000} s before that could be";
+                return $"line {entry.Line}: \"{entry.Op}\" found the lease expired "
+                    + $"{(until - entry.Return) / 1e9:0.000} s too early";
             if (entry.Op == Renew && IsTrue(file, entry)
                 && answered.FirstOrDefault(
                     other => other.Return < entry.Call
                         && (other.Op == Revoke || (other.Op is Renew or Put && !IsTrue(file, other)))) is { } end)
-                return $"line {entry.Line}: it was renewed after it had ended (line {end.Line})";
+                return
+                    $"line {entry.Line}: the lease was renewed after it had expired or been revoked (line {end.Line})";
         }
 
         return null;

@@ -64,8 +64,8 @@ internal static class LockHistory
                     if (newest is null || returned[next].Token > newest.Token) newest = returned[next];
                 if (newest is null || acquisition.Token > newest.Token) continue;
                 return new HistoryFault(of.Key,
-                    $"{of.Key} was given with token {acquisition.Token} (line {acquisition.Entry.Line}), after it had "
-                    + $"been given with {newest.Token} (line {newest.Entry.Line})");
+                    $"{of.Key} was acquired with token {acquisition.Token} (line {acquisition.Entry.Line}) after it "
+                    + $"had been acquired with {newest.Token} (line {newest.Entry.Line})");
             }
         }
 
@@ -98,13 +98,14 @@ internal static class LockHistory
             {
                 if (applied[i].Token < applied[i - 1].Token)
                     return new HistoryFault(of.Key,
-                        $"{of.Key} was written with token {applied[i].Token} (line {applied[i].Entry.Line}) after it "
-                        + $"had been with {applied[i - 1].Token} (line {applied[i - 1].Entry.Line})");
+                        $"{of.Key} was written with token {applied[i].Token} (line {applied[i].Entry.Line}) after a "
+                        + $"write with token {applied[i - 1].Token} (line {applied[i - 1].Entry.Line})");
             }
 
             if (applied.GroupBy(w => NumberOf(w.Value)).FirstOrDefault(same => same.Count() > 1) is { } lost)
                 return new HistoryFault(of.Key,
-                    $"{of.Key} was set to {lost.Key} twice (lines {string.Join(" and ", lost.Select(w => w.Entry.Line))}): one has overwritten what it had not read");
+                    $"{of.Key} was set to {lost.Key} twice (lines "
+                    + $"{string.Join(" and ", lost.Select(w => w.Entry.Line))}): an update was lost");
         }
 
         return null;

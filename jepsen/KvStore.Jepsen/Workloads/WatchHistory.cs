@@ -45,14 +45,15 @@ internal static class WatchHistory
 
         return new Judgement(Verdict.Linearizable,
             string.Create(CultureInfo.InvariantCulture,
-                $"{Verdict.Linearizable}: {feeds} feeds, {stretches} stretches of watches with {events} events, each as the whole history has it"), nothing);
+                $"{Verdict.Linearizable}: {feeds} feeds, {stretches} watch segments with {events} events, all matching "
+                + $"the whole history"), nothing);
     }
 
     private static string? WrongOf(Stretch whole, IReadOnlyList<Entry> entries)
     {
         for (var i = 1; i < whole.Events.Count; i++)
             if (whole.Events[i].Revision <= whole.Events[i - 1].Revision)
-                return $"the whole history (line {whole.Line}) tells revision {whole.Events[i].Revision} after "
+                return $"the whole history (line {whole.Line}) has revision {whole.Events[i].Revision} after "
                     + $"{whole.Events[i - 1].Revision}";
         var byRevision = whole.Events.ToDictionary(e => e.Revision);
         var called =

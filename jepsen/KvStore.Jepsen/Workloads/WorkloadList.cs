@@ -24,14 +24,14 @@ internal static class WorkloadList
         new("register", "puts, gets and deletes on a few keys", () => new RegisterWorkload(), Judgement.ByChecker),
         new("cas", "compare-and-swaps, puts and gets on a few keys", () => new CasWorkload(), Judgement.ByChecker),
         new("counter", "increments and gets of a few counters", () => new CounterWorkload(), CounterHistory.Judge),
-        new("bank", "transfers between accounts, a transaction each, and reads of all accounts at once",
+        new("bank", "transactional transfers between accounts, and atomic reads of all accounts",
             () => new BankWorkload(), Judgement.ByChecker),
-        new("append", "appends to lists, some of them together, and reads of all lists at once",
+        new("append", "transactional appends to lists, and atomic reads of all lists",
             () => new AppendWorkload(), Judgement.ByChecker),
         new("set", "keys that are only added, and scans that must see them", () => new SetWorkload(), SetHistory.Judge),
-        new("watch", "puts and deletes, and watches that must tell all of them, resumed again and again",
+        new("watch", "puts, deletes, and resumed watches that must report all of them",
             () => new WatchWorkload(), WatchHistory.Judge),
-        new("lease", "leases with keys in all groups: never early, never renewed after their end, no key left",
+        new("lease", "leases with keys in all groups, which must not expire early or leave keys behind",
             () => new LeaseWorkload(), LeaseHistory.Judge)
         {
             CallsWaitForOthers = true,
@@ -41,7 +41,8 @@ internal static class WorkloadList
         {
             CallsWaitForOthers = true,
         },
-        new("election", "leaders that proclaim, and others who ask who leads", () => new ElectionWorkload(),
+        new("election",
+            "leader elections, proclamations and queries of the current leader", () => new ElectionWorkload(),
             ElectionHistory.Judge)
         {
             CallsWaitForOthers = true,
@@ -62,5 +63,6 @@ internal static class WorkloadList
     public static WorkloadKind Find(string name) =>
         All.Concat(Demonstrations).FirstOrDefault(w => w.Name == name)
             ?? throw new UsageException(
-                $"--workload {name}: there is no such workload; known are {string.Join(", ", All.Concat(Demonstrations).Select(w => w.Name))}");
+                $"--workload {name}: there is no such workload; expected one of "
+                + $"{string.Join(", ", All.Concat(Demonstrations).Select(w => w.Name))}");
 }

@@ -48,7 +48,7 @@ public static class AnomalyFinder
                     continue;
                 var why = origin.Fate == Versions.Fate.Failed
                     ? "it failed, though its value was read by"
-                    : "it replaced this value itself before it ended, though it was read by";
+                    : "it overwrote this value before it committed, but the value was read by";
                 return new Anomaly(AnomalyKind.DirtyRead, [origin.Writer.Operation, reader.Operation], [why]);
             }
         }
@@ -66,7 +66,7 @@ public static class AnomalyFinder
                     || updates.TryAdd((key, value), footprint))
                     continue;
                 return new Anomaly(AnomalyKind.LostUpdate, [updates[(key, value)].Operation, footprint.Operation],
-                    [$"it replaced {Value.Of(key)} = {value}", "so did it"]);
+                    [$"it replaced {Value.Of(key)} = {value}", "it replaced the same value"]);
             }
         }
         return null;

@@ -55,9 +55,9 @@ internal sealed class TimelinePage(CheckResult result, TimelineSelection selecti
     {
         writer.WriteLine($"<h1>{result.Verdict}</h1>\n<pre id=\"summary\">{Text(result.ToString())}</pre>");
         writer.WriteLine(
-            $"<p id=\"subject\">Drawn: {Text(selection.Subject)}, {selection.Bars.Count} operations{(selection.LeftOut > 0 ? $"; {selection.LeftOut} farther ones are left out" : "")}.");
+            $"<p id=\"subject\">Drawn: {Text(selection.Subject)}, {selection.Bars.Count} operations{(selection.LeftOut > 0 ? $"; {selection.LeftOut} more distant ones are omitted" : "")}.");
         writer.WriteLine(
-            "Each bar spans call to return. The axis keeps the order of calls and returns, not their distances. Point "
+            "Each bar spans call to return. The axis preserves the order of calls and returns, not durations. Point "
             + "at a bar for its exact times.</p>");
         if (result.Violation is null) return;
         writer.WriteLine(
@@ -66,7 +66,7 @@ internal sealed class TimelinePage(CheckResult result, TimelineSelection selecti
             "<p class=\"legend\"><span class=\"offending\">cannot be placed</span><span class=\"source\">wrote a value "
             + "that it saw</span>"
             + "<span class=\"neighbour\">ran at the same time, or of unknown outcome</span><span "
-            + "class=\"placed\">placed; its number says where</span><span class=\"other\">other</span></p>");
+            + "class=\"placed\">placed, at the position shown</span><span class=\"other\">other</span></p>");
     }
 
     private void WriteChart(TextWriter writer)

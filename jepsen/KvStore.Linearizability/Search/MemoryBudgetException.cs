@@ -3,4 +3,4 @@ namespace KvStore.Linearizability.Search;
 /// <summary>
 /// A search needs more memory than the check may use. It can go on where it stopped when others have released theirs.
 /// </summary>
-internal sealed class MemoryBudgetException() : Exception("the check's memory is used up");
+internal sealed class MemoryBudgetException() : Exception("the memory limit of the check was reached");

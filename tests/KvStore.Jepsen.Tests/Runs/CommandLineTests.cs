@@ -15,19 +15,19 @@ public sealed class CommandLineTests : IDisposable
 
     [Theory]
     [InlineData("--workload nothing --nemesis kill",
-        "--workload nothing: there is no such workload; known are {every workload}")]
+        "--workload nothing: there is no such workload; expected one of {every workload}")]
     [InlineData("--workload cas --nemesis kill,rain",
-        "--nemesis rain: there is no such nemesis; known are kill, pause, partition, packets, power, disk, clock, "
-        + "transfer, clone, rollback, membership, recovery, none")]
+        "--nemesis rain: there is no such nemesis; expected one of kill, pause, partition, packets, power, disk, "
+        + "clock, transfer, clone, rollback, membership, recovery, none")]
     [InlineData("--workload cas --nemesis kill --time 0s",
         "--time 0s: expected a time such as 500ms, 60s, 5m or 2h, from 1 s to 24 h")]
     [InlineData("--workload cas --nemesis kill --time soon",
         "--time soon: expected a time such as 500ms, 60s, 5m or 2h, from 1 s to 24 h")]
     [InlineData("--nemesis kill --nodes 4", "--nodes 4: expected 3 or 5")]
-    [InlineData("--workload cas --nemesis kill --out /", "--out /: exists already")]
+    [InlineData("--workload cas --nemesis kill --out /", "--out /: already exists")]
     [InlineData("--workload cas --nemesis kill --color red",
-        "--color: unknown option; known are --workload, --nemesis, --time, --nodes, --clients, --seed, --out, --plant, "
-        + "--server, --secure, --kvctl")]
+        "--color: unknown option; expected one of --workload, --nemesis, --time, --nodes, --clients, --seed, --out, "
+        + "--plant, --server, --secure, --kvctl")]
     [InlineData("--workload cas --secure yes", "'yes': expected --option value")]
     [InlineData("--workload cas --nemesis", "--nemesis: expected a value after it")]
     public async Task A_wrong_command_line_is_refused_in_one_line(string line, string message)
@@ -98,8 +98,8 @@ public sealed class CommandLineTests : IDisposable
 
     [Fact]
     public void The_verdict_line_names_what_was_skipped() =>
-        Assert.Equal("Unknown (no fault could be made; skipped power: needs root (loop devices))",
-            new RunResult(Verdict.Unknown, "no fault could be made", "")
+        Assert.Equal("Unknown (no fault could be injected; skipped power: needs root (loop devices))",
+            new RunResult(Verdict.Unknown, "no fault could be injected", "")
             {
                 Skipped = [("power", "needs root (loop devices)")],
             }.ToString());

@@ -29,7 +29,7 @@ public sealed class LockHistoryTests : IDisposable
     [Fact]
     public void An_older_token_behind_a_newer_one_is_wrong_whenever_it_was_called() =>
         Wrong(Lock(Acquired(5, 0, 10), Wrote("2 by 5", 5, 2, 20, 90), Acquired(8, 40, 50),
-            Wrote("1 by 8", 8, 1, 60, 70)), "after it had been with 8");
+            Wrote("1 by 8", 8, 1, 60, 70)), "after a write with token 8");
 
     [Fact]
     public void A_lost_update_is_wrong() =>
@@ -38,7 +38,7 @@ public sealed class LockHistoryTests : IDisposable
 
     [Fact]
     public void Tokens_that_go_back_are_wrong() =>
-        Wrong(Lock(Acquired(8, 0, 10), Acquired(5, 40, 50)), "was given with token 5");
+        Wrong(Lock(Acquired(8, 0, 10), Acquired(5, 40, 50)), "was acquired with token 5");
 
     [Fact]
     public void Writes_that_overlap_an_acquisition_may_still_be_accepted() =>
@@ -62,7 +62,7 @@ public sealed class LockHistoryTests : IDisposable
         Wrong(Election(Elected(5, 0, 10), Elected(8, 20, 30), Seen(5, "v5", 40, 50)), "though token 8 had led before");
         Wrong(Election(Elected(5, 0, 10), Elected(8, 20, 30), Proclaimed(5, "x", 40, 50)),
             "though token 8 had led before");
-        Wrong(Election(Elected(5, 0, 10), Seen(5, "nobody's", 40, 50)), "which nobody gave");
+        Wrong(Election(Elected(5, 0, 10), Seen(5, "nobody's", 40, 50)), "which no candidate proclaimed");
         Assert.Equal(Verdict.Linearizable,
             Election(Elected(5, 0, 10), Proclaimed(5, "x", 11, 12), Seen(5, "x", 13, 14), Elected(8, 20, 30),
                 Seen(8, "v8", 40, 50)).Verdict);

@@ -18,23 +18,23 @@ internal static class SimulateCommand
         usage: simulate [--seed N [--trace | --shrink]] [--runs N] [--hours H] [--minutes M] [--from SEED]
                         [--workload NAME[,NAME]] [--seconds S] [--clients C] [--without FAULTS] [--one-machine]
                         [--spare-nodes]
-          --seed N        runs one seed; with --trace writes a readable log of all that happens
-          --shrink        makes a failing seed smaller: less time, fewer faults and clients
-          --runs N        runs N seeds (10)
+          --seed N        runs one seed; --trace prints a readable log of every event
+          --shrink        minimizes a failing seed: less time, fewer faults and fewer clients
+          --runs N        runs N seeds (default: 10)
           --hours H       runs seeds until H hours were simulated
           --minutes M     runs seeds until M minutes have passed
-          --from SEED     the first of them (1)
-          --workload      only these workloads; known are {0}
-          --seconds S     simulated seconds under faults (150)
-          --clients C     so many clients
-          --without F     leaves out faults of the plan by number, such as 3,5-9
-          --one-machine   all nodes have the address of one machine
-          --spare-nodes   four to six nodes that come, go and lose disks, with three replicas a group, which move
-          --world W       cluster, or one Raft group alone of a kind: {1}
-          --plant NAME    the cluster has that planted bug (docs/internals/decisions/proof.md); unknown names are answered by the list
-          --plants WHICH  searches for planted bugs: all, NAME[,NAME], or pinned (at the seeds where they are known to show);
-                          with --world only there, with --seconds S so long for each (120)
-        exit codes: 0 passed, 1 wrong, 2 stuck, 64 wrong usage
+          --from SEED     sets the first seed (default: 1)
+          --workload      runs only the named workloads: {0}
+          --seconds S     sets the simulated seconds under faults (default: 150)
+          --clients C     sets the number of clients
+          --without F     omits planned faults by number, such as 3,5-9
+          --one-machine   gives all nodes the address of one machine
+          --spare-nodes   uses four to six nodes that join, leave and lose disks, with three replicas per group
+          --world W       simulates a cluster, or a single Raft group of one of these kinds: {1}
+          --plant NAME    enables a planted bug (docs/internals/decisions/proof.md); an unknown name lists all
+          --plants WHICH  searches for planted bugs: all, NAME[,NAME], or pinned (at their known seeds);
+                          --world restricts the search, and --seconds limits it per bug (default: 120)
+        exit codes: 0 passed, 1 violation, 2 stuck cluster, 64 usage error
         """;
 
     private static IReadOnlyList<string> WorkloadNames =>
