@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node.Apply;
 
-/// <summary>What the appliers of one apply worker need of their node.</summary>
+/// <summary>The node services that the appliers of one apply worker share.</summary>
 internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Maintenance, ReplicaAddresses Addresses,
     OutgoingFrames Frames, ILogger Logger)
 {
@@ -20,15 +20,15 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
 
     public IReplicaObserver? Observer { get; init; }
 
-    /// <summary>The meta group has applied a new map. Called on the apply worker.</summary>
+    /// <summary>Called on the apply worker when the meta group has applied a new cluster map.</summary>
     public required Action<ClusterMap> MapApplied { get; init; }
 
-    /// <summary>Makes the worker that applies what takes long in a group.</summary>
+    /// <summary>Starts the worker that applies a group's long-running entries.</summary>
     public required Func<GroupId, LongApplyWorker> StartLongApplyWorker { get; init; }
 
-    /// <summary>Who on this node waits for locks.</summary>
+    /// <summary>The callers on this node that are waiting for locks.</summary>
     public required Locks.LockWaits LockWaits { get; init; }
 
-    /// <summary>A checkpoint is durable and was read back, or failed. Called from any thread.</summary>
+    /// <summary>Called on any thread when a checkpoint is durable and verified, or has failed.</summary>
     public required Action<ReplicaApplier, GroupStore, LogIndex, Exception?> Checkpointed { get; init; }
 }

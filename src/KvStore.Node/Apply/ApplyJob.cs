@@ -6,8 +6,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// One thing for an apply worker to do for one replica, in order with the others of that replica. Which kind holds what
-/// is said here alone, by the methods that make them.
+/// A unit of work for an apply worker. The jobs of one replica run in order. Only the factory methods know which
+/// payload belongs to which kind.
 /// </summary>
 internal readonly struct ApplyJob
 {
@@ -20,13 +20,14 @@ internal readonly struct ApplyJob
     public ReplicaApplier Applier { get; }
 
     /// <summary>
-    /// What it keeps the worker: the size of entries that are brief to apply, nothing for readers, who are only woken;
-    /// of anything else more than <see cref="BriefEntry.BytesMax"/>.
+    /// The estimated cost: the size of entries that are quick to apply, 0 for reads, which are only woken, and more
+    /// than <see cref="BriefEntry.BytesMax"/> for everything else.
     /// </summary>
     public int Load { get; }
 
     /// <summary>
-    /// Committed entries and, in the same order, who waits for them (fewer than entries, found by index).
+    /// Committed entries and, in the same order, the callers that wait for them. Not every entry has callers, so the
+    /// two lists are matched by log index.
     /// </summary>
     public sealed record Committed(IReadOnlyList<Entry> Entries, IReadOnlyList<AppendedProposals> Waiting,
         Configuration? ConfigurationAtEnd);
@@ -36,40 +37,41 @@ internal readonly struct ApplyJob
     public Committed Entries => (Committed)_subject!;
 
     /// <summary>
-    /// Entries that other groups should not wait for (<see cref="LongEntry"/>). Small puts and deletes alone are not
-    /// looked at again.
+    /// Whether the entries may take so long that other groups should not wait for them (<see cref="LongEntry"/>).
+    /// Entries that contain only small puts and deletes are not parsed again.
     /// </summary>
     public bool IsLong => Load > BriefEntry.BytesMax && Kind == ApplyJobKind.Apply && Entries.Entries.Any(LongEntry.Is);
 
-    /// <summary>A read waits until its index is applied.</summary>
+    /// <summary>Completes a read once its index has been applied.</summary>
     public static ApplyJob Read(ReplicaApplier applier, ReadWaiter waiter) =>
         new(ApplyJobKind.Read, applier, waiter, load: 0);
     public ReadWaiter Reader => (ReadWaiter)_subject!;
 
-    /// <summary>The same, of all reads of one round.</summary>
+    /// <summary>Completes all reads of one ReadIndex round once their index has been applied.</summary>
     public static ApplyJob Read(ReplicaApplier applier, IReadOnlyList<ReadWaiter> waiters) =>
         new(ApplyJobKind.ReadTogether, applier, waiters, load: 0);
     public IReadOnlyList<ReadWaiter> Readers => (IReadOnlyList<ReadWaiter>)_subject!;
 
-    /// <summary>A checkpoint is to be cut.</summary>
+    /// <summary>Starts a checkpoint.</summary>
     public static ApplyJob Cut(ReplicaApplier applier) => new(ApplyJobKind.Cut, applier);
 
     /// <summary>
-    /// Somebody wants the state as of one applied index. It runs in a stopped replica too, and has to look.
+    /// Runs an action on the state at one applied index. It also runs in a stopped replica, so the action must check
+    /// for that.
     /// </summary>
     public static ApplyJob Inspect(ReplicaApplier applier, Action<ReplicaApplier> inspect) =>
         new(ApplyJobKind.Inspect, applier, inspect);
 
-    /// <summary>Puts a new state in; the only job that a detached replica does.</summary>
+    /// <summary>Installs a new state. This is the only job that a detached replica runs.</summary>
     public static ApplyJob Attach(ReplicaApplier applier, Action<ReplicaApplier> attach) =>
         new(ApplyJobKind.Attach, applier, attach);
-    /// <summary>Of an inspection, or of what puts a new state in.</summary>
+    /// <summary>The payload of an inspect or attach job.</summary>
     public Action<ReplicaApplier> Action => (Action<ReplicaApplier>)_subject!;
 
-    /// <summary>The applier is back from its <see cref="LongApplyWorker"/>.</summary>
+    /// <summary>Reports that the applier's <see cref="LongApplyWorker"/> has finished.</summary>
     public static ApplyJob Return(ReplicaApplier applier) => new(ApplyJobKind.Return, applier);
 
-    /// <summary>Another replica tells its hash.</summary>
+    /// <summary>Compares the state hash that another replica has reported.</summary>
     public static ApplyJob Compare(ReplicaApplier applier, HashReport report) =>
         new(ApplyJobKind.Hash, applier, report);
     public HashReport Report => (HashReport)_subject!;

@@ -4,8 +4,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// Applies committed entries of many groups: in order within a group, beside replication of the next ones. Answers the
-/// callers of what it applied.
+/// Applies the committed entries of many groups and answers their callers. Entries of one group are applied in order,
+/// concurrently with the replication of later entries.
 /// </summary>
 internal sealed class ApplyWorker : NodeWorker
 {
@@ -13,14 +13,15 @@ internal sealed class ApplyWorker : NodeWorker
     private readonly List<ReplicaApplier> _touched = [];
     private readonly SortedDictionary<GroupId, ReplicaApplier> _appliers = [];
     /// <summary>
-    /// Of the jobs that wait: never less, since a job's is added before it is posted and taken off after.
+    /// The total load of the queued jobs. It is never too low, because a job's load is added before the job is posted
+    /// and subtracted after it is dequeued.
     /// </summary>
     private long _load;
 
     public ApplyWorker(int number, NodeFailure failure) : base($"apply-{number}", failure) =>
         _inbox = new Inbox<ApplyJob>(this);
 
-    /// <summary>Only small entries wait that read nothing from the disk.</summary>
+    /// <summary>True if only small entries that need no disk read are queued.</summary>
     public override bool IsBrief => Volatile.Read(ref _load) <= BriefEntry.BytesMax;
 
     public void Post(ApplyJob job)
@@ -35,7 +36,7 @@ internal sealed class ApplyWorker : NodeWorker
         {
             Interlocked.Add(ref _load, -job.Load);
             var applier = job.Applier;
-            // Another replica may have come in the place of one that was removed.
+            // A new replica may have replaced a removed one of the same group.
             _appliers[applier.Replica.Group] = applier;
             applier.Do(job);
             if (applier.Touched) continue;

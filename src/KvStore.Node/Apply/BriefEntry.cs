@@ -4,18 +4,18 @@ using KvStore.StateMachine.Entries;
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// Entries that are applied within microseconds and without a read of the disk: small ones of puts and deletes alone.
-/// What compares or answers a value may have to wait for it.
+/// Identifies entries that are applied within microseconds and without a disk read: small entries that contain only
+/// puts and deletes. A command that compares or returns a value may have to read it from disk.
 /// </summary>
 internal static class BriefEntry
 {
     /// <summary>
-    /// Bytes of all such entries at once, each as <see cref="Entry.Size"/>: about four puts of 100 bytes, ten
+    /// The limit on the total <see cref="Entry.Size"/> of such entries. It equals about four puts of 100 bytes, or ten
     /// microseconds.
     /// </summary>
     public const int BytesMax = 1024;
 
-    /// <summary>Whatever its size.</summary>
+    /// <summary>Whether the entry contains only puts and deletes, regardless of its size.</summary>
     public static bool Is(Entry entry)
     {
         if (entry.Kind != EntryKind.Normal) return false;

@@ -6,9 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// Compares the running hash over effects with the other replicas' at agreed indexes (docs/internals/promises.md):
-/// every <see cref="IndexesBetween"/> entries each replica tells the others its hash. A replica that a majority
-/// contradicts stops; a difference that no majority decides is an alarm.
+/// Detects divergence by comparing state hashes with the other replicas (docs/internals/promises.md). Each replica
+/// reports its hash every <see cref="IndexesBetween"/> entries. A replica that a majority contradicts stops, and a
+/// difference without a majority raises an alarm.
 /// </summary>
 internal sealed class HashComparison(GroupReplica replica, ILogger logger)
 {
@@ -16,11 +16,11 @@ internal sealed class HashComparison(GroupReplica replica, ILogger logger)
     private const int IndexesKept = 32;
 
     /// <summary>
-    /// By index, by replica: this replica's own hash and what the others have said, in any order of arrival.
+    /// This replica's hashes and the reported ones, by index and replica. They may arrive in any order.
     /// </summary>
     private readonly SortedDictionary<LogIndex, SortedDictionary<ReplicaId, ulong>> _hashes = [];
 
-    /// <summary>What status shows after a difference; null before.</summary>
+    /// <summary>The text that the status shows once a difference was found; null until then.</summary>
     public string? Alarm { get; private set; }
 
     public static bool IsAgreed(LogIndex index) => index.Value % IndexesBetween == 0;
@@ -35,7 +35,7 @@ internal sealed class HashComparison(GroupReplica replica, ILogger logger)
     };
 
     /// <summary>
-    /// Takes a hash, one's own or another's. Returns why this replica has to stop; null when it need not.
+    /// Records a hash of this or another replica. Returns the reason if this replica must stop, and otherwise null.
     /// </summary>
     public string? Add(ReplicaId from, LogIndex index, ulong hash, Configuration configuration)
     {

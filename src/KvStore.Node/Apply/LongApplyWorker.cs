@@ -4,8 +4,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// Applies the entries of one group that take long, so that the apply worker, which it shares with other groups, goes
-/// on with theirs. The group's own later jobs wait until the applier is back.
+/// Applies the long-running entries of one group, so that the shared apply worker can continue with other groups. The
+/// group's later jobs wait until this worker has finished.
 /// </summary>
 internal sealed class LongApplyWorker : NodeWorker
 {

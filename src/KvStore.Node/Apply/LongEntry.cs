@@ -4,26 +4,28 @@ using KvStore.StateMachine.Entries;
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// Entries that may take seconds to apply: those with a transaction over intervals, which may look at a million keys
-/// and delete them.
+/// Identifies entries that may take seconds to apply: those with a transaction over key intervals, which may examine
+/// and delete a million keys.
 /// </summary>
 internal static class LongEntry
 {
     private const uint TransactionTag = (10 << 3) | WireReader.LengthDelimited;
 
     /// <summary>
-    /// Compares, operations of both branches, and what these hold, each with its field in
-    /// <c>kvstore.statemachine.Transaction</c> or <c>TransactionOperation</c>.
+    /// The tags of the comparisons, the two branches and their operations in <c>kvstore.statemachine.Transaction</c>
+    /// and <c>TransactionOperation</c>.
     /// </summary>
     private const uint ComparesTag = (2 << 3) | WireReader.LengthDelimited,
         SuccessTag = (3 << 3) | WireReader.LengthDelimited, FailureTag = (4 << 3) | WireReader.LengthDelimited;
     private const uint GetTag = (1 << 3) | WireReader.LengthDelimited,
         DeleteTag = (3 << 3) | WireReader.LengthDelimited, NestedTag = (4 << 3) | WireReader.LengthDelimited;
 
-    /// <summary>The end of an interval has this field in compares, gets and deletes alike.</summary>
+    /// <summary>Comparisons, gets and deletes all use this tag for the end of an interval.</summary>
     private const uint EndTag = (2 << 3) | WireReader.LengthDelimited;
 
-    /// <summary>More than a transaction may nest: what lies deeper is refused before it looks at anything.</summary>
+    /// <summary>
+    /// Above the nesting limit of transactions. A deeper transaction is rejected before it examines any key.
+    /// </summary>
     private const int DepthMax = 16;
 
     public static bool Is(Entry entry)
@@ -56,7 +58,7 @@ internal static class LongEntry
         || (Find(operation, DeleteTag, out var delete) && Find(delete, EndTag, out _))
         || (Find(operation, NestedTag, out var nested) && HasInterval(nested, depth + 1));
 
-    /// <summary>The first value of a field.</summary>
+    /// <summary>Finds the first occurrence of a field.</summary>
     private static bool Find(ReadOnlySpan<byte> message, uint field, out ReadOnlySpan<byte> value)
     {
         var parts = new PartEnumerator(message, field);

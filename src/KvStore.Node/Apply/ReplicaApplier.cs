@@ -14,8 +14,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// The applied state of one replica, on its apply worker: state machine and store, who waits for what to be applied,
-/// and when the next checkpoint is due.
+/// Owns the applied state of one replica on its apply worker: the state machine, the store, the readers that wait for
+/// an index, and the decision when to checkpoint.
 /// </summary>
 internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, GroupStateMachine machine,
     ApplierServices services)
@@ -25,7 +25,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private readonly HashComparison _hashes = new(replica, services.Logger);
     private readonly Queue<ApplyJob> _held = new();
     /// <summary>
-    /// Reports of its hash, which leave with the end of a turn: the frames belong to the apply worker.
+    /// Hash reports to send at the end of the iteration, because only the apply worker may use the outgoing frames.
     /// </summary>
     private readonly List<(NodeId To, HashReport Report)> _reports = [];
     private GroupStore _store = store;
@@ -37,19 +37,22 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private bool _checkpointWanted;
     private bool _detached;
     /// <summary>
-    /// Another worker applies here. While it does, state and store are its own, and the apply worker only keeps what
-    /// comes.
+    /// True while a <see cref="LongApplyWorker"/> is applying entries. That worker then owns the state and the store,
+    /// and the apply worker only queues incoming jobs.
     /// </summary>
     private bool _isAway;
     private LongApplyWorker? _longApplyWorker;
     private string? _stopsWith;
     private bool _configurationApplied;
-    /// <summary>Of the last snapshot. Until more is applied, the WAL may still hold the log that it replaces.</summary>
+    /// <summary>
+    /// The index of the last installed snapshot. Until a later entry is applied, the WAL may still contain the log that
+    /// the snapshot replaces.
+    /// </summary>
     private LogIndex? _installedAt;
 
     public GroupReplica Replica { get; } = replica;
 
-    /// <summary>The worker's mark for replicas that its turn has to end.</summary>
+    /// <summary>Set by the worker for replicas that need <see cref="EndTurn"/> in the current iteration.</summary>
     public bool Touched { get; set; }
 
     public GroupStore Store => _store;
@@ -102,7 +105,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         }
     }
 
-    /// <summary>On the <see cref="LongApplyWorker"/>.</summary>
+    /// <summary>Applies entries on the <see cref="LongApplyWorker"/>.</summary>
     public void ApplyAway(ApplyJob.Committed entries)
     {
         try
@@ -129,7 +132,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         foreach (var job in held) Do(job);
     }
 
-    /// <summary>Answers the callers of a job that is not done.</summary>
+    /// <summary>Fails the callers of a job that will not run.</summary>
     public void Refuse(ApplyJob job, NodeError error)
     {
         switch (job.Kind)
@@ -156,7 +159,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         services.LockWaits.Fail(Replica.Group, error);
     }
 
-    /// <summary>Publishes what the turn has changed.</summary>
+    /// <summary>Publishes the changes of the worker's current iteration.</summary>
     public void EndTurn()
     {
         if (_detached || _isAway || Replica.StoppedReason is not null) return;
@@ -176,14 +179,14 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         }
         if (_machine.Users.State.Revision > _usersRevision)
         {
-            // A node that starts without a quorum shows its status by the users of its checkpoint.
+            // A node that starts without a quorum authorizes status calls with the users in its checkpoint.
             _usersRevision = _machine.Users.State.Revision;
             WantCheckpoint();
         }
         foreach (var (node, report) in _reports) services.Frames.To(node).Hashes.Add(report);
         _reports.Clear();
         services.Frames.Send();
-        // Behind the publishing of revisions: a watch that was not seen here sees them.
+        // The barrier follows the publication of revisions, so a watch that is missed here sees them itself.
         Interlocked.MemoryBarrier();
         Replica.Watching?.Wake();
     }
@@ -191,7 +194,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private void Apply(ApplyJob.Committed job)
     {
         var next = 0;
-        // By a snapshot that was installed meanwhile, whose members may be newer than those of these entries.
+        // A snapshot installed in the meantime may cover these entries, and may have a newer configuration.
         var isCovered = job.Entries[^1].Index <= _machine.Applied;
         try
         {
@@ -199,7 +202,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             {
                 var waiting = next < job.Waiting.Count && job.Waiting[next].Index == entry.Index
                     ? job.Waiting[next] : null;
-                // A snapshot that was installed meanwhile may have covered it.
+                // A snapshot that was installed in the meantime may already include the entry.
                 if (entry.Index <= _machine.Applied)
                     waiting?.Fail(Replica.NotLeaderError() with { OutcomeUnknown = true });
                 else Apply(entry, waiting);
@@ -277,8 +280,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private void Cut()
     {
         _checkpointWanted = false;
-        // A checkpoint never covers what is not in the local WAL. Only the reset of the log after an installed snapshot
-        // can still be under way.
+        // A checkpoint must not include entries that are missing from the local WAL. This happens only while the log
+        // reset after an installed snapshot is still being written.
         if (_machine.Applied > Replica.Durable)
         {
             services.Maintenance.Finished(null);
@@ -292,7 +295,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         Invariant.That(begun, "one checkpoint of a store runs at a time");
     }
 
-    /// <summary>Everything but the records, as of the applied index.</summary>
+    /// <summary>Captures all state except the records, as of the applied index.</summary>
     public GroupState CaptureState()
     {
         var state = _machine.CaptureState();
@@ -302,7 +305,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     }
 
     /// <summary>
-    /// The state is about to be replaced: jobs are kept until <see cref="Attach"/>, readers see none.
+    /// Prepares to replace the state. Until <see cref="Attach"/>, jobs are queued and readers find no state.
     /// </summary>
     public void Detach()
     {
@@ -310,7 +313,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         Replica.Machine = null;
     }
 
-    /// <summary>Goes on with another state: everything up to its applied index has been installed.</summary>
+    /// <summary>Continues with the state of an installed snapshot.</summary>
     public void Attach(GroupStore store, GroupStateMachine machine)
     {
         Invariant.That(_detached);
@@ -344,7 +347,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             Stop(reason);
     }
 
-    /// <summary>The replica was removed from its group: it stops, and readers find no state any more.</summary>
+    /// <summary>Stops a replica that was removed from its group, and hides its state from readers.</summary>
     public void Retire()
     {
         TryEnd("it was removed from the group");
@@ -356,7 +359,9 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         if (TryEnd(reason)) NodeLog.ReplicaStopped(services.Logger, Replica.Group, Replica.Id, reason);
     }
 
-    /// <summary>False when it has ended before, or ends as soon as it is back.</summary>
+    /// <summary>
+    /// Returns false if the replica has already stopped, or will stop when its long-running entries are done.
+    /// </summary>
     private bool TryEnd(string reason)
     {
         if (Replica.StoppedReason is not null) return false;
@@ -367,7 +372,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         }
         Replica.StoppedReason = reason;
         Replica.Loop.Post(LoopInput.StopReplica(Replica));
-        // Inspections run in a stopped replica too: a removal or a snapshot waits for them.
+        // Inspect jobs also run in a stopped replica, because removals and snapshots wait for them.
         DoHeld();
         Abandon(Replica.StoppedError());
         return true;

@@ -7,17 +7,16 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Calls;
 
 /// <summary>
-/// What other groups have to do before this one may go on. Its leader tells each of them until that has confirmed, and
-/// then says so in its own log. All of it may happen twice, and a new leader begins anew from the applied state.
+/// Drives tasks that other groups must complete before this group can proceed. The leader calls the other group until
+/// it confirms, and then records the confirmation in its own log. Every step is idempotent, and a new leader starts
+/// again from the applied state.
 /// </summary>
-/// <typeparam name="TErrand">What is to be done, as the applied state has it.</typeparam>
-/// <typeparam name="TKey">Of errands with the same key one is under way at a time.</typeparam>
+/// <typeparam name="TErrand">A pending task, as recorded in the applied state.</typeparam>
+/// <typeparam name="TKey">At most one task per key is in progress at a time.</typeparam>
 internal abstract class CrossGroupTasks<TErrand, TKey>(GroupReplica replica, GroupCalls calls) where TKey : notnull
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
-    /// <summary>
-    /// How long a confirmation that has not shown its effect is waited for before everything is done again.
-    /// </summary>
+    /// <summary>How long a proposed confirmation may remain without effect before the task starts again.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
     private const int UnderWayMax = 1000;
 
@@ -26,7 +25,9 @@ internal abstract class CrossGroupTasks<TErrand, TKey>(GroupReplica replica, Gro
 
     private sealed class Attempt
     {
-        /// <summary>When it is begun again, in nanoseconds; written by callbacks on other workers, too.</summary>
+        /// <summary>
+        /// The earliest time of the next attempt, in nanoseconds. Callbacks on other workers also write it.
+        /// </summary>
         public long NotBefore;
     }
 
@@ -34,12 +35,12 @@ internal abstract class CrossGroupTasks<TErrand, TKey>(GroupReplica replica, Gro
     protected abstract GroupId GroupOf(TErrand errand);
     protected abstract GroupCommand Order(TErrand errand);
     protected abstract bool IsDone(in CommandResult answer);
-    /// <summary>For this group's own log.</summary>
+    /// <summary>The command that records the task's completion in this group's own log.</summary>
     protected abstract GroupCommand Confirmation(TErrand errand);
 
-    /// <summary>On the loop of the leader.</summary>
-    /// <param name="pending">Another list when it has changed.</param>
-    /// <param name="now">The time of the turn.</param>
+    /// <summary>Starts the tasks that are due. Call it on the leader's loop.</summary>
+    /// <param name="pending">The pending tasks. The list is a new instance whenever its content changes.</param>
+    /// <param name="now">The time of the loop iteration.</param>
     public void Run(IReadOnlyList<TErrand> pending, MonotonicTime now)
     {
         if (!ReferenceEquals(pending, _known)) ForgetDone(pending);

@@ -4,7 +4,7 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Consensus;
 
-/// <summary>Callers whose commands stand in one entry of the log and who wait for it to be applied.</summary>
+/// <summary>The callers whose commands are in one log entry and who wait for it to be applied.</summary>
 internal sealed class AppendedProposals(LogIndex index, Term term, List<WriteBatch> batches,
     List<GroupProposal> groupCommands, MonotonicTime now)
 {
@@ -13,13 +13,13 @@ internal sealed class AppendedProposals(LogIndex index, Term term, List<WriteBat
     public List<WriteBatch> Batches { get; } = batches;
     public List<GroupProposal> GroupCommands { get; } = groupCommands;
 
-    /// <summary>As far as it has come.</summary>
+    /// <summary>The times of the stages that the entry has reached so far.</summary>
     public WriteTimes Times { get; private set; } = new(now, default, default, default);
 
-    /// <summary>As <see cref="BriefEntry.Is"/> of their entry, without a look at its bytes.</summary>
+    /// <summary>Equals <see cref="BriefEntry.Is"/> for the entry, but does not parse it.</summary>
     public bool AreBrief => GroupCommands.Count == 0 && Batches.TrueForAll(static batch => batch.Commands.OnlyStore);
 
-    /// <summary>This node's disk has the entry.</summary>
+    /// <summary>Records that the entry is durable on this node.</summary>
     public void Logged(MonotonicTime now)
     {
         if (Times.Logged == default) Times = Times with { Logged = now };

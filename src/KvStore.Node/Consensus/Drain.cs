@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// A graceful stop under way: complete when every loop has given its leaderships away and answered its callers, or at
-/// the deadline.
+/// A graceful shutdown in progress. It completes when every loop has transferred its leaderships and answered its
+/// callers, or at the deadline.
 /// </summary>
 internal sealed class Drain(int loops, MonotonicTime deadline)
 {

@@ -8,30 +8,31 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node.Consensus;
 
-/// <summary>What the drivers of one loop need of their node.</summary>
+/// <summary>The node services that the drivers of one loop share.</summary>
 internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, ReplicaAddresses Addresses,
     SnapshotSender Snapshots, EntryPayloadWriter PayloadWriter, SeededRandom Random, ILogger Logger)
 {
     /// <summary>
-    /// Up to where the group should forget its log because the WAL has grown too large; none while it has not.
+    /// Returns the index up to which a group should discard its log because the WAL is too large, or none if the WAL is
+    /// within its target.
     /// </summary>
     public required Func<GroupId, LogIndex> IndexToForget { get; init; }
 
     /// <summary>The newest applied cluster map; null before there is one.</summary>
     public required Func<StateMachine.Placement.ClusterMap?> Map { get; init; }
 
-    /// <summary>Given up when a replica sees that a clock is wrong.</summary>
+    /// <summary>Revoked when a replica detects a faulty clock.</summary>
     public required Reads.LeaseTrust LeaseTrust { get; init; }
 
-    /// <summary>Told of who leads.</summary>
+    /// <summary>Logs leader changes.</summary>
     public required LeaderLog Leaders { get; init; }
 
     public required LedGroups Led { get; init; }
 
-    /// <summary>How leaders talk to other groups.</summary>
+    /// <summary>Sends a leader's commands to other groups.</summary>
     public required Calls.GroupCalls Calls { get; init; }
 
-    /// <summary>Takes removed replicas off this node.</summary>
+    /// <summary>Deletes removed replicas from this node.</summary>
     public required ReplicaRemoval Removal { get; init; }
 
     /// <inheritdoc cref="NodeServices.WallClock"/>

@@ -3,13 +3,13 @@ using KvStore.Raft;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// How far the others have acknowledged a leader's log, read from their answers: decides how much log is kept, who is a
-/// good next leader, and whom a commit needs.
+/// A leader's view of its followers, derived from their responses. It determines how much log is retained, which
+/// follower is a good successor, and which followers are responsive.
 /// </summary>
 internal sealed class FollowerProgress
 {
     private readonly SortedDictionary<ReplicaId, LogIndex> _matched = [];
-    /// <summary>Who has said that its disk is nearly full, when it last did.</summary>
+    /// <summary>The members that report a nearly full disk, with the time of their last report.</summary>
     private readonly SortedDictionary<ReplicaId, MonotonicTime> _nearlyFull = [];
 
     /// <summary>When a member last answered a heartbeat of this leader.</summary>
@@ -17,7 +17,7 @@ internal sealed class FollowerProgress
 
     private readonly Dictionary<ReplicaId, uint> _led = [];
 
-    /// <summary>When this replica began to lead.</summary>
+    /// <summary>When this replica became the leader.</summary>
     private MonotonicTime _since;
 
     public void Clear(MonotonicTime now)
@@ -38,13 +38,15 @@ internal sealed class FollowerProgress
     public bool IsHeard(ReplicaId replica, MonotonicTime now, TimeSpan within) =>
         _heard.TryGetValue(replica, out var heard) && now - heard < within;
 
-    /// <summary>How many groups the replica's node leads, as it last said.</summary>
+    /// <summary>The number of groups that the replica's node leads, as last reported.</summary>
     public uint LedByNodeOf(ReplicaId replica) => _led.GetValueOrDefault(replica);
 
-    /// <summary>For how long this replica has led.</summary>
+    /// <summary>How long this replica has been the leader.</summary>
     public TimeSpan LeadsFor(MonotonicTime now) => now - _since;
 
-    /// <summary>For how long the replica has answered no heartbeat; at most as long as this one leads.</summary>
+    /// <summary>
+    /// The time since the replica's last heartbeat response, or since this replica became the leader.
+    /// </summary>
     public TimeSpan SilenceOf(ReplicaId replica, MonotonicTime now) =>
         now - (_heard.TryGetValue(replica, out var heard) ? heard : _since);
 
@@ -55,7 +57,7 @@ internal sealed class FollowerProgress
             _matched[message.From] = message.Index;
     }
 
-    /// <summary>A word of another member on its disk.</summary>
+    /// <summary>Records whether another member reports a nearly full disk.</summary>
     public void ObserveDisk(ReplicaId from, bool isNearlyFull, MonotonicTime now)
     {
         if (isNearlyFull) _nearlyFull[from] = now;
@@ -63,8 +65,8 @@ internal sealed class FollowerProgress
     }
 
     /// <summary>
-    /// A voter whose disk is nearly full; none when there is no such voter. What is written does not reach one that is
-    /// not heard of for <paramref name="silence"/>.
+    /// Returns a voter whose disk is nearly full, or none. A voter that has been unresponsive for
+    /// <paramref name="silence"/> is ignored, because new writes do not reach it.
     /// </summary>
     public ReplicaId NearlyFull(Configuration configuration, MonotonicTime now, TimeSpan silence)
     {
@@ -74,17 +76,19 @@ internal sealed class FollowerProgress
         return ReplicaId.None;
     }
 
-    /// <summary>What every other member has; 0 when one has not answered yet.</summary>
+    /// <summary>
+    /// The highest index that all other members have acknowledged; 0 if one of them has not responded yet.
+    /// </summary>
     public LogIndex Slowest(Configuration configuration, ReplicaId self)
     {
         var others = configuration.Members().Where(member => member != self).ToArray();
         return others.Length == 0 ? new LogIndex(ulong.MaxValue) : others.Min(Of);
     }
 
-    /// <summary>The other voter with the longest log; the lowest id among equals.</summary>
+    /// <summary>The other voter with the longest log. The lowest id wins a tie.</summary>
     public ReplicaId Furthest(Configuration configuration, ReplicaId self) =>
         configuration.Voters.Where(voter => voter != self).OrderByDescending(Of).ThenBy(voter => voter).First();
 
-    /// <summary>What it has acknowledged in this term; 0 before its first answer.</summary>
+    /// <summary>The index that the replica has acknowledged in this term; 0 before its first response.</summary>
     public LogIndex Of(ReplicaId replica) => _matched.TryGetValue(replica, out var index) ? index : LogIndex.None;
 }

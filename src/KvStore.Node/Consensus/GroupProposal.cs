@@ -5,13 +5,15 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// A command that no range owns, on its way into the log. The callback gets the entry's index and the command's result,
-/// or an error; once.
+/// A group command that is waiting to be proposed. The callback is called once, with the entry's index and the
+/// command's result or with an error.
 /// </summary>
 internal sealed record GroupProposal(GroupCommand Command, MonotonicTime Deadline,
     Action<LogIndex, CommandResult, NodeError?> Completed)
 {
-    /// <summary>Its id is the log index, so that one entry holds at most one such command.</summary>
+    /// <summary>
+    /// Whether the command creates an object whose id is the log index. An entry can contain only one such command.
+    /// </summary>
     public bool NamedByIndex =>
         Command.CommandCase is GroupCommand.CommandOneofCase.OpenSession or GroupCommand.CommandOneofCase.CreateRange;
 }

@@ -4,14 +4,14 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Consensus;
 
-/// <summary>The group's time as replicas tell it to each other, beside their Raft messages.</summary>
+/// <summary>Exchanges group time between replicas by attaching it to their Raft messages.</summary>
 internal sealed class GroupTimes(RaftNode raft, GroupClock clock)
 {
     /// <summary>
-    /// A follower's clock follows that of this term's leader; what an old leader says may lie far back. A candidate
-    /// hears with the votes what it has missed while it was down, for it may be elected before any leader can tell it:
-    /// from voters with the same log only, for the clock of one that was cut off has gone by its own rate since its
-    /// newest entry, and leases were renewed since.
+    /// A follower takes the time only from the leader of the current term, because an old leader's time may be far
+    /// behind. A candidate takes it from vote responses, because it may have been down and may be elected before it
+    /// hears from any leader. It trusts only voters with the same log: the clock of a partitioned voter has run at its
+    /// own rate since its last entry, and leases have been renewed since then.
     /// </summary>
     public void Learn(GroupMessage message, RaftMessage decoded, MonotonicTime now)
     {

@@ -8,10 +8,10 @@ using KvStore.Storage.Engine;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// Decides, on a leader, up to which revision a range's history may go: older than
-/// <see cref="NodeOptions.HistoryKept"/>, or more than <see cref="NodeOptions.HistoryRevisionsKept"/> back. The age is
-/// that of samples taken by this leader, so a new leader keeps history longer, never shorter. What a backup has not
-/// saved stays, up to <see cref="NodeOptions.BackupHistoryBytesMax"/>.
+/// Decides, on a leader, up to which revision a range's history is compacted: revisions that are older than
+/// <see cref="NodeOptions.HistoryKept"/> or more than <see cref="NodeOptions.HistoryRevisionsKept"/> behind the newest.
+/// Ages come from this leader's own samples, so a leader change can only lengthen the retention. History that a backup
+/// has not saved is retained up to <see cref="NodeOptions.BackupHistoryBytesMax"/>.
 /// </summary>
 internal sealed class HistoryCompaction(NodeOptions options)
 {
@@ -27,7 +27,7 @@ internal sealed class HistoryCompaction(NodeOptions options)
 
     private TimeSpan SampleInterval => options.HistoryKept / SamplesMax;
 
-    /// <summary>Null when there is nothing worth an entry.</summary>
+    /// <summary>Returns the next compaction, or null if none is worth a log entry.</summary>
     public CompactRange? Next(OwnedRange owned, MonotonicTime now)
     {
         if (OldEnough(owned, now) is not { } revision) return null;
@@ -37,7 +37,7 @@ internal sealed class HistoryCompaction(NodeOptions options)
                 RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch, Revision = revision.Value,
             };
         if (owned.Held.Floor is not { } floor || revision <= floor) return command;
-        // Just so far that the backup which is furthest behind loses its hold: others may be within the limit.
+        // Compact only far enough to drop the hold of the slowest backup, because others may be within the limit.
         command.BeyondHolds = HoldStatus.BytesAfter(owned.Store, floor) > options.BackupHistoryBytesMax;
         command.Revision = command.BeyondHolds ? floor.Next.Value : floor.Value;
         return command.Revision > owned.Store.CompactRevision.Value ? command : null;

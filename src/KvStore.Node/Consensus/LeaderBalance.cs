@@ -5,13 +5,13 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// Hands a group to a voter whose node leads fewer groups, by more than one, so that no hand-over is ever worth taking
-/// back. Nodes say with their answers to heartbeats how many they lead. Those of one machine share its processors, and
-/// there it does not matter who leads (docs/internals/decisions/first-leaders.md).
+/// Transfers leadership to a voter whose node leads at least two groups fewer, so that transfers never oscillate. Nodes
+/// report their counts in heartbeat responses. Nodes on one machine share its CPUs, so leadership is not balanced among
+/// them (docs/internals/decisions/first-leaders.md).
 /// </summary>
 internal sealed class LeaderBalance(GroupReplica replica, DriverServices services, FollowerProgress followers)
 {
-    /// <summary>A leader stays for that long, and a node hands over one group in that time.</summary>
+    /// <summary>The minimum tenure of a leader, and the minimum interval between two transfers from one node.</summary>
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -35,14 +35,14 @@ internal sealed class LeaderBalance(GroupReplica replica, DriverServices service
     }
 }
 
-/// <summary>The groups with data that this node leads. Thread-safe.</summary>
+/// <summary>Counts the data groups that this node leads. Thread-safe.</summary>
 internal sealed class LedGroups(Func<NodeView> view)
 {
     private long _handedOver = long.MinValue;
 
     public int Count() => view().Replicas.Count(replica => replica.View.IsLeader && replica.Group != GroupId.Meta);
 
-    /// <summary>True for one of those that ask in that time.</summary>
+    /// <summary>Returns true for at most one caller per <paramref name="rest"/> interval.</summary>
     public bool TryHandOver(MonotonicTime now, TimeSpan rest)
     {
         var last = Volatile.Read(ref _handedOver);

@@ -9,20 +9,22 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// What the leader of a group proposes by itself: the first cluster map (meta group), the ranges that the map gives to
-/// its group, and compaction of history. All of it is safe to propose twice: apply decides.
+/// Makes a leader's own proposals: the first cluster map in the meta group, the creation of the ranges that the map
+/// assigns to the group, and history compaction. Apply makes each of them idempotent.
 /// </summary>
 internal sealed class LeaderDuties(GroupReplica replica, DriverServices services, KnownVersions versions)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
-    /// <summary>How long a proposal that has not shown its effect is waited for before it is made again.</summary>
+    /// <summary>How long a proposal may remain without effect before it is repeated.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private readonly HistoryCompaction _history = new(services.Options);
     private readonly SortedDictionary<RangeId, MonotonicTime> _creating = [];
     private MonotonicTime _next;
     private MonotonicTime _mapPatience;
-    /// <summary>Until then the first map waits for all founders to say which cluster version they know.</summary>
+    /// <summary>
+    /// Until this time, the first map waits for all initial members to report their cluster versions.
+    /// </summary>
     private MonotonicTime? _foundersPatience;
 
     public void Run(RaftNode raft, ProposalQueue proposals, MonotonicTime now)
@@ -39,8 +41,8 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
     }
 
     /// <summary>
-    /// A new cluster has the newest version that its founders know. One that is silent has said its own with
-    /// its greeting; where a restart has taken that knowledge, it may be of an earlier release.
+    /// A new cluster starts at the newest version that all initial members support. An unresponsive member has reported
+    /// its version in its greeting. If a restart has lost that report, the member is assumed to run the first release.
     /// </summary>
     private void Found(ProposalQueue proposals, MonotonicTime now)
     {
@@ -72,11 +74,12 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
     }
 
     /// <summary>
-    /// A range is created once, where the first map puts it; later epochs come from moves and splits.
+    /// A range is created once, in the group that the first map assigns. Later epochs are reserved for moves and
+    /// splits.
     /// </summary>
     private const ulong FirstEpoch = 1;
 
-    /// <summary>Nobody waits for the outcome: what has not happened is proposed again.</summary>
+    /// <summary>The outcome is ignored, because a proposal that had no effect is repeated.</summary>
     private static void Propose(ProposalQueue proposals, GroupCommand command, MonotonicTime now) =>
         proposals.Add(new GroupProposal(command, now + Patience, static (_, _, _) => { }));
 }

@@ -5,9 +5,9 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// What a node's log says of who leads its groups: a line for each new leader and for each group that has had none for
-/// longer than elections take, and then one line a minute for all of these together. Campaigns are no lines of their
-/// own: without a quorum there are some a second. Thread-safe.
+/// Logs leadership changes: one line per new leader, one line per group that has had no leader for longer than
+/// elections take, and then one reminder per minute for all such groups. Campaigns are only counted, because there are
+/// several per second without a quorum. Thread-safe.
 /// </summary>
 internal sealed class LeaderLog(NodeOptions options, ILogger logger)
 {
@@ -25,7 +25,7 @@ internal sealed class LeaderLog(NodeOptions options, ILogger logger)
         public bool IsToldOfNone { get; set; }
     }
 
-    /// <summary>A replica of this node has another role, or another leader.</summary>
+    /// <summary>Called when the role or the leader of a local replica has changed.</summary>
     public void Changed(GroupReplica replica, MonotonicTime now)
     {
         var view = replica.View;
@@ -45,7 +45,7 @@ internal sealed class LeaderLog(NodeOptions options, ILogger logger)
         }
     }
 
-    /// <summary>With each tick of a replica without a leader.</summary>
+    /// <summary>Called on each tick of a replica that has no leader.</summary>
     public void Leaderless(GroupReplica replica, MonotonicTime now)
     {
         lock (_lock)

@@ -3,13 +3,14 @@ using KvStore.Raft;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// How much of a log is kept behind its newest checkpoint: what slow followers need, up to a limit in bytes, and at
-/// least since the checkpoint before, so that a short absence needs no snapshot.
+/// Decides how much log is retained before the newest checkpoint: the entries that slow followers need, up to a limit
+/// in bytes, and at least the entries since the previous checkpoint, so that a short outage needs no snapshot.
 /// </summary>
 internal sealed class LogTail(NodeOptions options, LogIndex start)
 {
     /// <summary>
-    /// Where the log can be cut, in order, with the bytes appended before: one mark a checkpoint and one every few MB.
+    /// The candidate truncation points in order, each with the number of bytes appended up to it. One is added for
+    /// every eighth of the checkpoint interval.
     /// </summary>
     private readonly Queue<(LogIndex Index, long Bytes)> _marks = new();
     private LogIndex _previousCheckpoint = start;
@@ -24,8 +25,8 @@ internal sealed class LogTail(NodeOptions options, LogIndex start)
     {
         foreach (var entry in entries)
         {
-            // After a truncation indexes come again; then bytes are counted a little too high, which only shortens the
-            // tail.
+            // Indexes repeat after a truncation. The byte count is then slightly too high, which only shortens the
+            // retained log.
             _last = entry.Index;
             _bytes += entry.Size;
         }
@@ -41,12 +42,16 @@ internal sealed class LogTail(NodeOptions options, LogIndex start)
     }
 
     /// <summary>
-    /// Up to and with which index the log may be forgotten now that there is a checkpoint at <paramref name="index"/>.
+    /// Returns the last index that may be discarded now that there is a checkpoint at <paramref name="index"/>.
     /// </summary>
-    /// <param name="slowest">What the slowest follower has; null when this replica does not know.</param>
-    /// <param name="toForget">What the WAL, grown too large, cannot keep, whoever needs it.</param>
-    /// <param name="returning">What followers have, or will have, that are being brought back by a RaftSnapshot: for
-    /// them more is kept than for others; null: there are none.</param>
+    /// <param name="slowest">The index of the slowest follower, or null if this replica does not know it.</param>
+    /// <param name="toForget">
+    /// The index up to which the oversized WAL must discard entries, even if they are needed.
+    /// </param>
+    /// <param name="returning">
+    /// The index that followers catching up from a snapshot have or will have. More log is retained for them than for
+    /// others. Null if there are none.
+    /// </param>
     public LogIndex Checkpointed(LogIndex index, LogIndex? slowest, LogIndex toForget, LogIndex? returning = null)
     {
         var most = LogIndex.Min(index, LogIndex.Max(returning ?? index, toForget));

@@ -9,7 +9,7 @@ using KvStore.Raft;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// One thing for a replica loop to do. Which kind holds what is said here alone, by the methods that make them.
+/// A unit of work for a replica loop. Only the factory methods know which payload belongs to which kind.
 /// </summary>
 internal readonly struct LoopInput
 {
@@ -20,10 +20,10 @@ internal readonly struct LoopInput
         (Kind, Replica, _subject, _number) = (kind, replica, subject, number);
 
     public LoopInputKind Kind { get; }
-    /// <summary>Whom it concerns; null: the whole loop.</summary>
+    /// <summary>The replica that the input is for, or null if it is for the whole loop.</summary>
     public GroupReplica? Replica { get; }
 
-    /// <summary>A replica joins the loop.</summary>
+    /// <summary>Adds a replica to the loop.</summary>
     public static LoopInput Add(ReplicaDriver driver) => new(LoopInputKind.Add, driver.Replica, driver);
     public ReplicaDriver Driver => (ReplicaDriver)_subject!;
 
@@ -35,21 +35,21 @@ internal readonly struct LoopInput
         new(LoopInputKind.ProposeCommand, replica, command);
     public GroupProposal Command => (GroupProposal)_subject!;
 
-    /// <summary>A read needs a read index.</summary>
+    /// <summary>Requests a read index for a read.</summary>
     public static LoopInput Read(GroupReplica replica, ReadWaiter waiter) => new(LoopInputKind.Read, replica, waiter);
     public ReadWaiter Waiter => (ReadWaiter)_subject!;
 
-    /// <summary>The loop takes the messages of its own groups.</summary>
+    /// <summary>Delivers a frame, of which the loop handles only the messages of its own groups.</summary>
     public static LoopInput Received(PeerFrame frame, NodeId from) => new(LoopInputKind.Frame, null, frame, from.Value);
     public PeerFrame Frame => (PeerFrame)_subject!;
 
     /// <summary>Frames to the node may have been lost.</summary>
     public static LoopInput Unreachable(NodeId node) => new(LoopInputKind.Unreachable, null, number: node.Value);
 
-    /// <summary>A node shall lead the group instead of this one.</summary>
+    /// <summary>Transfers the group's leadership to another node.</summary>
     public static LoopInput Transfer(GroupReplica replica, NodeId to) =>
         new(LoopInputKind.Transfer, replica, number: to.Value);
-    /// <summary>Of a frame, an unreachable node, or a transfer.</summary>
+    /// <summary>The sender of a frame, the unreachable node, or the target of a transfer.</summary>
     public NodeId Node => new(_number);
 
     public static LoopInput TakeOver(GroupReplica replica, TakeOver order) =>
@@ -66,10 +66,10 @@ internal readonly struct LoopInput
     public static LoopInput Applied(GroupReplica replica, LogIndex index) =>
         new(LoopInputKind.Applied, replica, number: index.Value);
 
-    /// <summary>A checkpoint up to the index was read back.</summary>
+    /// <summary>A checkpoint up to the index is durable and verified.</summary>
     public static LoopInput Checkpointed(GroupReplica replica, LogIndex index) =>
         new(LoopInputKind.Checkpointed, replica, number: index.Value);
-    /// <summary>Of what was applied, or is in a checkpoint.</summary>
+    /// <summary>The applied index, or the index of the checkpoint.</summary>
     public LogIndex Index => new(_number);
 
     /// <summary>The replica has switched to the state of a snapshot.</summary>
@@ -80,12 +80,12 @@ internal readonly struct LoopInput
     public static LoopInput SnapshotSent(GroupReplica replica, SnapshotReport report) =>
         new(LoopInputKind.SnapshotSent, replica, report);
 
-    /// <summary>The report says up to where the stream will bring the follower.</summary>
+    /// <summary>A snapshot stream was extended. The report has the index that the follower will reach.</summary>
     public static LoopInput SnapshotContinued(GroupReplica replica, SnapshotReport report) =>
         new(LoopInputKind.SnapshotContinued, replica, report);
     public SnapshotReport Report => (SnapshotReport)_subject!;
 
-    /// <summary>A reader found damage; the apply worker decides the order in which the replica stops.</summary>
+    /// <summary>A reader found corruption. The apply worker stops the replica, in order with its other jobs.</summary>
     public static LoopInput StoreDamaged(GroupReplica replica, string what) =>
         new(LoopInputKind.StoreDamaged, replica, what);
 
@@ -97,10 +97,10 @@ internal readonly struct LoopInput
     /// <summary>The apply worker has stopped the replica.</summary>
     public static LoopInput StopReplica(GroupReplica replica) => new(LoopInputKind.StopReplica, replica);
 
-    /// <summary>The replica was removed and has stopped: its log is to be forgotten.</summary>
+    /// <summary>The replica was removed and has stopped, so its log must be discarded.</summary>
     public static LoopInput ForgetReplica(GroupReplica replica) => new(LoopInputKind.ForgetReplica, replica);
 
-    /// <summary>The loop takes part in it.</summary>
+    /// <summary>Starts the loop's part of a graceful shutdown.</summary>
     public static LoopInput BeginDrain(Drain drain) => new(LoopInputKind.Drain, null, drain);
     public Drain Drain => (Drain)_subject!;
 }

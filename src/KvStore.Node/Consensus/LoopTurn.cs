@@ -5,7 +5,8 @@ using KvStore.Raft;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// What one turn of a loop gathers from all its replicas: one frame a node, one submission to the WAL writer.
+/// The output that one loop iteration collects from all its replicas: one frame per node and one submission to the WAL
+/// writer.
 /// </summary>
 internal sealed class LoopTurn(OutgoingFrames frames)
 {
@@ -13,6 +14,6 @@ internal sealed class LoopTurn(OutgoingFrames frames)
 
     public required WalSubmission Wal { get; set; }
 
-    /// <summary>One time for the whole turn.</summary>
+    /// <summary>The time that the whole iteration uses.</summary>
     public MonotonicTime Now { get; set; }
 }

@@ -6,16 +6,16 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// The proposals of one group, on its loop: those that wait for the next entry, and those that stand in the log and
-/// wait for their commit. Everything that waits is folded into one entry; while a few entries are in flight the next
-/// ones wait and grow.
+/// The proposals of one group, owned by its loop: those waiting for the next entry, and those in the log that are
+/// waiting to be committed. Waiting proposals are combined into one entry. While several entries are in flight, new
+/// proposals accumulate into a larger batch.
 /// </summary>
 internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter writer, int entryBytesMax,
     Func<DateTimeOffset> wallClock, Func<ClusterMap?> map)
 {
     /// <summary>
-    /// Entries appended by this leader and not yet committed, beyond which proposals wait: enough to overlap
-    /// replication with the next sync, few enough to grow batches under load.
+    /// The number of uncommitted entries at which proposals start to wait. It is high enough to overlap replication
+    /// with the next sync, and low enough that batches grow under load.
     /// </summary>
     private const int EntriesInFlightMax = 4;
 
@@ -24,14 +24,15 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     private readonly Queue<AppendedProposals> _appended = new();
 
     /// <summary>
-    /// When, after leadership was lost, callers whose entries have not been decided are told that the outcome is
-    /// unknown.
+    /// After a loss of leadership, the time at which callers with undecided entries fail with an unknown outcome.
     /// </summary>
     private MonotonicTime? _failAppendedAt;
 
     public bool IsEmpty => _batches.Count == 0 && _groupCommands.Count == 0 && _appended.Count == 0;
 
-    /// <summary>Batches wait, up to their deadline. Group commands go on: they keep leases alive.</summary>
+    /// <summary>
+    /// While set, batches wait until their deadline. Group commands continue, because they keep leases alive.
+    /// </summary>
     public bool HoldsBatches { get; set; }
 
     public void Add(WriteBatch batch) => _batches.Enqueue(batch);
@@ -39,7 +40,8 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     public void Add(GroupProposal proposal) => _groupCommands.Enqueue(proposal);
 
     /// <summary>
-    /// Appends what waits, as far as the limits allow. Refuses all of it, definitely, when this replica cannot propose.
+    /// Appends the waiting proposals, as far as the limits allow. If this replica cannot propose, they all fail with an
+    /// error that guarantees that they were not applied.
     /// </summary>
     public void Fold(RaftNode raft, Time.GroupClock clock, MonotonicTime now)
     {
@@ -111,7 +113,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
         }
     }
 
-    /// <summary>Entries up to this one are on this node's disk.</summary>
+    /// <summary>Records that the entries up to this index are durable on this node.</summary>
     public void Logged(LogIndex last, MonotonicTime now)
     {
         foreach (var appended in _appended)
@@ -119,8 +121,8 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     }
 
     /// <summary>
-    /// The callers of a committed entry; null when nobody here waits for it. Entries that another leader wrote over
-    /// these callers' ones end their wait.
+    /// Returns the callers of a committed entry, or null if there are none on this node. Callers whose entries another
+    /// leader has overwritten fail.
     /// </summary>
     public AppendedProposals? Take(Entry committed, MonotonicTime now)
     {
@@ -138,8 +140,8 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     }
 
     /// <summary>
-    /// What waits was not appended and never will be by this replica. What was appended may still be committed by the
-    /// next leader: it gets until <paramref name="failAppendedAt"/>.
+    /// Rejects the waiting proposals, which this replica will never append. The next leader may still commit the
+    /// appended ones, so their callers wait until <paramref name="failAppendedAt"/>.
     /// </summary>
     public void LeadershipLost(MonotonicTime failAppendedAt)
     {

@@ -35,7 +35,9 @@ internal sealed class ReplicaDriver
     private RemovalStep _removal;
     private readonly RemovalNews _removalNews = new();
     private MonotonicTime? _transferUntil;
-    /// <summary>The replica's own read after its start, or the newest attempt at it; null before the first.</summary>
+    /// <summary>
+    /// The latest of the reads by which the replica confirms that it is up to date; null before the first.
+    /// </summary>
     private ReadWaiter? _catchingUp;
 
     public ReplicaDriver(GroupReplica replica, ReplicaApplier applier, RaftNode raft, GroupClock clock,
@@ -58,18 +60,18 @@ internal sealed class ReplicaDriver
     public GroupReplica Replica { get; }
     public ReplicaApplier Applier { get; }
 
-    /// <summary>The group was never led, and this is its lowest replica.</summary>
+    /// <summary>Whether the group has never had a leader and this replica has its lowest id.</summary>
     public bool LeadsFirst { get; init; }
 
-    /// <summary>The loop's mark for replicas that its turn has to gather.</summary>
+    /// <summary>Set by the loop for replicas that need <see cref="Gather"/> in the current iteration.</summary>
     public bool Dirty { get; set; }
 
-    /// <summary>Nothing of a caller is left here, and leadership is elsewhere or cannot go elsewhere.</summary>
+    /// <summary>Whether no caller is waiting here, and leadership has been transferred or cannot be.</summary>
     public bool IsDrained(MonotonicTime now) => _stopped
         || (_proposals.IsEmpty && _renewals.IsEmpty && _reads.IsEmpty && _submissionsInFlight == 0
             && (_raft.Role != RaftRole.Leader || !HasOtherVoter() || (_transferUntil is { } until && now >= until)));
 
-    /// <summary>The replica joins its loop.</summary>
+    /// <summary>Called when the replica is added to its loop.</summary>
     public void Start(MonotonicTime now)
     {
         NoticeRole(now);
@@ -77,9 +79,10 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>
-    /// In a group that was never led its lowest replica campaigns as soon as anybody may, and again until there was an
-    /// election: a first start waits for no election timeout, and the groups are led where the first map wants them to
-    /// be. The others' promises end a little later than its own, by as much as they started later.
+    /// In a group that has never had a leader, the lowest replica campaigns as early as possible, and repeats that
+    /// until a term begins. A first start thus waits for no election timeout, and the leaders are where the first map
+    /// intends them. The repetition is needed because replicas that started later refuse to vote for correspondingly
+    /// longer.
     /// </summary>
     private void LeadFirst(MonotonicTime now)
     {
@@ -130,7 +133,7 @@ internal sealed class ReplicaDriver
             NodeLog.MessageRefused(_services.Logger, Replica.Group, from, refused.Message);
             return;
         }
-        // A snapshot is announced by this node itself, once it has been installed.
+        // Only this node reports a snapshot to the core, after it has installed the snapshot.
         if (decoded.Kind == MessageKind.InstallSnapshot) return;
         _services.Addresses.Learn(Replica.Group, decoded.From, from);
         // A heartbeat commits only entries that this replica has acknowledged, so they must be in its log.
@@ -173,8 +176,9 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>
-    /// A read of nothing, after the start, until one succeeds: then all that the group had committed has been applied
-    /// here (<see cref="GroupReplica.HasCaughtUp"/>). It is repeated to keep the recovery point recent.
+    /// Issues empty reads after the start until one succeeds, which proves that this replica has applied everything
+    /// that the group had committed (<see cref="GroupReplica.HasCaughtUp"/>). The read is repeated to keep the recovery
+    /// point recent.
     /// </summary>
     private void CatchUp(MonotonicTime now)
     {
@@ -205,7 +209,7 @@ internal sealed class ReplicaDriver
 
     public void SnapshotContinued(Snapshots.SnapshotReport report) => _returning.Raise(report.To, report.Index);
 
-    /// <summary>The applied state has been switched to a snapshot: now the core may know.</summary>
+    /// <summary>Informs the Raft core of a snapshot after the applied state has switched to it.</summary>
     public void SnapshotInstalled(Snapshots.InstalledSnapshot installed, MonotonicTime now)
     {
         if (_stopped) return;
@@ -223,7 +227,7 @@ internal sealed class ReplicaDriver
         Invariant.That(_raft.Commit >= installed.Metadata.Index, "the log is not behind what is applied");
     }
 
-    /// <summary>A node to lead instead of this one, if it has a voter here.</summary>
+    /// <summary>Transfers leadership to the node if it has a voter of this group.</summary>
     public void Transfer(NodeId node, MonotonicTime now)
     {
         if (_stopped) return;
@@ -239,8 +243,8 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>
-    /// Gives leadership to the voter that is furthest, once; see <see cref="IsDrained"/>. True when it has just begun
-    /// to.
+    /// Starts a single transfer of leadership to the most up-to-date voter; see <see cref="IsDrained"/>. Returns true
+    /// if this call started it.
     /// </summary>
     public bool Drain(MonotonicTime now)
     {
@@ -249,12 +253,12 @@ internal sealed class ReplicaDriver
         return _raft.TransferLeadership(_followers.Furthest(_raft.Configuration, Replica.Id), now);
     }
 
-    /// <summary>The log up to a checkpoint may be forgotten, but for a tail that followers may still need.</summary>
+    /// <summary>Discards the log up to a checkpoint, except for a tail that followers may still need.</summary>
     public void Checkpointed(LogIndex index, LoopTurn turn)
     {
         if (_stopped) return;
-        // The apply worker says what it has applied at the end of its turn, and a quick checkpoint may be done before
-        // that.
+        // The apply worker reports its applied index at the end of its iteration, and a quick checkpoint may complete
+        // before that.
         Applied(index, turn.Now);
         var slowest = _raft.Role == RaftRole.Leader
             ? _followers.Slowest(_raft.Configuration, Replica.Id) : (LogIndex?)null;
@@ -276,11 +280,11 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>
-    /// The replica has stopped for good: the WAL is to forget its log and its votes, behind all that it has written.
+    /// Discards the log and the votes of a removed replica from the WAL, after all its pending writes.
     /// </summary>
     public void Forget() => _removal = RemovalStep.Wanted;
 
-    /// <summary>Nothing of this replica is left in the WAL.</summary>
+    /// <summary>Whether the WAL has discarded the replica's log and votes.</summary>
     public bool IsForgotten => _removal == RemovalStep.Written && _submissionsInFlight == 0;
 
     private void ForgetLog(LoopTurn turn)
@@ -311,7 +315,7 @@ internal sealed class ReplicaDriver
         _messages.Send(durable.Messages, turn);
     }
 
-    /// <summary>Takes what waits into the core and carries out what the core gives out.</summary>
+    /// <summary>Passes waiting proposals and reads to the Raft core, and carries out the core's output.</summary>
     public void Gather(LoopTurn turn)
     {
         if (_stopped)
@@ -337,7 +341,8 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>
-    /// What callers want. The leader's own few entries go on, for they end leases and history, and so make room.
+    /// Rejects the callers' proposals while a disk is nearly full. The leader's own few entries continue, because they
+    /// expire leases and compact history, which frees space.
     /// </summary>
     private void RefuseOnFullDisk(MonotonicTime now)
     {
@@ -432,8 +437,8 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>
-    /// Before anything of this turn leaves: what another node or a caller can know of is never ahead of what readers
-    /// here see.
+    /// Publishes the replica's indexes and lease. This must precede any output of the iteration, so that no other node
+    /// or caller ever knows more than local readers see.
     /// </summary>
     private void Publish(MonotonicTime now)
     {

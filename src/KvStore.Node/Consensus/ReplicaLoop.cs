@@ -9,13 +9,13 @@ using KvStore.Raft;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// Owns the consensus side of many replicas (docs/internals/decisions/threads.md). One turn: take the inbox, step,
-/// gather what became ready of the replicas that were touched, submit all entries of all groups to the WAL writer as
-/// one batch, send all messages to one node as one frame.
+/// Runs the consensus side of many replicas (docs/internals/decisions/threads.md). Each iteration drains the inbox,
+/// steps the Raft cores, and collects the output of the affected replicas. It then submits the entries of all groups to
+/// the WAL writer as one batch, and sends one frame per node.
 /// </summary>
 internal sealed class ReplicaLoop : NodeWorker
 {
-    /// <summary>Frames that wait for a loop that does not keep up; more are dropped, as a network would.</summary>
+    /// <summary>The limit on queued frames. An overloaded loop drops further frames, as a network would.</summary>
     private const int FramesWaitingMax = 4096;
 
     private readonly ITimeSource _time;
@@ -23,8 +23,8 @@ internal sealed class ReplicaLoop : NodeWorker
     private readonly TimeSpan _tickInterval;
     private readonly Inbox<LoopInput> _inbox;
     /// <summary>
-    /// In order of their groups. A list, because every tick walks it and every message looks one up; drivers are added
-    /// rarely.
+    /// Sorted by group. A sorted list suits this use: every tick iterates over it, every message needs a lookup, and
+    /// drivers are rarely added.
     /// </summary>
     private readonly SortedList<GroupId, ReplicaDriver> _drivers = [];
     private readonly List<ReplicaDriver> _dirty = [];
@@ -48,7 +48,7 @@ internal sealed class ReplicaLoop : NodeWorker
 
     public void PostWithoutWaking(LoopInput input) => _inbox.PostWithoutWaking(input);
 
-    /// <summary>A frame that holds messages of this loop's groups.</summary>
+    /// <summary>Queues a frame that contains messages for this loop's groups.</summary>
     public void PostFrame(NodeId from, PeerFrame frame)
     {
         if (Interlocked.Increment(ref _framesWaiting) > FramesWaitingMax) Interlocked.Decrement(ref _framesWaiting);
@@ -60,8 +60,8 @@ internal sealed class ReplicaLoop : NodeWorker
     protected override MonotonicTime? Turn()
     {
         var inputs = _inbox.Drain();
-        // After the inbox: a message that came in while this thread stood still must not count as older than it is, or
-        // a follower's promise ends before its leader's lease.
+        // Read the time after draining the inbox. A message that arrived while this thread was paused must not appear
+        // older than it is, or a follower could vote before its leader's lease has expired.
         _turn.Now = _time.Now;
         foreach (var input in inputs) Take(input);
         if (_turn.Now >= _nextTick) Tick();
@@ -95,7 +95,7 @@ internal sealed class ReplicaLoop : NodeWorker
         }
         if (!_drivers.TryGetValue(input.Replica!.Group, out var driver) || driver.Replica != input.Replica)
         {
-            // The replica was removed meanwhile; one that has come in its place has nothing to do with it.
+            // The replica has been removed, and the input must not reach its replacement.
             Refuse(input, input.Replica.StoppedError());
             return;
         }
@@ -194,7 +194,7 @@ internal sealed class ReplicaLoop : NodeWorker
         drain.LoopDone();
     }
 
-    /// <summary>Answers whoever waits for an input that is not taken.</summary>
+    /// <summary>Fails the caller of an input that will not be handled.</summary>
     private static void Refuse(LoopInput input, NodeError error)
     {
         switch (input.Kind)

@@ -3,37 +3,38 @@ using KvStore.Raft;
 namespace KvStore.Node.Consensus;
 
 /// <summary>
-/// Followers that are sent a RaftSnapshot or what comes after it. The log is kept for them from the snapshot on: else
-/// it would begin behind the snapshot by the time that one has arrived, and the next one would have to follow, and the
-/// next.
+/// Tracks followers that are receiving a Raft snapshot or the entries after it. The log is retained for them from the
+/// snapshot on. Otherwise those entries could be discarded before the snapshot has arrived, and the follower would need
+/// one snapshot after another.
 /// </summary>
 internal sealed class ReturningFollowers
 {
-    /// <summary>One that keeps up holds now what was committed so long ago.</summary>
+    /// <summary>A follower has caught up when it has everything that was committed this long ago.</summary>
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
-    /// <summary>For one that is silent for longer no log is kept.</summary>
+    /// <summary>No log is retained for a follower that has been unresponsive for longer.</summary>
     private static readonly TimeSpan GoneAfter = TimeSpan.FromMinutes(1);
 
     private readonly SortedDictionary<ReplicaId, Return> _returns = [];
 
-    /// <param name="Has">What it holds, or will hold with the snapshot, at least.</param>
-    /// <param name="Heard">When it last said anything.</param>
-    /// <param name="Committed">What was committed at <paramref name="Noted"/>.</param>
-    /// <param name="Noted">At least <see cref="Pace"/> before the next look.</param>
+    /// <param name="Has">The index that the follower has at least, or will have with the snapshot.</param>
+    /// <param name="Heard">The time of the follower's last message.</param>
+    /// <param name="Committed">The commit index at <paramref name="Noted"/>.</param>
+    /// <param name="Noted">The time of the last check. The next one is at least <see cref="Pace"/> later.</param>
     private readonly record struct Return(LogIndex Has, MonotonicTime Heard, LogIndex Committed, MonotonicTime Noted);
 
     /// <summary>
-    /// A snapshot that this leader began to send in an earlier term goes on, and what comes after that one is needed.
+    /// Starts to retain the log for a follower. A snapshot that this leader started in an earlier term continues, so
+    /// its lower index remains in effect.
     /// </summary>
-    /// <param name="follower">Needs a snapshot.</param>
-    /// <param name="applied">The snapshot will hold at least this.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="follower">The follower that needs a snapshot.</param>
+    /// <param name="applied">The index that the snapshot will at least include.</param>
+    /// <param name="now">The current time.</param>
     public void Begin(ReplicaId follower, LogIndex applied, MonotonicTime now) =>
         _returns[follower] =
             new Return(_returns.TryGetValue(follower, out var known) ? LogIndex.Min(known.Has, applied) : applied, now,
                 new LogIndex(ulong.MaxValue), now);
 
-    /// <summary>The stream of the snapshot will bring the follower further than it would have.</summary>
+    /// <summary>Records that the snapshot stream was extended to a later index.</summary>
     public void Raise(ReplicaId follower, LogIndex index)
     {
         if (_returns.TryGetValue(follower, out var known))
@@ -60,7 +61,7 @@ internal sealed class ReturningFollowers
         _returns[message.From] = known;
     }
 
-    /// <summary>Up to where nobody who returns needs the log; null: nobody does.</summary>
+    /// <summary>The index up to which none of these followers needs the log, or null if there are none.</summary>
     public LogIndex? HeldByAll(MonotonicTime now)
     {
         LogIndex? least = null;

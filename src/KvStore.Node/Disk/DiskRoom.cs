@@ -4,8 +4,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Node.Disk;
 
 /// <summary>
-/// Room for new stores, which are not begun where the disk would fill: that would end the node. On the background
-/// worker.
+/// Checks the free disk space before a new store is created, because a full disk would stop the node. Runs on the
+/// background worker.
 /// </summary>
 internal sealed class DiskRoom(IFileSystem fileSystem, NodeOptions options, WalWriter wal)
 {
@@ -16,8 +16,8 @@ internal sealed class DiskRoom(IFileSystem fileSystem, NodeOptions options, WalW
     private long Available => fileSystem.AvailableBytes(options.DataDirectory);
 
     /// <summary>
-    /// Whether such records leave the reserve untouched; headers and padding add about a quarter. If not, the log gives
-    /// back what it can for the next attempt.
+    /// Whether records of this size fit without using the reserve. Headers and padding add about a quarter. If they do
+    /// not fit, the WAL releases its spare files for the next attempt.
     /// </summary>
     public bool TryFit(long recordBytes)
     {
@@ -26,7 +26,9 @@ internal sealed class DiskRoom(IFileSystem fileSystem, NodeOptions options, WalW
         return false;
     }
 
-    /// <summary>An empty store may use half of the reserve, as the entries of other leaders do.</summary>
+    /// <summary>
+    /// Runs the action once there is space. Like replicated entries, an empty store may use half of the reserve.
+    /// </summary>
     public void WhenEmptyStoreFits(Action create)
     {
         _waiting.Enqueue(create);

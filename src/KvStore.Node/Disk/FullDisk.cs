@@ -3,12 +3,12 @@ using KvStore.Raft;
 namespace KvStore.Node.Disk;
 
 /// <summary>
-/// What a replica takes from its leader while the log must not grow: the disk is nearly full, or the log is at its
-/// target.
+/// Limits what a replica accepts while its log must not grow, because the disk is nearly full or the WAL has reached
+/// its target size.
 /// </summary>
 internal static class FullDisk
 {
-    /// <summary>What callers are told meanwhile.</summary>
+    /// <summary>The error for writes while a node's disk is nearly full.</summary>
     public static NodeError Error(NodeId node) =>
         new(NodeErrorCode.ResourceExhausted,
             $"the disk of node {node} is nearly full: writes are refused until space is freed, but reads are still "
@@ -18,17 +18,17 @@ internal static class FullDisk
         };
 
     /// <summary>
-    /// The message without the entries that need room, which are sent again. The first entry of a leader's term stays,
-    /// and what is here already: without them nothing is known to be committed after a restart, not even the cluster
-    /// map, and reads would not go on.
+    /// Removes the entries that need space from a message; the leader sends them again later. Entries that the replica
+    /// already has and the first entry of a leader's term are kept. Without them, nothing is known to be committed
+    /// after a restart, not even the cluster map, and reads would fail.
     /// </summary>
-    /// <returns>Null: nothing is left that the replica does not know.</returns>
+    /// <returns>The reduced message, or null if it contains nothing new for the replica.</returns>
     public static RaftMessage? Reduce(RaftMessage message, RaftNode raft)
     {
         var taken = 0;
         while (taken < message.Entries.Count && NeedsNoRoom(message.Entries[taken])) taken++;
         if (taken == message.Entries.Count) return message;
-        // The leader answers an answer that brings it nothing with the same entries at once.
+        // A response without progress would make the leader resend the same entries immediately.
         if (taken == 0 && LogIndex.Min(message.Commit, message.Index) <= raft.Commit) return null;
         return new RaftMessage
         {

@@ -5,7 +5,8 @@ using KvStore.Storage.Wal;
 namespace KvStore.Node.Disk;
 
 /// <summary>
-/// What one turn of a loop wants durable, of all its groups, and what becomes true once it is. Reused by its loop.
+/// The records and hard states of all groups that one loop iteration must persist, and the acknowledgements that
+/// follow. The loop reuses the instance.
 /// </summary>
 internal sealed class WalSubmission(ReplicaLoop loop)
 {
@@ -14,7 +15,7 @@ internal sealed class WalSubmission(ReplicaLoop loop)
     public List<WalRecord> Records { get; } = [];
     public List<Acknowledgement> Acknowledgements { get; } = [];
 
-    /// <summary>Called by the writer when all of it is durable; null: nobody waits for that.</summary>
+    /// <summary>An optional callback that the writer calls when the submission is durable.</summary>
     public Action? Written { get; set; }
 
     public bool IsEmpty => HardStates.Count == 0 && Records.Count == 0 && Acknowledgements.Count == 0;
@@ -28,7 +29,8 @@ internal sealed class WalSubmission(ReplicaLoop loop)
     }
 
     /// <summary>
-    /// For the driver: entries up to (Last, Term) are durable, so is the hard state, and the messages may leave.
+    /// Reports to a driver that its entries up to (Last, Term) and its hard state are durable, so the messages may be
+    /// sent.
     /// </summary>
     public readonly record struct Acknowledgement(ReplicaDriver Driver, LogIndex Last, Term Term, HardState? HardState,
         IReadOnlyList<RaftMessage> Messages);

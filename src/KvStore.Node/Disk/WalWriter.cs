@@ -9,14 +9,14 @@ using KvStore.Storage.Wal;
 namespace KvStore.Node.Disk;
 
 /// <summary>
-/// The one writer of the node's WAL: everything that all loops have submitted goes into one batch, is written and
-/// synced once, and is then acknowledged to each loop.
+/// The only writer of the node's WAL. It combines the submissions of all loops into one batch, writes and syncs the
+/// batch once, and then acknowledges it to each loop.
 /// </summary>
 internal sealed class WalWriter : NodeWorker
 {
     /// <summary>
-    /// While disk or log are full nothing is written that would show that there is room again, so the writer looks
-    /// from time to time; and it asks for the same checkpoint no more often.
+    /// While the disk or the WAL is full, no write reveals that space has become free, so the writer polls at this
+    /// interval. It also limits repeated requests for the same checkpoint.
     /// </summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
@@ -34,13 +34,13 @@ internal sealed class WalWriter : NodeWorker
     private volatile bool _hasRoomForOthers;
     private volatile bool _isRoomWanted;
 
-    /// <param name="wal">Nobody else writes it.</param>
-    /// <param name="time">The node's.</param>
-    /// <param name="failure">The node's.</param>
-    /// <param name="measures">The node's.</param>
-    /// <param name="view">The node's replicas.</param>
+    /// <param name="wal">The WAL, which nothing else may write.</param>
+    /// <param name="time">The node's clock.</param>
+    /// <param name="failure">Receives fatal errors.</param>
+    /// <param name="measures">The node's metrics, or null.</param>
+    /// <param name="view">Returns the node's replicas.</param>
     /// <param name="tryCheckpoint">
-    /// Asks a group that keeps the log large for a checkpoint; false: its replica has stopped and will make none.
+    /// Requests a checkpoint of a group that keeps the WAL large. Returns false if its replica has stopped.
     /// </param>
     public WalWriter(Wal wal, ITimeSource time, NodeFailure failure, NodeMeasures? measures, Func<NodeView> view,
         Func<GroupId, bool> tryCheckpoint)
@@ -55,21 +55,22 @@ internal sealed class WalWriter : NodeWorker
         _inbox = new Inbox<WalSubmission>(this);
     }
 
-    /// <summary>False while the disk is too full to take proposals.</summary>
+    /// <summary>False while the disk is too full to accept proposals.</summary>
     public bool HasRoom => _hasRoom;
 
-    /// <summary>False while it is too full for entries of other leaders, too.</summary>
+    /// <summary>False while the disk is too full even for entries that other leaders replicate to this node.</summary>
     public bool HasRoomForOthers => _hasRoomForOthers;
 
     /// <summary>
-    /// The log is at its target, and a checkpoint will make it smaller: until then writes wait, and entries of other
-    /// leaders are not taken. Never while the oldest entry is not committed, which may take those very entries.
+    /// Whether the WAL is at its target size and a checkpoint will shrink it. Until then, writes wait and replicated
+    /// entries are refused. It is never true while the oldest entry is uncommitted, because committing that entry may
+    /// need those very entries.
     /// </summary>
     public bool AwaitsCheckpoint => _awaitsCheckpoint;
 
     public void Submit(WalSubmission submission) => _inbox.Post(submission);
 
-    /// <summary>From any thread: the files that the log keeps for reuse are to go.</summary>
+    /// <summary>Asks the WAL to delete the files that it keeps for reuse. Thread-safe.</summary>
     public void WantRoom()
     {
         _isRoomWanted = true;
@@ -130,7 +131,7 @@ internal sealed class WalWriter : NodeWorker
         if (!_tryCheckpoint(group)) Forget(group);
     }
 
-    /// <summary>The older half of the log is freed of the group, as by a checkpoint.</summary>
+    /// <summary>Discards the group's entries from the older half of the WAL, as a checkpoint would.</summary>
     private void Forget(GroupId group)
     {
         var until = _wal.IndexToForget(group);
@@ -138,11 +139,11 @@ internal sealed class WalWriter : NodeWorker
         _batch.Records.Add(WalRecord.Compacted(group, until, last.Term));
         _wal.Write(_batch);
         _batch.Clear();
-        // The seal gives the segments back.
+        // Writing the seal releases the segments.
         Wake();
     }
 
-    /// <summary>Callers are answered by the loops that wait for the acknowledgement.</summary>
+    /// <summary>The loops that wait for acknowledgements fail their own callers.</summary>
     protected override void Abandon(NodeError error)
     {
     }

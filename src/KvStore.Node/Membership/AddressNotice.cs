@@ -9,10 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node.Membership;
 
-/// <summary>
-/// A node that moved tells the cluster map where it is dialled, for as long as its configuration says something else
-/// than the map.
-/// </summary>
+/// <summary>Updates this node's addresses in the cluster map whenever they differ from its configuration.</summary>
 internal sealed class AddressNotice(NodeOptions options, Func<ClusterMap?> newest, GroupCalls calls, ITimeSource time,
     ILogger logger)
 {
@@ -20,7 +17,7 @@ internal sealed class AddressNotice(NodeOptions options, Func<ClusterMap?> newes
 
     private int _isTelling;
 
-    /// <summary>The map has changed, or is seen for the first time. Any thread.</summary>
+    /// <summary>Called on any thread for the first map and for each change.</summary>
     public void Compare(ClusterMap map)
     {
         if (options.Own is not { } own || map.ClusterVersion < ClusterVersions.ChangingMap

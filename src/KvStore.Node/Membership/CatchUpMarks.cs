@@ -3,14 +3,13 @@ using KvStore.Raft;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// Tells a learner that is nearly there from one that is not, by time: it is close behind when it holds all that the
-/// leader's log held a little while ago. A share of the log would say little, since the rest of a long log is long.
+/// Decides by time whether a follower has nearly caught up: it must have everything that the leader's log contained a
+/// short while ago. A percentage would be a poor test, because a small share of a long log is still long.
 /// </summary>
 internal sealed class CatchUpMarks(TimeSpan behindMax)
 {
     /// <summary>
-    /// The end of the log at a time that lies between one and two times of <c>behindMax</c> back, and the next one to
-    /// take its place.
+    /// The last log index as of one to two <c>behindMax</c> intervals ago, and the sample that will replace it.
     /// </summary>
     private (LogIndex Last, MonotonicTime At)? _before, _newest;
 
@@ -20,7 +19,7 @@ internal sealed class CatchUpMarks(TimeSpan behindMax)
         (_before, _newest) = (_newest, (last, now));
     }
 
-    /// <param name="least">Has to be held however young it is.</param>
+    /// <param name="least">An index that the follower must have, however recent it is.</param>
     public bool IsCloseBehind(LogIndex held, LogIndex least, MonotonicTime now) =>
         held >= least && _before is { } before && now < before.At + behindMax * 3 && held >= before.Last;
 }

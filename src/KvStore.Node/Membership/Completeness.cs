@@ -5,8 +5,9 @@ using KvStore.Raft;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// Until when a replica held all that its group had committed, and how fast the group was written to: what an operator
-/// has to know before that replica goes on alone. Nothing is decided by it. Written by the replica's loop.
+/// Estimates when a replica last had everything that its group had committed, and records the group's peak write rate.
+/// Operators need both to assess the data loss of a recovery; no decision depends on them. The replica's loop writes
+/// them.
 /// </summary>
 internal sealed class Completeness
 {
@@ -14,14 +15,16 @@ internal sealed class Completeness
 
     private long _wholeAt = long.MinValue;
     private long _writesPerSecondMax;
-    /// <summary>The oldest word of a leader that this replica has not caught up with.</summary>
+    /// <summary>
+    /// The oldest commit index from a leader that this replica has not reached yet, with its arrival time.
+    /// </summary>
     private (LogIndex Commit, MonotonicTime At)? _told;
     private (ulong Revisions, MonotonicTime At)? _counted;
 
-    /// <summary>Null: not since the node's start.</summary>
+    /// <summary>When the replica was last up to date, or null if it has not been since the node started.</summary>
     public MonotonicTime? WholeAt => Volatile.Read(ref _wholeAt) is var at and not long.MinValue ? new(at) : null;
 
-    /// <summary>In the busiest second since the node's start.</summary>
+    /// <summary>The writes in the busiest second since the node started.</summary>
     public long WritesPerSecondMax => Volatile.Read(ref _writesPerSecondMax);
 
     public void Hear(GroupMessage message, MonotonicTime now)
@@ -52,7 +55,7 @@ internal sealed class Completeness
         }
         if (_counted is { } before && revisions > before.Revisions)
         {
-            // Revisions that a restore has skipped are no writes, and not in the history.
+            // Revisions that a restore has skipped are not writes and are not in the history.
             var rate = Math.Min(revisions - before.Revisions, history) / (now - before.At).TotalSeconds;
             Volatile.Write(ref _writesPerSecondMax, Math.Max(_writesPerSecondMax, (long)Math.Ceiling(rate)));
         }

@@ -9,8 +9,8 @@ using KvStore.Storage.FileSystem;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// Asks for another replica in the place of each one that has stopped here, because its files are damaged or its state
-/// differs from the others'. The node serves on with its other replicas. On the background worker.
+/// Requests a replacement for each local replica that has stopped because its files are corrupted or its state has
+/// diverged. The node's other replicas keep serving. Runs on the background worker.
 /// </summary>
 internal sealed class DamagedReplicas(
     DataDirectory directory, Func<NodeView> view, GroupCalls calls, ReplicaRemoval removal)
@@ -21,7 +21,9 @@ internal sealed class DamagedReplicas(
     private readonly SortedDictionary<ReplicaId, MonotonicTime> _asked = [];
     private readonly HashSet<GroupId> _named = [];
 
-    /// <returns>When to look again; null: not before the cluster's members may change.</returns>
+    /// <returns>
+    /// The time of the next check, or null while the cluster version does not allow membership changes.
+    /// </returns>
     public MonotonicTime? Look(MonotonicTime now)
     {
         var known = view();
@@ -33,7 +35,7 @@ internal sealed class DamagedReplicas(
             if (group.Id == GroupId.Meta) continue;
             if (held is { StoppedReason: not null } && !directory.Removed.Has(held.Id))
                 Repair(held, group, map.LastReplica, now);
-            // It was deleted as unwanted, and a leader with an older map had made it a voter.
+            // This node deleted the replica as unwanted, but a leader with an older map had made it a voter.
             foreach (var kept in group.Wanted.Count > 0 ? group.Wanted : group.Replicas)
                 if (kept.Kind == ReplicaKind.Voter && directory.Removed.Has(kept.Id))
                     Ask(group.Id, kept.Id, NodeId.None, now);
@@ -42,8 +44,9 @@ internal sealed class DamagedReplicas(
     }
 
     /// <summary>
-    /// With its replica of the meta group a node loses the news of the map. That group's leader stands in for them: it
-    /// calls the damaged replica, and the next one only when that has left the group.
+    /// A node without a working replica of the meta group receives no map updates, so it relies on the messages of that
+    /// group's leader. The leader addresses the corrupted replica at first, and addresses its replacement only after
+    /// the corrupted one has left the group.
     /// </summary>
     public void MetaLeaderCalls(GroupReplica held, ReplicaId called, NodeId leader, MonotonicTime now)
     {
@@ -52,7 +55,10 @@ internal sealed class DamagedReplicas(
         else if (called > held.Id) removal.Begin(held);
     }
 
-    /// <summary>Once members change, the map may not say any more whose files a founder's directory holds.</summary>
+    /// <summary>
+    /// Stores the replica's id on disk, because after membership changes the map may no longer identify the replicas of
+    /// an initial member.
+    /// </summary>
     private void Name(GroupReplica held)
     {
         if (held.Id == ReplicaId.None || !_named.Add(held.Group)) return;
@@ -62,12 +68,12 @@ internal sealed class DamagedReplicas(
         }
         catch (DiskFullException)
         {
-            // A full disk still serves reads; the next look tries again.
+            // A node with a full disk still serves reads. The next check tries again.
             _named.Remove(held.Group);
         }
     }
 
-    /// <summary>What has stopped does not hear of its removal from the group: the map tells.</summary>
+    /// <summary>A stopped replica handles no Raft messages, so only the map can reveal its removal.</summary>
     private void Repair(GroupReplica stopped, GroupDescriptor group, ReplicaId lastGiven, MonotonicTime now)
     {
         if (stopped.Id == ReplicaId.None || stopped.Id > lastGiven) return;
@@ -75,7 +81,7 @@ internal sealed class DamagedReplicas(
         else if (group.Wanted.All(each => each.Id != stopped.Id)) removal.Begin(stopped);
     }
 
-    /// <summary>What cannot be now is asked for again.</summary>
+    /// <summary>The outcome is ignored, because a rejected request is repeated.</summary>
     private void Ask(GroupId group, ReplicaId replica, NodeId leader, MonotonicTime now)
     {
         if (_asked.TryGetValue(replica, out var asked) && now - asked < AskAgainAfter) return;

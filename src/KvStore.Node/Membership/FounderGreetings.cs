@@ -8,13 +8,14 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// What a founder with an empty directory does before it votes: it greets every other founder until each has answered.
-/// One that has met another incarnation of this node answers nothing: then this node was there before and has lost its
-/// votes, and must not vote under its old replica ids. When it was given the place of the lost one, the answer says so.
+/// Before an initial member with an empty directory may vote, it greets every other initial member until each has
+/// answered. A member that has met another incarnation of this node does not answer: this node has then run before and
+/// lost its votes, so it must not vote under its old replica ids. If the node has been admitted as a replacement, the
+/// answer says so.
 /// </summary>
 internal sealed class FounderGreetings
 {
-    /// <summary>What a frame says: a founder greets, or is greeted back.</summary>
+    /// <summary>The values of a frame's greeting field.</summary>
     private const uint Greeting = 1, Answer = 2;
 
     private readonly ITransport _transport;
@@ -22,18 +23,18 @@ internal sealed class FounderGreetings
     private readonly PeerIdentities _peers;
     private readonly Action<ReplicaId> _placed;
     private readonly TimeSpan _interval;
-    /// <summary>Of the background worker. They have not answered yet.</summary>
+    /// <summary>The members that have not answered yet. Only the background worker uses it.</summary>
     private readonly SortedSet<NodeId> _silent = [];
     private Action? _found;
     private volatile string? _awaited;
     private uint _lowestVersion = ClusterVersions.Newest;
     private volatile bool _allAnswered;
 
-    /// <param name="options">The node's.</param>
-    /// <param name="transport">To the other founders.</param>
-    /// <param name="background">Does what takes time.</param>
-    /// <param name="peers">Whom this node knows.</param>
-    /// <param name="placed">The node has the place of a lost one: its replicas up to this one were lost.</param>
+    /// <param name="options">The node's settings.</param>
+    /// <param name="transport">Reaches the other initial members.</param>
+    /// <param name="background">Runs the timer and the callbacks.</param>
+    /// <param name="peers">The incarnations that this node knows.</param>
+    /// <param name="placed">Called with the highest lost replica id if this node has replaced a lost node.</param>
     public FounderGreetings(NodeOptions options, ITransport transport, BackgroundWorker background,
         PeerIdentities peers, Action<ReplicaId> placed)
     {
@@ -42,14 +43,16 @@ internal sealed class FounderGreetings
         background.AddTimer(Greet);
     }
 
-    /// <summary>Whom the node waits for; null: for nobody.</summary>
+    /// <summary>Describes the members that the node is waiting for; null if there are none.</summary>
     public string? Awaited => _awaited;
 
-    /// <summary>The newest cluster version that all founders know; null unless all answered since the start.</summary>
+    /// <summary>
+    /// The newest cluster version that all initial members support; null unless all have answered since the start.
+    /// </summary>
     public uint? CommonVersion => _allAnswered ? _lowestVersion : null;
 
-    /// <param name="others">The other founders.</param>
-    /// <param name="found">On the background worker, when all have answered.</param>
+    /// <param name="others">The other initial members.</param>
+    /// <param name="found">Called on the background worker when all have answered.</param>
     public void Begin(IReadOnlyCollection<NodeId> others, Action found)
     {
         _silent.UnionWith(others);
@@ -57,14 +60,14 @@ internal sealed class FounderGreetings
         Look();
     }
 
-    /// <summary>The node has got another place. On the background worker.</summary>
+    /// <summary>Stops greeting. Call it on the background worker.</summary>
     public void End()
     {
         _silent.Clear();
         (_found, _awaited) = (null, null);
     }
 
-    /// <summary>From the transport.</summary>
+    /// <summary>Called on a transport thread.</summary>
     public void Received(NodeId from, PeerFrame frame)
     {
         if (frame.Greeting == Greeting)

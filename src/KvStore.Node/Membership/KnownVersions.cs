@@ -5,9 +5,9 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// Keeps changes of the cluster map out of the log while some node of the cluster could not apply them: such a node
-/// would stop. Every node has a replica of the meta group, and says with its answers to heartbeats which cluster
-/// version it knows.
+/// Keeps a change of the cluster map out of the log while any node could not apply it, because that node would stop.
+/// Every node has a replica of the meta group and reports its newest supported cluster version in its heartbeat
+/// responses.
 /// </summary>
 internal sealed class KnownVersions(NodeId self, TimeSpan silenceMax)
 {
@@ -16,7 +16,7 @@ internal sealed class KnownVersions(NodeId self, TimeSpan silenceMax)
     public void Observe(NodeId node, uint version, MonotonicTime now) =>
         _known[node] = (Math.Max(version, ClusterVersions.First), now);
 
-    /// <summary>The newest that all of these nodes know; null while one of them has said nothing.</summary>
+    /// <summary>The newest version that all these nodes support, or null if one of them has not reported yet.</summary>
     public uint? CommonTo(IEnumerable<NodeId> nodes)
     {
         var common = ClusterVersions.Newest;
@@ -28,11 +28,11 @@ internal sealed class KnownVersions(NodeId self, TimeSpan silenceMax)
         return common;
     }
 
-    /// <summary>Why the change must not be proposed; null: it may be.</summary>
-    /// <param name="change">The change.</param>
-    /// <param name="map">What it changes.</param>
+    /// <summary>Returns why the change must not be proposed, or null if it may be.</summary>
+    /// <param name="change">The proposed change.</param>
+    /// <param name="map">The current cluster map.</param>
     /// <param name="members">The nodes that have a replica of the meta group.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="now">The current time.</param>
     public string? Refusal(ChangeClusterMap change, ClusterMap map, IEnumerable<NodeId> members, MonotonicTime now)
     {
         if (change.ChangeCase != ChangeClusterMap.ChangeOneofCase.RaiseClusterVersion)

@@ -10,9 +10,9 @@ using StepKind = KvStore.Raft.ConfigurationChange.StepKind;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// What the leader of a group does to make its members those that the cluster map wants, one step of Raft at a time,
-/// and to tell the map who they are (docs/internals/membership.md). It keeps nothing that matters: configuration and
-/// map say which step is next, whoever leads.
+/// Moves a group's Raft configuration towards the target in the cluster map, one change at a time, and reports the
+/// members to the map (docs/internals/membership.md). It has no essential state of its own: any leader derives the next
+/// step from the configuration and the map.
 /// </summary>
 internal sealed class MemberDuties(GroupReplica replica, DriverServices services, FollowerProgress followers)
 {
@@ -23,7 +23,7 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
     private readonly CatchUpMarks _marks = new(services.Options.ElectionTimeoutMin);
     private readonly FollowerReports _reports = new(replica, services, followers);
     private MonotonicTime _next;
-    /// <summary>Written by the worker that gets the answer.</summary>
+    /// <summary>Cleared by the worker that receives the response.</summary>
     private volatile bool _isReporting;
 
     public void Run(RaftNode raft, MonotonicTime now)
@@ -37,18 +37,20 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
             || map.Find(replica.Group) is not { } group)
             return;
         var (committed, index) = (raft.ConfigurationAt(raft.Commit), raft.ConfigurationIndexAt(raft.Commit).Value);
-        // One change at a time: what is in force and not committed may still be taken back.
+        // Make one change at a time, because an uncommitted configuration may still be truncated.
         if (!ReferenceEquals(committed, raft.Configuration) || committed.IsJoint) return;
         if (index > group.ConfigurationIndex || ReplicaChanges.IsRecovered(map, group, committed.Members()))
             Report(committed, index, now);
-        // A newer map than this node has may want a member with a greater id than this one knows; and what is committed
-        // may be further than this leader has heard.
+        // A member id above the map's greatest may come from a newer map, and the map may know a later committed
+        // configuration than this leader does. In both cases the leader must wait.
         if (raft.Commit.Value >= group.ConfigurationIndex
             && committed.Members().All(member => member <= map.LastReplica))
             Advance(raft, committed, group, now);
     }
 
-    /// <summary>Also when the members are the same as before: who learned in between finds itself removed.</summary>
+    /// <summary>
+    /// Reports even if the members are unchanged, so that a temporary learner finds out about its removal.
+    /// </summary>
     private void Report(Configuration committed, ulong index, MonotonicTime now)
     {
         if (_isReporting) return;
@@ -72,19 +74,20 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
     {
         if (current.Members().FirstOrDefault(member => NodeOf(member) == NodeId.None.Value) is { Value: > 0 } stray)
         {
-            // Its wish was taken back before the map heard that it came. The map takes no copy with it.
+            // Its move was cancelled before the map learned of this member, and the map rejects a report that includes
+            // it.
             if (!MayLive(stray, now)) Propose(raft, [(StepKind.Remove, stray)], now);
         }
         else if (group.Wanted.Count > 0)
         {
-            // What has left the group does not come back: the map is about to hear of it.
+            // A removed replica never returns. The pending report will cancel a move that still wants it.
             if (group.Wanted.All(wanted => current.Contains(wanted.Id)
                 || group.Replicas.All(known => known.Id != wanted.Id)))
                 Advance(raft, current, group.Wanted, now);
         }
         else if (group.Id != GroupId.Meta && current.Learners.Count > 0)
         {
-            // They were to come, and that was taken back.
+            // These learners belong to a cancelled move.
             Propose(raft, current.Learners.Select(learner => (StepKind.Remove, learner)), now);
         }
         else if (HeirOnActiveNode(current, group, now) is { } heir)
@@ -94,7 +97,8 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
     }
 
     /// <summary>
-    /// A node that is drained leads nothing, also while its replicas wait for their turn; that of the meta group stays.
+    /// Returns a successor if this node is not active. A draining node must not lead any group, even while its replicas
+    /// wait to be moved. This includes the meta group, whose replica stays.
     /// </summary>
     private ReplicaId? HeirOnActiveNode(Configuration current, GroupDescriptor group, MonotonicTime now)
     {
@@ -107,8 +111,8 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
     }
 
     /// <summary>
-    /// Learners first; when they are close behind, the swap in one change, after the leadership of a leader that leaves
-    /// was given away.
+    /// Adds the new replicas as learners. Once they have caught up, one change promotes them and removes the old
+    /// replicas. A leader that must leave transfers its leadership first.
     /// </summary>
     private void Advance(
         RaftNode raft, Configuration current, IReadOnlyList<ReplicaDescriptor> wanted, MonotonicTime now)
@@ -126,15 +130,15 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
         }
         var voters = wanted.Where(member => member.Kind == ReplicaKind.Voter).Select(member => member.Id).ToList();
         var coming = voters.Where(current.IsLearner).Order().ToList();
-        // A learner that holds no configuration with itself may give itself up.
+        // A learner may delete itself as long as it has no configuration that includes it.
         var configured = raft.ConfigurationIndexAt(raft.Commit);
         if (coming.Exists(learner => !_marks.IsCloseBehind(followers.Of(learner), configured, now))) return;
-        // Voters that are to be none any more, and learners that nobody wants.
+        // Voters that must be demoted or removed, and learners that are no longer wanted.
         var leaving = current.Members().Where(member => !voters.Contains(member)
             && (current.IsVoter(member) || wanted.All(each => each.Id != member))).ToList();
         if (leaving.Contains(replica.Id))
         {
-            // Among those that stay there may be no voter yet: then they are made voters first.
+            // If no remaining member is a live voter yet, promote the learners first.
             var heir = current.Voters.Where(voter => voters.Contains(voter) && IsLive(voter, now))
                 .OrderByDescending(followers.Of).FirstOrDefault();
             if (heir != ReplicaId.None)
@@ -145,9 +149,9 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
             leaving.Clear();
         }
         var silent = voters.Count(id => !IsLive(id, now));
-        // The old configuration has a quorum, or this replica would not lead. The new one has to have one too.
+        // The old configuration has a live quorum, or this replica would not lead. The new one needs one too.
         if (silent > (voters.Count - 1) / 2) return;
-        // Nobody who lives leaves while somebody who stays is silent: else a group that has lost one copy would lose
+        // Keep live replicas while a remaining one is unresponsive. Otherwise a group that has lost one copy would lose
         // another.
         if (silent > 0) leaving.RemoveAll(id => MayLive(id, now));
         if (coming.Count + leaving.Count == 0) return;
@@ -157,14 +161,16 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
             now);
     }
 
-    /// <summary>Its node is to hold a later replica of the group, and holds one at a time.</summary>
+    /// <summary>
+    /// Whether the member's node must host a newer replica of the group. A node has one replica per group.
+    /// </summary>
     private bool IsInTheWay(ReplicaId member, IReadOnlyList<ReplicaDescriptor> wanted) =>
         wanted.All(each => each.Id != member)
         && wanted.Any(each => each.Id > member && each.Node.Value == NodeOf(member));
 
     /// <summary>
-    /// It leaves the group before its successor is added, so that no node deletes what a quorum counts on. A voter that
-    /// lives goes only where everybody else lives.
+    /// Removes a replica before its replacement on the same node is added, so that no node deletes data on which a
+    /// quorum depends. A live voter is removed only if all other voters are alive.
     /// </summary>
     private void MakeWay(RaftNode raft, Configuration current, ReplicaId old, MonotonicTime now)
     {
@@ -178,7 +184,9 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
     private bool IsLive(ReplicaId id, MonotonicTime now) =>
         id == replica.Id || followers.IsHeard(id, now, services.Options.ElectionTimeoutMax);
 
-    /// <summary>A new leader has heard of nobody yet: that makes none of them dead.</summary>
+    /// <summary>
+    /// Unlike <see cref="IsLive"/>, does not count a replica as dead merely because this leader is new.
+    /// </summary>
     private bool MayLive(ReplicaId id, MonotonicTime now) =>
         id == replica.Id || followers.SilenceOf(id, now) < services.Options.ElectionTimeoutMax;
 

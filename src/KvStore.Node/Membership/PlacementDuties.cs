@@ -7,13 +7,13 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// What the leader of the meta group does about where replicas are: it asks <see cref="NextChange"/>, and proposes
-/// that. The groups' own leaders carry it out (<see cref="MemberDuties"/>).
+/// Proposes the placement changes that <see cref="NextChange"/> selects, on the leader of the meta group. The leader of
+/// each affected group carries them out (<see cref="MemberDuties"/>).
 /// </summary>
 internal sealed class PlacementDuties(GroupReplica replica, DriverServices services, FollowerProgress followers)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
-    /// <summary>A proposal that has not shown its effect by then is made again; apply decides.</summary>
+    /// <summary>The deadline of a proposal. A failed proposal is repeated, and apply makes that safe.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private MonotonicTime _next;
@@ -25,11 +25,11 @@ internal sealed class PlacementDuties(GroupReplica replica, DriverServices servi
         _next = now + Interval;
         if (replica.Machine?.Map is not { ClusterVersion: >= ClusterVersions.ChangingMap } map
             || map.Revision == _proposedAt
-            // Before that everybody seems to live.
+            // Until then, every node appears to be alive.
             || followers.LeadsFor(now) < services.Options.ElectionTimeoutMax)
             return;
         if (Next(map, now) is not { } change) return;
-        // The map has another revision as soon as this is applied; until then nothing else is wished for.
+        // Applying the change raises the map's revision. No other change is proposed until then.
         _proposedAt = map.Revision;
         var command = new GroupCommand { ChangeClusterMap = change };
         proposals.Add(new GroupProposal(command, now + Patience, (_, _, error) =>
@@ -48,7 +48,10 @@ internal sealed class PlacementDuties(GroupReplica replica, DriverServices servi
                     options.MoveBackAfter, options.ReplaceSilentAfter));
     }
 
-    /// <summary>What the map cannot know: null when the change may be proposed.</summary>
+    /// <summary>
+    /// Validates a change against the liveness of nodes, which the map does not record. Returns null if the change may
+    /// be proposed.
+    /// </summary>
     public NodeError? Refusal(ChangeClusterMap change, ClusterMap map, MonotonicTime now)
     {
         var (id, incarnation) = change.ReplaceNode is { } replace ? (replace.NodeId, replace.Incarnation)
@@ -57,7 +60,8 @@ internal sealed class PlacementDuties(GroupReplica replica, DriverServices servi
             || node.Incarnation.Span.SequenceEqual(incarnation.Span))
             return null;
         if (CheckDown(map, node.Id, now) is { } error) return error;
-        // Its place is given by a command alone: a directory that is only not there at the moment would lose it.
+        // Only an operator's command replaces a node. Otherwise a temporarily missing directory would lose its
+        // identity.
         return change.AddNode is null ? null
             : new NodeError(NodeErrorCode.NotFound, $"node {node.Id} was wiped: kvctl node replace {node.Id}");
     }
@@ -85,7 +89,9 @@ internal sealed class PlacementDuties(GroupReplica replica, DriverServices servi
         return null;
     }
 
-    /// <summary>Every node has a replica of the meta group, which answers its leader.</summary>
+    /// <summary>
+    /// Every node has a replica of the meta group, so its heartbeat responses show whether the node is alive.
+    /// </summary>
     private TimeSpan SilenceOf(ClusterMap map, NodeId node, MonotonicTime now) =>
         node == services.Options.Id ? TimeSpan.Zero
             : map.Find(GroupId.Meta)!.Replicas.Where(member => member.Node == node && !map.IsLost(member))

@@ -13,18 +13,19 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// Takes a removed replica off its node: tombstone, end of its work, log and votes, files, in this order, each durable
-/// before the next, so that a start in between goes on with it (<see cref="Recovery"/>).
+/// Deletes a removed replica from its node. It writes a tombstone, stops the replica, discards its log and votes, and
+/// deletes its files. Each step is durable before the next, so a restart can resume the removal
+/// (<see cref="Recovery"/>).
 /// </summary>
 internal sealed class ReplicaRemoval(
     DataDirectory directory, BackgroundWorker background, MaintenanceQueue maintenance, SnapshotReceiver receiver,
     WalWriter wal, Func<GroupId, ReplicaApplier?> applierOf, Action<GroupReplica> gone, ILogger logger)
 {
-    /// <summary>From any thread.</summary>
+    /// <summary>Starts the removal. Thread-safe.</summary>
     public void Begin(GroupReplica replica) => background.Post(() =>
     {
         if (directory.Removed.Has(replica.Id)) return;
-        // A start that cannot read its state has to know whose tombstone this is.
+        // A restart that cannot read the replica's state needs its id to find the tombstone.
         if (replica.StoppedReason is not null) directory.Name(replica.Group, replica.Id);
         directory.Removed.Add(replica.Group, replica.Id);
         NodeLog.ReplicaRemoved(logger, replica.Group, replica.Id);
@@ -33,12 +34,12 @@ internal sealed class ReplicaRemoval(
             ForgetUnreadable(replica);
             return;
         }
-        // As for a switch to a snapshot: no checkpoint runs, and the store is in nobody's hands.
+        // As for the installation of a snapshot, no checkpoint may run and nothing may use the store.
         maintenance.Install(applier, () => replica.ApplyWorker.Post(
             ApplyJob.Inspect(applier, Retire)));
     });
 
-    /// <summary>Its files were damaged at the start, so that nothing of it runs.</summary>
+    /// <summary>Removes a replica that never started because its files were corrupted.</summary>
     private void ForgetUnreadable(GroupReplica replica) => wal.Submit(
         new WalSubmission(replica.Loop)
         {
@@ -56,7 +57,7 @@ internal sealed class ReplicaRemoval(
         applier.Replica.Loop.Post(LoopInput.ForgetReplica(applier.Replica));
     }
 
-    /// <summary>From the loop: the WAL holds nothing of it any more.</summary>
+    /// <summary>Called by the loop when the WAL has discarded the replica's log and votes.</summary>
     public void Forgotten(GroupReplica replica) => background.Post(() =>
     {
         receiver.Forget(replica.Group);

@@ -8,21 +8,18 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Membership;
 
-/// <summary>An order to a replica to go on without the voters of nodes that are lost for good.</summary>
-/// <param name="group">The group that has lost its quorum.</param>
-/// <param name="recovery">The lost nodes, and the time of the recovery.</param>
-/// <param name="currentMap">The map that the meta group has confirmed, or null to use the node's own.</param>
+/// <summary>A request that a replica continue without the voters of permanently lost nodes.</summary>
 internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap? currentMap)
 {
-    /// <summary>Leases that the lost nodes may have granted among themselves: 10,000 a second for five days.</summary>
+    /// <summary>Covers the lease ids that the lost nodes may have issued: 10,000 per second for five days.</summary>
     private const ulong LeaseGap = 1UL << 32;
 
     private readonly TaskCompletionSource<string?> _refusal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Why nothing has changed; null: the replica stands for election among the survivors.</summary>
+    /// <summary>The reason why nothing changed, or null if the replica is campaigning among the survivors.</summary>
     public Task<string?> Refusal => _refusal.Task;
 
-    /// <summary>What the meta group has to apply, whether it is taken over or has kept its quorum.</summary>
+    /// <summary>The command that the meta group must apply, whether it is recovered or has kept its quorum.</summary>
     public static GroupCommand MarkOf(RecoveryMark recovery) =>
         new() { ChangeClusterMap = new() { GiveUpNodes = ClusterMapRecords.ToRecord(recovery) } };
 
@@ -83,8 +80,8 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
     }
 
     /// <summary>
-    /// No revision, fencing token, lease or client session that lost entries gave out is given out again: a watch would
-    /// miss events in silence, and two holders of a lock would have one token.
+    /// Ensures that no revision, fencing token, lease id or session id from a lost entry is issued again. Otherwise a
+    /// watch would silently miss events, and two holders of a lock could have the same token.
     /// </summary>
     private byte[] FirstEntry(ClusterMap? map, ulong groupTime)
     {
