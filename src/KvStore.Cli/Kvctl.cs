@@ -62,7 +62,7 @@ internal static class Kvctl
 
     public static RootCommand Build(CliConsole console)
     {
-        var root = new RootCommand("Works with a KvStore cluster.");
+        var root = new RootCommand("Reads and writes keys, and administers a KvStore cluster.");
         Examples.Remember(root, "kvctl put greeting hello && kvctl get greeting");
         Examples.ShowInHelp(root);
         var globals = new GlobalOptions();

@@ -26,7 +26,7 @@ public sealed class CommandTests
         await Expect("cas a 3 --revision 2", 0, "revision 3\n");
         await Expect("cas b 1 --absent", 0, "revision 4\n");
         await Expect("cas b 1 --delete", 0, "revision 5\n");
-        await Expect("cas b 1 2", 4, "", "kvctl: compare failed: there is no key 'b'\n");
+        await Expect("cas b 1 2", 4, "", "kvctl: compare failed: key 'b' does not exist\n");
         await Expect("incr n 5", 0, "5\n");
         await Expect("incr n -7", 0, "-2\n");
         await Expect("del a", 0, "revision 8\n");

@@ -62,12 +62,12 @@ public sealed class TransactionTests
         Assert.NotNull(new TransactionScript(KeyEncoding.Utf8).Operation(line));
 
     [Theory]
-    [InlineData("value(a/1)", "after the key a sign")]
-    [InlineData("value a/1 = 1", "a compare is like")]
-    [InlineData("size(a/1) = 1", "a compare begins with")]
-    [InlineData("value(a/1) ~ 1", "the sign is one of")]
-    [InlineData("version(a/1) > x", "'x' is no number")]
-    [InlineData("exists(a/1) = 1", "nothing follows exists")]
+    [InlineData("value(a/1)", "expected an operator")]
+    [InlineData("value a/1 = 1", "expected a comparison such as")]
+    [InlineData("size(a/1) = 1", "a comparison must start with")]
+    [InlineData("value(a/1) ~ 1", "the operator must be one of")]
+    [InlineData("version(a/1) > x", "'x' is not a non-negative integer")]
+    [InlineData("exists(a/1) = 1", "unexpected text after exists")]
     [InlineData("value(\"a) = 1", "the closing quote is missing")]
     [InlineData("value(\"\\q\") = 1", "unknown escape \\q")]
     public void Bad_compares_are_named(string line, string why) =>
@@ -76,12 +76,12 @@ public sealed class TransactionTests
             StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("incr a/1", "an operation begins with get, put or del")]
+    [InlineData("incr a/1", "an operation must start with get, put or del")]
     [InlineData("get", "the key is missing")]
     [InlineData("put a/1", "the value is missing")]
     [InlineData("put a/1 two words", "unexpected argument 'words'")]
     [InlineData("put a/1 x --lease", "--lease needs a value")]
-    [InlineData("put a/1 x --lease y", "'y' is no lease id")]
+    [InlineData("put a/1 x --lease y", "'y' is not a valid lease id")]
     [InlineData("get a/1 --first", "--first is not an option of get")]
     public void Bad_operations_are_named(string line, string why) =>
         Assert.Contains(why,

@@ -11,13 +11,14 @@ internal static class IncrementCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var key = new BytesArgument<string>("KEY") { Description = "The key" };
+        var key = new BytesArgument<string>("KEY") { Description = "The key of the counter" };
         var delta = new Argument<long>("DELTA")
         {
-            Description = "What to add; may be negative", DefaultValueFactory = _ => 1,
+            Description = "The amount to add; may be negative", DefaultValueFactory = _ => 1,
         };
         var command =
-            CommandBuilder.New("incr", "Adds to a number, which counts from 0 if there is none. Prints the new number.",
+            CommandBuilder.New("incr",
+                "Atomically increments a counter and prints its new value. A missing key counts as 0.",
                 "kvctl incr visits 5");
         command.Add(key);
         command.Add(delta);

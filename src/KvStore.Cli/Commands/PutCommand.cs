@@ -10,17 +10,17 @@ internal static class PutCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var key = new BytesArgument<string>("KEY") { Description = "The key" };
+        var key = new BytesArgument<string>("KEY") { Description = "The key to write" };
         var value = new BytesArgument<string>("VALUE")
         {
-            Description = "The value; - reads it from standard input, to its end",
+            Description = "The value, or - to read it from standard input",
         };
         var command =
             CommandBuilder.New("put", "Sets the value of a key. Prints the revision of the write.",
                 "kvctl put greeting hello");
         var lease = new Option<string?>("--lease")
         {
-            Description = "The lease with which the key ends, as kvctl lease grant prints it", HelpName = "ID",
+            Description = "Attach the key to this lease, so that it is deleted when the lease expires", HelpName = "ID",
         };
         command.Add(key);
         command.Add(value);

@@ -14,22 +14,23 @@ internal static class SwapCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var key = new BytesArgument<string>("KEY") { Description = "The key" };
+        var key = new BytesArgument<string>("KEY") { Description = "The key to compare and write" };
         var values = new BytesArgument<string[]>("VALUES")
         {
-            Description = "EXPECTED NEW; only NEW with --absent or --revision; without NEW with --delete",
+            Description = "The expected and the new value. Omit the expected value with --absent or --revision, and "
+                + "the new value with --delete",
             Arity = new ArgumentArity(0, 2),
         };
-        var absent = new Option<bool>("--absent") { Description = "The key must not exist" };
+        var absent = new Option<bool>("--absent") { Description = "Require that the key does not exist" };
         var revision = new Option<ulong?>("--revision")
         {
-            Description = "The key's mod revision must be N", HelpName = "N",
+            Description = "Require that the key's modification revision is N", HelpName = "N",
         };
         var delete = new Option<bool>("--delete") { Description = "Delete the key instead of writing it" };
         var command =
             CommandBuilder.New("cas",
-                "Compare and swap: writes a key only if it is as expected. Prints the revision of the write; on a "
-                + "mismatch what is there instead, with exit code 4.",
+                "Writes a key only if it has the expected value or revision (compare-and-swap). Prints the revision of "
+                + "the write. On a mismatch, reports the current value and exits with code 4.",
             "kvctl put color red && kvctl cas color red blue");
         command.Add(key);
         command.Add(values);
@@ -51,9 +52,9 @@ internal static class SwapCommand
     internal static Options Read(KvBytes key, string[] values, bool absent, ulong? revision, bool delete)
     {
         if (absent && revision is not null)
-            throw new CommandException(ExitCode.Usage, "cas: --absent and --revision exclude each other");
+            throw new CommandException(ExitCode.Usage, "cas: --absent cannot be combined with --revision");
         if (absent && delete)
-            throw new CommandException(ExitCode.Usage, "cas: --absent and --delete exclude each other");
+            throw new CommandException(ExitCode.Usage, "cas: --absent cannot be combined with --delete");
         var byValue = !absent && revision is null;
         var wanted = (byValue ? 1 : 0) + (delete ? 0 : 1);
         if (values.Length != wanted)
@@ -62,8 +63,8 @@ internal static class SwapCommand
                 string.Join(' ',
                     new[] { byValue ? "EXPECTED" : null, delete ? null : "NEW" }.Where(v => v is not null));
             throw new CommandException(ExitCode.Usage,
-                $"cas: after the key {(expected.Length > 0 ? $"{expected} is" : "nothing is")} expected, but there "
-                + $"{(values.Length == 1 ? "is 1 value" : $"are {values.Length} values")}");
+                $"cas: expected {(expected.Length > 0 ? expected : "nothing")} after the key, but got {values.Length} "
+                + $"{(values.Length == 1 ? "value" : "values")}");
         }
         var expectation = absent ? KvExpectation.Absent
             : revision is { } number ? KvExpectation.ModRevision(number)
@@ -88,7 +89,7 @@ internal static class SwapCommand
         context.Console.Error.WriteLine(result.Current is { } current
             ? $"kvctl: compare failed: '{context.Show(options.Key)}' is '{Printers.Show(current.Value.Memory)}' at "
                 + $"revision {current.ModRevision}"
-            : $"kvctl: compare failed: there is no key '{context.Show(options.Key)}'");
+            : $"kvctl: compare failed: key '{context.Show(options.Key)}' does not exist");
         return ExitCode.CompareFailed;
     }
 }

@@ -20,7 +20,7 @@ internal readonly record struct EntryLine(long Line, string? Keyspace, KvBytes K
     /// <exception cref="FormatException">What is wrong with it.</exception>
     public static EntryLine Read(JsonElement json, long line, KeyEncoding keys)
     {
-        if (json.ValueKind != JsonValueKind.Object) throw new FormatException("is no JSON object");
+        if (json.ValueKind != JsonValueKind.Object) throw new FormatException("expected a JSON object");
         var key = json.TryGetProperty("key", out var written) ? keys.Read(Text(written, "key")) : Base64(json, "key");
         var value = json.TryGetProperty("value", out var text) ? Text(text, "value") : Base64(json, "value");
         var keyspace = json.TryGetProperty("keyspace", out var name) ? Text(name, "keyspace") : null;
@@ -39,11 +39,12 @@ internal readonly record struct EntryLine(long Line, string? Keyspace, KvBytes K
         json.TryGetProperty("lease", out var lease) ? lease.GetRawText() : null, 0);
 
     private static string Text(JsonElement json, string name) =>
-        json.ValueKind == JsonValueKind.String ? json.GetString()! : throw new FormatException($"{name} is no text");
+        json.ValueKind == JsonValueKind.String ? json.GetString()! : throw new FormatException(
+            $"{name} is not a string");
 
     private static ulong Number(JsonElement json, string name) =>
         json.ValueKind == JsonValueKind.Number && json.TryGetUInt64(out var number)
-            ? number : throw new FormatException($"{name} is no number");
+            ? number : throw new FormatException($"{name} is not a non-negative integer");
 
     private static TimeSpan Ttl(ulong milliseconds) =>
         milliseconds > 0 && milliseconds <= KvLeases.TimeToLiveMax.TotalMilliseconds
@@ -52,10 +53,11 @@ internal readonly record struct EntryLine(long Line, string? Keyspace, KvBytes K
 
     private static KvBytes Base64(JsonElement json, string name) =>
         json.TryGetProperty($"{name}_base64", out _)
-            ? Bytes(json, $"{name}_base64") : throw new FormatException($"has neither {name} nor {name}_base64");
+            ? Bytes(json, $"{name}_base64") : throw new FormatException(
+                $"the object has neither {name} nor {name}_base64");
 
     private static KvBytes Bytes(JsonElement json, string name) =>
         json.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String
             && text.TryGetBytesFromBase64(out var bytes)
-            ? bytes : throw new FormatException($"{name} is no base64");
+            ? bytes : throw new FormatException($"{name} is not base64");
 }

@@ -32,7 +32,7 @@ internal sealed class TransactionScript(KeyEncoding keys)
                 case 0: script.Compares.Add(script.Compare(line)); break;
                 case 1: script.Then.Add(script.Operation(line)); break;
                 case 2: script.Else.Add(script.Operation(line)); break;
-                default: throw Bad(line, "the script has three parts, divided by single empty lines");
+                default: throw Bad(line, "a script has at most three parts, separated by single empty lines");
             }
         }
         return script;
@@ -47,18 +47,18 @@ internal sealed class TransactionScript(KeyEncoding keys)
         var tokens = ScriptTokens.Read(line, ScriptTokens.SignMode.Apart);
         var close = tokens.FindIndex(t => t.Is(")"));
         if (tokens.Count < 4 || !tokens[1].Is("(") || close is not (3 or 5) || (close == 5 && !tokens[3].Is(",")))
-            throw Bad(line, "a compare is like: value(KEY) = VALUE");
+            throw Bad(line, "expected a comparison such as value(KEY) = VALUE");
         var key = keys.Read(tokens[2].Text);
         KvRange? range = close == 5 ? new KvRange(key, keys.Read(tokens[4].Text)) : null;
         var rest = tokens[(close + 1)..];
         var target = tokens[0].Text;
         if (target is "exists" or "missing")
         {
-            if (rest.Count > 0) throw Bad(line, $"nothing follows {target}(...)");
+            if (rest.Count > 0) throw Bad(line, $"unexpected text after {target}(...)");
             if (target == "exists") return range is { } all ? KvCompare.Exists(all) : KvCompare.Exists(key);
             return range is { } none ? KvCompare.Missing(none) : KvCompare.Missing(key);
         }
-        if (rest.Count != 2) throw Bad(line, "after the key a sign (=, !=, <, <=, >, >=) and a value are expected");
+        if (rest.Count != 2) throw Bad(line, "expected an operator (=, !=, <, <=, >, >=) and a value after the key");
         return target switch
         {
             "value" => Build(range is { } r ? KvCompare.Value(r) : KvCompare.Value(key), rest[0], rest[1].Bytes, line),
@@ -74,7 +74,7 @@ internal sealed class TransactionScript(KeyEncoding keys)
             "lease" =>
                 Build(range is { } r ? KvCompare.Lease(r) : KvCompare.Lease(key), rest[0], Lease(rest[1].Text, line),
                     line),
-            _ => throw Bad(line, "a compare begins with value, version, create, mod, lease, exists or missing"),
+            _ => throw Bad(line, "a comparison must start with value, version, create, mod, lease, exists or missing"),
         };
     }
 
@@ -87,7 +87,7 @@ internal sealed class TransactionScript(KeyEncoding keys)
             "get" => Get(arguments),
             "put" => Put(arguments),
             "del" => Delete(arguments),
-            _ => throw Bad(line, "an operation begins with get, put or del"),
+            _ => throw Bad(line, "an operation must start with get, put or del"),
         };
     }
 
@@ -128,7 +128,7 @@ internal sealed class TransactionScript(KeyEncoding keys)
     }
 
     private static KvCompare Build<T>(KvComparand<T> comparand, Token sign, T value, string line) =>
-        sign.Quoted ? throw Bad(line, "the sign is missing") : sign.Text switch
+        sign.Quoted ? throw Bad(line, "the operator is missing") : sign.Text switch
     {
         "=" => comparand.EqualTo(value),
         "!=" => comparand.NotEqualTo(value),
@@ -136,16 +136,16 @@ internal sealed class TransactionScript(KeyEncoding keys)
         "<=" => comparand.AtMost(value),
         ">" => comparand.GreaterThan(value),
         ">=" => comparand.AtLeast(value),
-        _ => throw Bad(line, "the sign is one of =, !=, <, <=, >, >="),
+        _ => throw Bad(line, "the operator must be one of =, !=, <, <=, >, >="),
     };
 
     private static ulong Number(Token token, string line) =>
         ulong.TryParse(token.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            ? number : throw Bad(line, $"'{token.Text}' is no number");
+            ? number : throw Bad(line, $"'{token.Text}' is not a non-negative integer");
 
     private static KvLeaseId Lease(string text, string line) =>
         ulong.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var id)
-            ? new KvLeaseId(id) : throw Bad(line, $"'{text}' is no lease id (hexadecimal digits)");
+            ? new KvLeaseId(id) : throw Bad(line, $"'{text}' is not a valid lease id (hexadecimal digits)");
 
     internal static CommandException Bad(string line, string why) => new(ExitCode.Usage, $"txn: {why}: {line}");
 }
