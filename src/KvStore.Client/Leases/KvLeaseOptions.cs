@@ -1,19 +1,19 @@
 namespace KvStore.Client.Leases;
 
-/// <summary>Settings of a grant.</summary>
+/// <summary>Options for granting a lease.</summary>
 public sealed record KvLeaseOptions
 {
     /// <summary>
-    /// A key that the lease is to be near: the group that holds it owns the lease, so that writes of the key with the
-    /// lease involve no other group. Empty: the cluster chooses.
+    /// A key whose group should own the lease, so that writes of that key with the lease involve no other group. If it
+    /// is empty, the cluster chooses the group.
     /// </summary>
     public KvBytes NearKey { get; init; }
 
-    /// <summary>The keyspace of <see cref="NearKey"/>; null: the client's default.</summary>
+    /// <summary>The keyspace of <see cref="NearKey"/>, or null for the client's default keyspace.</summary>
     public string? Keyspace { get; init; }
 
     /// <summary>
-    /// The time the grant may take, all attempts together; null: <see cref="KvClientOptions.Timeout"/>.
+    /// The timeout of the call, including all retries, or null for <see cref="KvClientOptions.Timeout"/>.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
 

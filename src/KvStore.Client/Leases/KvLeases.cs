@@ -7,8 +7,8 @@ using KvStore.Protocol.V1;
 namespace KvStore.Client.Leases;
 
 /// <summary>
-/// Leases: objects with a time to live that keys are attached to (<see cref="KvWriteOptions.Lease"/>) and that take
-/// them along when they end. Thread-safe.
+/// Grants and manages leases. A lease has a time to live (TTL). When it expires or is revoked, the keys that were
+/// attached to it with <see cref="KvWriteOptions.Lease"/> are deleted. Thread-safe.
 /// </summary>
 public sealed class KvLeases : IKvLeases
 {
@@ -31,14 +31,15 @@ public sealed class KvLeases : IKvLeases
 
     internal bool IsClosed => _client.IsDisposed;
 
-    /// <summary>Grants a lease that renews itself until it is disposed; disposing revokes it.</summary>
-    /// <param name="timeToLive">From <see cref="TimeToLiveMin"/> to <see cref="TimeToLiveMax"/>: how long the lease
-    /// lasts when this client no longer renews it.</param>
-    /// <param name="options">Null: the defaults.</param>
-    /// <param name="cancellationToken">Ends the attempt; a lease may have been granted, which ends by itself.</param>
+    /// <summary>Grants a lease that is renewed automatically until it is disposed, which revokes it.</summary>
+    /// <param name="timeToLive">How long the lease lasts without a renewal, from <see cref="TimeToLiveMin"/> to
+    /// <see cref="TimeToLiveMax"/>.</param>
+    /// <param name="options">The options, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the call. If a lease was already granted, it expires after its
+    /// TTL.</param>
     /// <exception cref="KvInvalidArgumentException">The time to live is outside the limits.</exception>
-    /// <exception cref="KvUnavailableException">No node could grant it in time.</exception>
-    /// <exception cref="KvResourceExhaustedException">The group's leases take all the memory that they may.</exception>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
+    /// <exception cref="KvResourceExhaustedException">The group's leases have reached their memory limit.</exception>
     public async Task<KvLease> GrantAsync(TimeSpan timeToLive, KvLeaseOptions? options = null,
         CancellationToken cancellationToken = default)
     {
@@ -46,35 +47,35 @@ public sealed class KvLeases : IKvLeases
         return new KvLease(new RenewedLease(this, _keepers.Of(id), _client.Options.TimeProvider, id, timeToLive, sent));
     }
 
-    /// <summary>Grants a lease that nobody renews but who calls <see cref="KeepAliveAsync"/>.</summary>
+    /// <summary>Grants a lease that is not renewed automatically. Renew it with <see cref="KeepAliveAsync"/>.</summary>
     /// <inheritdoc cref="GrantAsync"/>
     public async Task<KvLeaseId> GrantUnattendedAsync(TimeSpan timeToLive, KvLeaseOptions? options = null,
         CancellationToken cancellationToken = default) =>
         (await SendGrantAsync(timeToLive, options ?? new(), cancellationToken).ConfigureAwait(false)).Id;
 
-    /// <summary>Renews a lease once: it lasts its whole time to live from here on.</summary>
-    /// <exception cref="KvLeaseNotFoundException">It is unknown or has ended.</exception>
-    /// <exception cref="KvUnavailableException">No node could renew it in time.</exception>
+    /// <summary>Renews a lease once, which restarts its full time to live.</summary>
+    /// <exception cref="KvLeaseNotFoundException">The lease does not exist, has expired or was revoked.</exception>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public Task KeepAliveAsync(KvLeaseId lease, CancellationToken cancellationToken = default) =>
         _calls.KeepAliveAsync(Checked(lease), cancellationToken);
 
     /// <summary>
-    /// Ends a lease at once. Its keys are deleted; those in other groups than the lease's own a moment later.
+    /// Revokes a lease and deletes its keys. Keys in other groups than the lease's own are deleted shortly afterwards.
     /// </summary>
-    /// <exception cref="KvLeaseNotFoundException">It is unknown or has ended.</exception>
-    /// <exception cref="KvUnavailableException">No node could revoke it in time.</exception>
+    /// <exception cref="KvLeaseNotFoundException">The lease does not exist, has expired or was revoked.</exception>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public async Task RevokeAsync(KvLeaseId lease, CancellationToken cancellationToken = default)
     {
         if (await _calls.RevokeAsync(Checked(lease), cancellationToken).ConfigureAwait(false) == RevokeOutcome.NotThere)
             throw new KvLeaseNotFoundException($"revoke lease {lease}: it is unknown or has ended");
     }
 
-    /// <summary>Asks the owner about a lease.</summary>
-    /// <param name="lease">The lease.</param>
-    /// <param name="content">Whether its keys are listed, too.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="KvLeaseNotFoundException">It is unknown or has ended.</exception>
-    /// <exception cref="KvUnavailableException">No node could answer in time.</exception>
+    /// <summary>Returns the remaining time to live of a lease, and optionally its keys.</summary>
+    /// <param name="lease">The lease's id.</param>
+    /// <param name="content">Whether to list the attached keys.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvLeaseNotFoundException">The lease does not exist, has expired or was revoked.</exception>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public async Task<KvLeaseStatus> TimeToLiveAsync(KvLeaseId lease, KvLeaseContent content = KvLeaseContent.Times,
         CancellationToken cancellationToken = default)
     {
@@ -92,9 +93,10 @@ public sealed class KvLeases : IKvLeases
     }
 
     /// <summary>
-    /// The live leases of all groups, group by group. Each group's part is linearizable, the whole is not one moment.
+    /// Lists the live leases, group by group. Each group's part is linearizable, but the whole list is not a single
+    /// snapshot.
     /// </summary>
-    /// <exception cref="KvUnavailableException">No node could answer in time.</exception>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public async IAsyncEnumerable<KvLeaseId> ListAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {

@@ -5,7 +5,7 @@ using V1 = KvStore.Protocol.V1;
 namespace KvStore.Client.Transactions;
 
 /// <summary>
-/// One operation of a transaction. Its result stands at the same place of <see cref="KvTransactionResult.Results"/>.
+/// An operation of a transaction. Its result has the same index in <see cref="KvTransactionResult.Results"/>.
 /// </summary>
 public sealed class KvOperation
 {
@@ -13,15 +13,15 @@ public sealed class KvOperation
 
     internal V1.TransactionOperation Message { get; }
 
-    /// <summary>Reads a key. Result: <see cref="KvGetResult"/>.</summary>
+    /// <summary>Reads a key. The result is a <see cref="KvGetResult"/>.</summary>
     public static KvOperation Get(KvBytes key) =>
         new(new V1.TransactionOperation { Get = new V1.TransactionGet { Key = Bytes(key) } });
 
-    /// <summary>Reads the keys of an interval. Result: <see cref="KvGetResult"/>.</summary>
+    /// <summary>Reads the keys in an interval. The result is a <see cref="KvGetResult"/>.</summary>
     /// <param name="range">The interval.</param>
-    /// <param name="limit">Most keys that are read; 0: all.</param>
-    /// <param name="order">In which order.</param>
-    /// <param name="content">Without values, if they are not needed.</param>
+    /// <param name="limit">The maximum number of keys, or 0 for no limit.</param>
+    /// <param name="order">The order of the keys.</param>
+    /// <param name="content">Whether to return the values.</param>
     public static KvOperation Get(KvRange range, int limit = 0, KvScanOrder order = KvScanOrder.Ascending,
         KvScanContent content = KvScanContent.KeysAndValues)
     {
@@ -36,18 +36,18 @@ public sealed class KvOperation
         });
     }
 
-    /// <summary>Counts the keys of an interval. Result: <see cref="KvGetResult"/> without entries.</summary>
+    /// <summary>Counts the keys in an interval. The result is a <see cref="KvGetResult"/> without entries.</summary>
     public static KvOperation Count(KvRange range) =>
         new(new V1.TransactionOperation
         {
             Get = new V1.TransactionGet { Key = Bytes(range.Start), End = Bytes(range.End), CountOnly = true },
         });
 
-    /// <summary>Sets a key's value. Result: <see cref="KvPutResult"/>.</summary>
+    /// <summary>Sets a key's value. The result is a <see cref="KvPutResult"/>.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="lease">The lease with which the key ends; none detaches it.</param>
-    /// <param name="previous">Whether the result tells what was there.</param>
+    /// <param name="lease">The lease to attach the key to. The default detaches the key from any lease.</param>
+    /// <param name="previous">Whether the result includes the previous entry.</param>
     public static KvOperation Put(KvBytes key, KvBytes value, KvLeaseId lease = default,
         KvPrevious previous = KvPrevious.Left) => new(new V1.TransactionOperation
     {
@@ -58,14 +58,14 @@ public sealed class KvOperation
         },
     });
 
-    /// <summary>Deletes a key, if there is such a key. Result: <see cref="KvDeleteResult"/>.</summary>
+    /// <summary>Deletes a key if it exists. The result is a <see cref="KvDeleteResult"/>.</summary>
     public static KvOperation Delete(KvBytes key, KvPrevious previous = KvPrevious.Left) =>
         new(new V1.TransactionOperation
     {
         Delete = new V1.TransactionDelete { Key = Bytes(key), ReturnPrevious = previous == KvPrevious.Returned },
     });
 
-    /// <summary>Deletes the keys of an interval. Result: <see cref="KvDeleteResult"/>.</summary>
+    /// <summary>Deletes the keys in an interval. The result is a <see cref="KvDeleteResult"/>.</summary>
     public static KvOperation Delete(KvRange range, KvPrevious previous = KvPrevious.Left) =>
         new(new V1.TransactionOperation
     {
@@ -76,8 +76,8 @@ public sealed class KvOperation
     });
 
     /// <summary>
-    /// A transaction within the transaction. Its compares see the state before the outer one wrote anything. Result:
-    /// <see cref="KvNestedResult"/>.
+    /// Runs a nested transaction. Its conditions see the state before the outer transaction wrote anything. The result
+    /// is a <see cref="KvNestedResult"/>.
     /// </summary>
     public static KvOperation Nested(IEnumerable<KvCompare> when, IEnumerable<KvOperation> then,
         IEnumerable<KvOperation> otherwise)
@@ -138,11 +138,11 @@ public sealed class KvOperation
     private static ByteString Bytes(KvBytes bytes) => UnsafeByteOperations.UnsafeWrap(bytes.Memory);
 }
 
-/// <summary>Whether a write of a transaction tells what was there before it.</summary>
+/// <summary>Whether a write in a transaction returns the previous entries.</summary>
 public enum KvPrevious
 {
-    /// <summary>It does not.</summary>
+    /// <summary>The result omits the previous entries.</summary>
     Left,
-    /// <summary>It does.</summary>
+    /// <summary>The result includes the previous entries.</summary>
     Returned,
 }

@@ -2,7 +2,7 @@ using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Client.Transactions;
 
-/// <summary>What one operation of a transaction did.</summary>
+/// <summary>The result of one operation of a transaction.</summary>
 public abstract record KvOperationResult
 {
     private protected KvOperationResult()
@@ -26,26 +26,26 @@ public abstract record KvOperationResult
     };
 }
 
-/// <summary>What a get found.</summary>
-/// <param name="Entries">The keys, in the order that was asked for.</param>
-/// <param name="Count">Their number; of a count, all that lie in the interval.</param>
-/// <param name="More">Whether the limit left some out.</param>
+/// <summary>The result of a get or a count.</summary>
+/// <param name="Entries">The entries in the requested order.</param>
+/// <param name="Count">The number of entries. For a count, the number of keys in the interval.</param>
+/// <param name="More">Whether the limit excluded further keys.</param>
 public sealed record KvGetResult(IReadOnlyList<KvEntry> Entries, long Count, bool More) : KvOperationResult
 {
-    /// <summary>The first key; null when there is none.</summary>
+    /// <summary>The first entry, or null if there is none.</summary>
     public KvEntry? Entry => Entries.Count > 0 ? Entries[0] : null;
 }
 
-/// <summary>What a put did.</summary>
-/// <param name="Previous">What was there, when that was asked for; null: no such key.</param>
+/// <summary>The result of a put.</summary>
+/// <param name="Previous">The previous entry, or null if it was not requested or the key did not exist.</param>
 public sealed record KvPutResult(KvEntry? Previous) : KvOperationResult;
 
-/// <summary>What a delete did.</summary>
-/// <param name="Deleted">The number of keys that were there.</param>
-/// <param name="Previous">What was there, when that was asked for, in key order.</param>
+/// <summary>The result of a delete.</summary>
+/// <param name="Deleted">The number of deleted keys.</param>
+/// <param name="Previous">The deleted entries in key order, if they were requested.</param>
 public sealed record KvDeleteResult(long Deleted, IReadOnlyList<KvEntry> Previous) : KvOperationResult;
 
-/// <summary>What a nested transaction did.</summary>
-/// <param name="Succeeded">Whether its compares held.</param>
-/// <param name="Results">One result for each operation of the branch that was taken.</param>
+/// <summary>The result of a nested transaction.</summary>
+/// <param name="Succeeded">Whether all of its conditions held.</param>
+/// <param name="Results">One result for each operation of the branch that ran.</param>
 public sealed record KvNestedResult(bool Succeeded, IReadOnlyList<KvOperationResult> Results) : KvOperationResult;

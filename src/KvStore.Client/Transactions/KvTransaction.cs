@@ -5,16 +5,22 @@ using V1 = KvStore.Protocol.V1;
 namespace KvStore.Client.Transactions;
 
 /// <summary>
-/// A transaction under construction: if all compares of <see cref="When"/> hold, the operations of <see cref="Then"/>
-/// are carried out in order, else those of <see cref="Else"/>; all of it at one revision, or nothing. Operations see
-/// what earlier ones of the same transaction wrote. Retries are safe: it is applied once, and gives its first result.
+/// Builds a transaction. If all conditions of <see cref="When"/> hold, the operations of <see cref="Then"/> run in
+/// order, and otherwise those of <see cref="Else"/>. The transaction is atomic, and all its writes have one revision.
+/// Operations see the writes of earlier operations. The client's retries apply it at most once and return the original
+/// result. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// All keys and intervals lie in one colocation unit: the keys with the same prefix up to and including the first
-/// <c>/</c> (a key without <c>/</c> is alone), or the whole keyspace when it is never split. The transaction has at
-/// most 4 MiB less 8 KiB, and so have its results; it nests at most 8 deep and looks at no more than 1,000,000 keys.
-/// Two operations of one branch may not write the same key; deleting twice is allowed. Compares, those of nested
-/// transactions too, are decided before anything is written. Not thread-safe.
+/// <para>
+/// All keys and intervals must be in one colocation unit. A unit consists of the keys that share the prefix up to and
+/// including the first <c>/</c>, and a key without <c>/</c> is its own unit. In the keyspaces <c>system</c> and
+/// <c>etcd</c>, the whole keyspace is one unit.
+/// </para>
+/// <para>
+/// The transaction and its results are each limited to 4 MiB minus 8 KiB. It can nest 8 levels deep and examine
+/// 1,000,000 keys. Two operations of one branch must not write the same key, but may both delete it. All conditions,
+/// including nested ones, are evaluated before any write.
+/// </para>
 /// </remarks>
 public sealed class KvTransaction
 {
@@ -25,9 +31,9 @@ public sealed class KvTransaction
     private readonly V1.TransactionRequest _request = new();
 
     /// <summary>
-    /// A transaction that a test carries out itself. <see cref="KvKeyspace.Transaction"/> gives real ones.
+    /// Creates a transaction whose commit a test implements. <see cref="KvKeyspace.Transaction"/> returns real ones.
     /// </summary>
-    /// <param name="commit">Called for each <see cref="CommitAsync"/>, with what that was given.</param>
+    /// <param name="commit">The callback that receives the arguments of each <see cref="CommitAsync"/>.</param>
     public KvTransaction(Func<KvWriteOptions?, CancellationToken, ValueTask<KvTransactionResult>> commit)
     {
         ArgumentNullException.ThrowIfNull(commit);
@@ -39,7 +45,7 @@ public sealed class KvTransaction
             (transaction, options, cancellationToken) => transaction.SendAsync(keyspace, options, cancellationToken);
 
     /// <summary>
-    /// Adds compares, which all have to hold. Without any the operations of <see cref="Then"/> are carried out.
+    /// Adds conditions, all of which must hold. Without conditions, the operations of <see cref="Then"/> run.
     /// </summary>
     public KvTransaction When(params IEnumerable<KvCompare> compares)
     {
@@ -47,33 +53,31 @@ public sealed class KvTransaction
         return this;
     }
 
-    /// <summary>Adds operations for the case that the compares hold.</summary>
+    /// <summary>Adds operations that run if all conditions hold.</summary>
     public KvTransaction Then(params IEnumerable<KvOperation> operations)
     {
         _request.Success.AddRange(operations.Select(o => o.Message));
         return this;
     }
 
-    /// <summary>Adds operations for the case that a compare does not hold.</summary>
+    /// <summary>Adds operations that run if any condition does not hold.</summary>
     public KvTransaction Else(params IEnumerable<KvOperation> operations)
     {
         _request.Failure.AddRange(operations.Select(o => o.Message));
         return this;
     }
 
-    /// <summary>
-    /// Carries the transaction out. May be called again, and is then another transaction with the same content.
-    /// </summary>
-    /// <exception cref="KvNotColocatedException">A key lies in another colocation unit than the first one; both are
-    /// named.</exception>
-    /// <exception cref="KvInvalidArgumentException">A key could be written twice (it is named), a limit is broken, or
-    /// there is no key at all.</exception>
-    /// <exception cref="KvLeaseNotFoundException">A put names a lease that is unknown or has ended.</exception>
-    /// <exception cref="KvPreconditionFailedException">A value or lease was to be kept, and there is no such
-    /// key.</exception>
-    /// <exception cref="KvFencedException">The fence's token is not the lock holder's.</exception>
-    /// <exception cref="KvSessionExpiredException">Whether the transaction took effect cannot be known any
-    /// more.</exception>
+    /// <summary>Executes the transaction. Each further call executes it again, as a new transaction.</summary>
+    /// <exception cref="KvNotColocatedException">A key is in a different colocation unit than the first key. The
+    /// exception names both.</exception>
+    /// <exception cref="KvInvalidArgumentException">A branch could write a key twice, a limit is exceeded, or the
+    /// transaction has no key.</exception>
+    /// <exception cref="KvLeaseNotFoundException">A put names a lease that does not exist, has expired or was
+    /// revoked.</exception>
+    /// <exception cref="KvPreconditionFailedException">The current state does not allow an operation, such as keeping a
+    /// property of a missing key.</exception>
+    /// <exception cref="KvFencedException">The fencing token no longer holds the lock.</exception>
+    /// <exception cref="KvSessionExpiredException">The client session expired, so the outcome is unknown.</exception>
     public ValueTask<KvTransactionResult> CommitAsync(KvWriteOptions? options = null,
         CancellationToken cancellationToken = default) => _commit(this, options, cancellationToken);
 
