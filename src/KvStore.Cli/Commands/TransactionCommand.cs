@@ -20,7 +20,7 @@ internal static class TransactionCommand
                        lease(KEY) = ID   exists(KEY)   missing(KEY)
                        (START, END) instead of (KEY) compares every key in the interval
           operations:  get KEY [END] [--prefix] [--limit N] [--reverse] [--keys-only] [--count]
-                       put KEY VALUE [--lease ID] [--prev]
+                       put KEY VALUE [--lease ID] [--ttl TIME] [--keep-ttl] [--prev]
                        del KEY [END] [--prefix] [--prev]
         Put text that contains spaces or operators in double quotes. The escapes are \\ \" \n \t and \xHH.
         Lines that start with # are comments.
