@@ -26,7 +26,7 @@ internal static class FirstStart
         {
             Relocations = ClusterSeparation.Run(options, directory, map, logged, fileSystem, logger),
         };
-        if (directory.Identity.JoinedAfter is not null) options = options with { Founders = [] };
+        if (directory.Identity.Admission != AdmissionState.InitialMember) options = options with { Founders = [] };
         options = Reconcile(options, directory.Identity, recovered, logger);
         new TokenCheck(options, directory, map, fileSystem).Run(logged, logger);
         return options;
@@ -40,14 +40,15 @@ internal static class FirstStart
     {
         if (FindMap(recovered) is not { } map)
         {
-            if (identity.JoinedAfter is not null || Names(options.Token, options.Founders, identity)) return options;
+            if (identity.Admission != AdmissionState.InitialMember || Names(options.Token, options.Founders, identity))
+                return options;
             throw new NodeStartException(
                 $"the data directory {options.DataDirectory} belongs to another cluster: 'token' or 'founders' is not "
                 + "what it was when the directory was made");
         }
 
         // Nodes may have come and gone since: the map says which there are, and the founders are history.
-        if (identity.JoinedAfter is not null || map.ClusterVersion >= ClusterVersions.ChangingMap)
+        if (identity.Admission != AdmissionState.InitialMember || map.ClusterVersion >= ClusterVersions.ChangingMap)
             return options with { DataGroups = map.Groups.Count(group => group.Id != GroupId.Meta) };
         var first =
             map.Nodes.Select(node => new Founder(node.Id, node.ClientAddress, node.PeerAddress, node.Zone)).ToList();

@@ -22,9 +22,6 @@ public sealed record NodeIdentity(ReadOnlyMemory<byte> ClusterId, NodeId Node, R
     /// </summary>
     public ReplicaId LostReplica { get; init; }
 
-    /// <summary>The lost replica of a node that joined a running cluster, or null for an initial member.</summary>
-    internal ReplicaId? JoinedAfter => Admission == AdmissionState.InitialMember ? null : LostReplica;
-
     /// <summary>The value of <c>joined-after</c> that encodes a directory that awaits a replacement.</summary>
     private const ulong StoredAwaitingReplacement = ulong.MaxValue;
 

@@ -26,7 +26,7 @@ internal sealed class TokenCheck(NodeOptions options, DataDirectory directory, C
 
     private string Cluster => Convert.ToHexStringLower(directory.Identity.ClusterId.Span);
 
-    private bool IsFounder => directory.Identity.JoinedAfter is null;
+    private bool IsFounder => directory.Identity.Admission == AdmissionState.InitialMember;
 
     private IEnumerable<Founder> Configured =>
         options.Founders.Count == 0 && options.Own is { } own ? [own] : options.Founders;

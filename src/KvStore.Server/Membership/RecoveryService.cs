@@ -9,7 +9,9 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Membership;
 
-/// <summary>kvstore.v1.Recovery: answered by the node that is asked, whoever leads.</summary>
+/// <summary>
+/// Implements kvstore.v1.Recovery. The node that receives a call serves it, whether or not it is a leader.
+/// </summary>
 internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.RecoveryBase
 {
     public override async Task<TakeOverResponse> TakeOver(TakeOverRequest request, ServerCallContext context)
@@ -17,19 +19,23 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
         var group = new GroupId(request.GroupId);
         NodeId[] lost = [.. request.LostNodes.Select(id => new NodeId(id))];
         if (lost.Contains(node.Id))
-            throw Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument, $"lost_nodes: node {node.Id} is this one"));
+            throw Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument,
+                $"lost_nodes: node {node.Id} is the node that received this request, so it is not lost"));
         var recovery = new RecoveryMark(lost, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         if (await node.TakeOverAsync(group, recovery).ConfigureAwait(false) is { } reason)
             throw Errors.ToRpc(
-                new NodeError(NodeErrorCode.FailedPrecondition, $"group {group} is not taken over: {reason}"));
+                new NodeError(NodeErrorCode.FailedPrecondition, $"recovery of group {group} was refused: {reason}"));
         if (group != GroupId.Meta && node.Map?.ClusterVersion >= ClusterVersions.ChangingMap
             && await MarkAsync(recovery, context).ConfigureAwait(false) is { } error)
             throw Errors.ToRpc(
-                error with { Message = $"group {group} is taken over, but the map does not say so: {error.Message}" });
+                error with { Message =
+                    $"group {group} was recovered, but the cluster map could not be updated: {error.Message}" });
         return new TakeOverResponse();
     }
 
-    /// <summary>The meta group may have kept its quorum, and then knows of nothing.</summary>
+    /// <summary>
+    /// Records the recovery in the meta group, which knows nothing of it if that group kept its quorum.
+    /// </summary>
     private Task<NodeError?> MarkAsync(RecoveryMark recovery, ServerCallContext context)
     {
         var done = new TaskCompletionSource<NodeError?>(TaskCreationOptions.RunContinuationsAsynchronously);
