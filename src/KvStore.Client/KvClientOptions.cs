@@ -108,7 +108,8 @@ public sealed class KvClientOptions
     {
         if (string.IsNullOrEmpty(AuthorityFile) && string.IsNullOrEmpty(CertificateFile))
             return string.IsNullOrEmpty(KeyFile)
-                ? null : throw new KvInvalidArgumentException($"{nameof(KeyFile)} needs a {nameof(CertificateFile)}.");
+                ? null
+                : throw new KvInvalidArgumentException($"{nameof(KeyFile)} requires a {nameof(CertificateFile)}.");
         var files = new CredentialFiles(AuthorityFile ?? "", CertificateFile ?? "", KeyFile ?? "");
         try
         {
@@ -136,7 +137,7 @@ public sealed class KvClientOptions
         if (string.IsNullOrEmpty(DefaultKeyspace))
             throw new KvInvalidArgumentException($"{nameof(DefaultKeyspace)} is empty.");
         if (string.IsNullOrEmpty(User) != string.IsNullOrEmpty(Password))
-            throw new KvInvalidArgumentException($"{nameof(User)} and {nameof(Password)} are given both, or neither.");
+            throw new KvInvalidArgumentException($"{nameof(User)} and {nameof(Password)} must be set together.");
         return copy;
     }
 

@@ -213,9 +213,9 @@ public sealed class KvKeyspace : IKvKeyspace
         CancellationToken cancellationToken)
     {
         if (options is { Lease.IsNone: false } && kind != OperationKind.Put)
-            throw new KvInvalidArgumentException($"{nameof(KvWriteOptions.Lease)} is given; only a put takes one.");
+            throw new KvInvalidArgumentException($"{nameof(KvWriteOptions.Lease)} can be set only for a put.");
         if (options is { Version: not 0 } && kind != OperationKind.Put)
-            throw new KvInvalidArgumentException($"{nameof(KvWriteOptions.Version)} is given; only a put takes one.");
+            throw new KvInvalidArgumentException($"{nameof(KvWriteOptions.Version)} can be set only for a put.");
         // Checked here because a node refuses the whole batch, including the writes of other callers.
         if (options is { Version: > long.MaxValue })
             throw new KvInvalidArgumentException(
@@ -243,14 +243,14 @@ public sealed class KvKeyspace : IKvKeyspace
 
     private static byte[] Checked(KvFence fence)
     {
-        var name = Utf8Text.BytesOf(fence.Lock ?? "", "fence's lock");
+        var name = Utf8Text.BytesOf(fence.Lock ?? "", "lock name of the fence");
         if (name.Length is 0 or > KeyBytesMax)
             throw new KvInvalidArgumentException(
                 $"{nameof(KvWriteOptions.Fence)} names a lock of {name.Length} bytes; it must have 1 to "
                 + $"{KeyBytesMax}.");
         return fence.Token != 0
             ? name : throw new KvInvalidArgumentException(
-                $"{nameof(KvWriteOptions.Fence)} has token 0; tokens begin at 1.");
+                $"{nameof(KvWriteOptions.Fence)} has token 0; fencing tokens start at 1.");
     }
 
     private Operation Begin(OperationKind kind, KvBytes key, TimeSpan? timeout, CancellationToken cancellationToken)

@@ -20,7 +20,7 @@ public sealed class KvResumeToken
         ArgumentNullException.ThrowIfNull(text);
         return new KvResumeToken(
             WatchPositions.Parse(text)
-                ?? throw new KvInvalidArgumentException("The text is no resume token of a watch, or was damaged."));
+                ?? throw new KvInvalidArgumentException("The text is not a valid resume token, or is corrupt."));
     }
 
     /// <summary>Returns the token as text that consists of letters, digits, <c>-</c> and <c>_</c>.</summary>

@@ -37,11 +37,11 @@ public sealed class KvWatchOptions
     {
         if (FromRevision != 0 && ResumeFrom is not null)
             throw new KvInvalidArgumentException(
-                $"{nameof(FromRevision)} and {nameof(ResumeFrom)} exclude each other.");
+                $"{nameof(FromRevision)} and {nameof(ResumeFrom)} cannot be used together.");
         if (BufferBytes < 1)
             throw new KvInvalidArgumentException($"{nameof(BufferBytes)} is {BufferBytes}; it must be at least 1.");
         if ((Kinds & KvWatchKinds.All) == 0)
-            throw new KvInvalidArgumentException($"{nameof(Kinds)} leaves nothing to watch.");
+            throw new KvInvalidArgumentException($"{nameof(Kinds)} must include Puts, Deletes or both.");
         return (KvWatchOptions)MemberwiseClone();
     }
 }

@@ -37,7 +37,7 @@ internal sealed class PacedLogger(ILogger logger, TimeProvider time) : ILogger
         if (logLevel >= LogLevel.Warning && state is IReadOnlyList<KeyValuePair<string, object?>> values
             && !MayWrite(KeyOf(eventId, values), out withheld))
             return;
-        var suffix = withheld == 0 ? "" : $" (and {withheld} times since this was last written)";
+        var suffix = withheld == 0 ? "" : $" (repeated {withheld} times since it was last logged)";
         // Providers print an exception themselves, so one with control characters goes into the message instead.
         var inlined = HasControlCharacters(exception) ? $" {exception}" : "";
         logger.Log(logLevel, eventId, state, inlined.Length == 0 ? exception : null,

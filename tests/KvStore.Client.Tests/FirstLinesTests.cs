@@ -115,7 +115,7 @@ public sealed class FirstLinesTests
             var call = client.GetAsync("a");
             Assert.Equal("1", (await call)?.ValueText);
             var error = await Assert.ThrowsAsync<InvalidOperationException>(async () => await call);
-            Assert.Contains("awaited before", error.Message, StringComparison.Ordinal);
+            Assert.Contains("already awaited", error.Message, StringComparison.Ordinal);
         }
     }
 
@@ -136,7 +136,7 @@ public sealed class FirstLinesTests
         {
             return (await call)?.ValueText;
         }
-        catch (InvalidOperationException e) when (e.Message.Contains("awaited before", StringComparison.Ordinal))
+        catch (InvalidOperationException e) when (e.Message.Contains("already awaited", StringComparison.Ordinal))
         {
             return "awaited";
         }

@@ -22,7 +22,7 @@ public sealed class PacedLoggerTests
         }
         Assert.Equal(60, _written.Texts.Count);
         Assert.EndsWith("refused", _written.Texts[0], StringComparison.Ordinal);
-        Assert.EndsWith("(and 59 times since this was last written)", _written.Texts[^1], StringComparison.Ordinal);
+        Assert.EndsWith("(repeated 59 times since it was last logged)", _written.Texts[^1], StringComparison.Ordinal);
     }
 
     [Fact]

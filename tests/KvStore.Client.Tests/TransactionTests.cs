@@ -25,7 +25,7 @@ public sealed class TransactionTests
         Assert.Null(first.Put(0).Previous);
         var second = await Claim(client, "you").CommitAsync();
         Assert.Equal((false, 1UL, "me"), (second.Succeeded, second.Revision, second.Get(0).Entry!.Value.ValueText));
-        Assert.Equal("The branch that was taken (else) has no KvPutResult at 0: it has 1 results.",
+        Assert.Equal("The branch that ran (else) has no KvPutResult at index 0. It has 1 results.",
             Assert.Throws<InvalidOperationException>(() => second.Put(0)).Message);
     }
 

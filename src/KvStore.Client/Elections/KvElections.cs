@@ -41,7 +41,7 @@ public sealed class KvElections : IKvElections
         return held is not null
             ? new KvLeadership(_calls, held)
             : throw new KvTimeoutException(
-                $"campaign in election '{name}': somebody else has led it for "
+                $"campaign in election '{name}': another client was still the leader after "
                 + $"{FailureTranslation.Seconds(options.Wait ?? default)}");
     }
 

@@ -28,7 +28,7 @@ internal readonly record struct Endpoint(string Scheme, string Address)
             if (!Uri.TryCreate(whole, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https")
                 || uri.Host.Length == 0 || !HasPort(whole) || uri.PathAndQuery is not "/")
                 throw new KvInvalidArgumentException(
-                    $"endpoint '{text}' is none; expected http://host:port or host:port.");
+                    $"'{text}' is not a valid endpoint. Expected HOST:PORT, http://HOST:PORT or https://HOST:PORT.");
             parsed.Add(new Endpoint(uri.Scheme, $"{uri.Host}:{uri.Port}"));
         }
         return parsed;

@@ -59,7 +59,7 @@ internal static class FailureTranslation
                 Seconds(operation.Timeout));
         if (outcome == KvOutcome.Unknown) message.Append("; the write may or may not have taken effect");
         if (operation.LastFailure is not { } last) return new KvTimeoutException(message.ToString(), outcome);
-        message.Append("; last: ").Append(last.Message);
+        message.Append("; last error: ").Append(last.Message);
         if (phase == ExpiredWhile.Sent || last.Code == ErrorCode.DeadlineExceeded)
             return new KvTimeoutException(message.ToString(), outcome, last.Cause);
         return last.Code == ErrorCode.ResourceExhausted

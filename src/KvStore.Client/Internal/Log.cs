@@ -7,14 +7,14 @@ namespace KvStore.Client.Internal;
 internal static partial class Log
 {
     [LoggerMessage(1, LogLevel.Error,
-        "A node belongs to cluster {Found}, but this client talks to {Expected}; its map is ignored")]
+        "Ignoring the map of a node of cluster {Found}, because this client uses cluster {Expected}")]
     public static partial void OtherCluster(ILogger logger, string expected, string found);
 
-    [LoggerMessage(2, LogLevel.Warning, "No node gave a cluster map: {Reason}")]
+    [LoggerMessage(2, LogLevel.Warning, "No node returned the cluster map: {Reason}")]
     public static partial void NoMap(ILogger logger, string reason);
 
     [LoggerMessage(3, LogLevel.Warning,
-        "The stream to {Address} ended with {UnansweredCount} operations unanswered: {Reason}")]
+        "The stream to {Address} closed with {UnansweredCount} operations pending: {Reason}")]
     public static partial void StreamEnded(ILogger logger, string address, int unansweredCount, string reason);
 
     [LoggerMessage(4, LogLevel.Debug, "Opened client session {Index} in group {Group}")]
@@ -30,13 +30,13 @@ internal static partial class Log
     public static partial void Cancelled(ILogger logger, OperationKind operation, string keyspace);
 
     [LoggerMessage(21, LogLevel.Warning,
-        "The lease of lock {Name} could not be revoked and will end by itself: {Reason}")]
+        "The lease of lock {Name} could not be revoked and will expire after its TTL: {Reason}")]
     public static partial void LeaseLeft(ILogger logger, string name, string reason);
 
-    [LoggerMessage(20, LogLevel.Warning, "Leases of group {Group} were not renewed, and will be tried again: {Reason}")]
+    [LoggerMessage(20, LogLevel.Warning, "Renewing the leases of group {Group} failed and will be retried: {Reason}")]
     public static partial void KeepAliveFailed(ILogger logger, ulong group, string reason);
 
-    [LoggerMessage(40, LogLevel.Warning, "{Name} could not be kept up to date and will be tried again: {Reason}")]
+    [LoggerMessage(40, LogLevel.Warning, "Updating {Name} failed and will be retried: {Reason}")]
     public static partial void RecipeRetry(ILogger logger, string name, string reason);
 
     [LoggerMessage(41, LogLevel.Error, "An application callback threw an exception: {Callback}")]

@@ -30,7 +30,7 @@ internal sealed class RangeReading(Dispatcher dispatcher, KvRangePlace range, Kv
                 yield return part;
                 deadline = dispatcher.DeadlineAfter(options.Timeout);
             }
-            failure ??= new Failure(ErrorCode.Unavailable, "no node is known that has a replica");
+            failure ??= new Failure(ErrorCode.Unavailable, "no replica of the range is known");
             if (failure.Denied || failure.Code is not (ErrorCode.Unavailable or ErrorCode.NotLeader
                 or ErrorCode.DeadlineExceeded or ErrorCode.ResourceExhausted) || dispatcher.Now >= deadline)
                 throw FailureTranslation.ToException(failure, $"{What}: {failure.Message}", KvOutcome.NotApplied);

@@ -120,7 +120,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         {
             // The range moved or was split between two pages: its snapshot is gone, so go on behind what was read.
             if (countOnly == CountOnly.Yes)
-                throw new KvUnavailableException("count: a range moved while it was counted; count again");
+                throw new KvUnavailableException("count: a range moved during the count; retry the call");
             cursor.Resume = ByteString.Empty;
             cursor.Left = cursor.Behind;
             if (First(cursor.Left) is not { } next) return null;
@@ -150,7 +150,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
 
     private KvException Expired(Failure last)
     {
-        var message = $"scan: no answer within {FailureTranslation.Seconds(timeout)}; last: {last.Message}";
+        var message = $"scan: no answer within {FailureTranslation.Seconds(timeout)}; last error: {last.Message}";
         return FailureTranslation.ToException(last, message, KvOutcome.NotApplied);
     }
 

@@ -25,7 +25,7 @@ internal sealed class UserCalls(KvClient client)
         // Before a password goes out in the clear.
         if (!client.HasTls)
             return Task.FromException(new KvPreconditionFailedException(
-                $"{NameOf(operation)}: users need Tls = required on all nodes, and this client speaks plain text"));
+                $"{NameOf(operation)}: this client does not use TLS; users need Tls = required on all nodes"));
         var id = new Metadata.Entry("kvstore-change-id",
             Random.Shared.NextInt64(1, long.MaxValue).ToString(CultureInfo.InvariantCulture));
         return CallAsync(operation,

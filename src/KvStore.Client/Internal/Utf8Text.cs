@@ -41,6 +41,6 @@ internal static class Utf8Text
     }
 
     private static KvInvalidArgumentException Refusal(EncoderFallbackException half, string what) =>
-        new($"The {what} is no valid text: its character {half.Index + 1}, U+{(int)half.CharUnknown:X4}, "
-            + "is half of a surrogate pair. Keys and values can be any bytes.");
+        new($"The {what} is not valid Unicode: character {half.Index + 1}, U+{(int)half.CharUnknown:X4}, "
+            + "is an unpaired surrogate. Pass binary keys and values as bytes.");
 }

@@ -67,7 +67,7 @@ public sealed class KvLeases : IKvLeases
     public async Task RevokeAsync(KvLeaseId lease, CancellationToken cancellationToken = default)
     {
         if (await _calls.RevokeAsync(Checked(lease), cancellationToken).ConfigureAwait(false) == RevokeOutcome.NotThere)
-            throw new KvLeaseNotFoundException($"revoke lease {lease}: it is unknown or has ended");
+            throw new KvLeaseNotFoundException($"revoke lease {lease}: the lease does not exist or has expired");
     }
 
     /// <summary>Returns the remaining time to live of a lease, and optionally its keys.</summary>
@@ -123,7 +123,7 @@ public sealed class KvLeases : IKvLeases
         if (timeToLive < TimeToLiveMin || timeToLive > TimeToLiveMax)
             throw new KvInvalidArgumentException(
                 $"grant lease: the time to live is {timeToLive}; it must be from 1 s to 9,000,000,000 s.");
-        if (options.Keyspace is { } keyspace) Utf8Text.LengthOf(keyspace, "keyspace's name");
+        if (options.Keyspace is { } keyspace) Utf8Text.LengthOf(keyspace, "keyspace name");
         var request = new LeaseGrantRequest
         {
             TtlMs = (ulong)timeToLive.TotalMilliseconds,
@@ -141,5 +141,5 @@ public sealed class KvLeases : IKvLeases
     }
 
     private static KvLeaseId Checked(KvLeaseId lease) =>
-        lease.IsNone ? throw new KvInvalidArgumentException("The lease's id names none.") : lease;
+        lease.IsNone ? throw new KvInvalidArgumentException("The lease id must not be 0.") : lease;
 }

@@ -40,7 +40,7 @@ public sealed class KvLocks : IKvLocks
         options ??= new();
         return await ClaimAsync(name, options, options.Wait, cancellationToken).ConfigureAwait(false)
             ?? throw new KvTimeoutException(
-                $"acquire lock '{name}': somebody else has held it for "
+                $"acquire lock '{name}': another client still held the lock after "
                 + $"{FailureTranslation.Seconds(options.Wait ?? default)}");
     }
 

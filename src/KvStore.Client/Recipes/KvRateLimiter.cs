@@ -48,11 +48,11 @@ public sealed class KvRateLimiter
     {
         ArgumentNullException.ThrowIfNull(client);
         if (permits < 1)
-            throw new KvInvalidArgumentException($"A rate limiter has at least 1 permit; {permits} were asked for.");
+            throw new KvInvalidArgumentException($"A rate limiter needs at least 1 permit, but {permits} were given.");
         if (window < KvLeases.TimeToLiveMin || window > KvLeases.TimeToLiveMax)
             throw new KvInvalidArgumentException(
                 $"The window is {window}; it must be from {KvLeases.TimeToLiveMin} to {KvLeases.TimeToLiveMax}.");
-        (_client, Name, Permits, Window) = (client, RecipeNames.Part(name, "rate limiter's name"), permits, window);
+        (_client, Name, Permits, Window) = (client, RecipeNames.Part(name, "rate limiter name"), permits, window);
         (_keyspace, _key) = (client.Keyspace(client.Options.DefaultKeyspace), $"limits/{name}");
     }
 
@@ -75,7 +75,8 @@ public sealed class KvRateLimiter
     public async Task<KvRateLimit> TryAcquireAsync(int permits = 1, CancellationToken cancellationToken = default)
     {
         if (permits < 1 || permits > Permits)
-            throw new KvInvalidArgumentException($"{permits} permits were asked for; it must be from 1 to {Permits}.");
+            throw new KvInvalidArgumentException(
+                $"The number of permits is {permits}; it must be from 1 to {Permits}.");
         await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {

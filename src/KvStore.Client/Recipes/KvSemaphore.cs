@@ -45,9 +45,9 @@ public sealed class KvSemaphore
         ArgumentNullException.ThrowIfNull(client);
         if (permits is < 1 or > PermitsMax)
             throw new KvInvalidArgumentException(
-                $"A semaphore has from 1 to {PermitsMax} permits; {permits} were asked for.");
+                $"The number of permits is {permits}; it must be from 1 to {PermitsMax}.");
         (_client, _time, Name, Permits) = (client, client.Options.TimeProvider,
-            RecipeNames.Part(name, "semaphore's name"), permits);
+            RecipeNames.Part(name, "semaphore name"), permits);
     }
 
     /// <summary>The semaphore's name.</summary>

@@ -17,7 +17,7 @@ public sealed record KvServiceInstance(string Service, string Instance, string A
     {
         KvServiceHealth.Serving => $"{ServingWord} {address}",
         KvServiceHealth.NotServing => $"{NotServingWord} {address}",
-        _ => throw new KvInvalidArgumentException($"An instance cannot say of itself that its health is {health}."),
+        _ => throw new KvInvalidArgumentException($"The health is {health}; it must be Serving or NotServing."),
     };
 
     internal static KvServiceInstance Read(string service, string instance, KvEntry entry)

@@ -64,7 +64,7 @@ public sealed class KvServiceRegistry
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(address);
-        var key = PrefixOf(service) + RecipeNames.Part(instance, "instance's name");
+        var key = PrefixOf(service) + RecipeNames.Part(instance, "instance name");
         var registration =
             new KvServiceRegistration(_client, _keyspace, key, instance, address, timeToLive ?? DefaultTimeToLive);
         await registration.StartAsync(health, cancellationToken).ConfigureAwait(false);
@@ -101,7 +101,7 @@ public sealed class KvServiceRegistry
             yield return Sorted(service, prefix, state);
     }
 
-    private string PrefixOf(string service) => $"{_prefix}{RecipeNames.Part(service, "service's name")}/";
+    private string PrefixOf(string service) => $"{_prefix}{RecipeNames.Part(service, "service name")}/";
 
     internal static KvServiceInstance[] Sorted(string service, string prefix, Dictionary<string, KvEntry> state) =>
         [.. state.Where(pair => !pair.Key.EndsWith('/')).OrderBy(pair => pair.Key, StringComparer.Ordinal).Select(

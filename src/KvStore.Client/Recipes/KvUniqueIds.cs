@@ -74,9 +74,9 @@ public sealed class KvUniqueIds : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(client);
         if (workers is < 1 or > WorkersMax)
             throw new KvInvalidArgumentException(
-                $"There can be from 1 to {WorkersMax} workers; {workers} were asked for.");
+                $"The number of workers is {workers}; it must be from 1 to {WorkersMax}.");
         (_client, _time, _workers, _lockOptions, Name) = (client, client.Options.TimeProvider, workers,
-            options ?? new(), RecipeNames.Part(name, "generator's name"));
+            options ?? new(), RecipeNames.Part(name, "generator name"));
         _keyspace = client.Keyspace(client.Options.DefaultKeyspace);
     }
 
@@ -151,7 +151,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
         var end = start + ReservedMilliseconds;
         if (end > IdClock.MillisecondsEnd)
             throw new KvResourceExhaustedException(
-                $"The times of the ids of '{Name}' are used up: the clock or what worker {_worker} has reserved is "
+                $"The timestamps of '{Name}' are exhausted: the clock or the reservation of worker {_worker} is "
                 + $"beyond {TimeOf(long.MaxValue):u}.");
         try
         {
@@ -192,7 +192,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
             }
             return;
         }
-        throw new KvResourceExhaustedException($"All {_workers} workers' numbers of '{Name}' are taken.");
+        throw new KvResourceExhaustedException($"All {_workers} worker numbers of '{Name}' are in use.");
     }
 
     private async Task LetGoAsync()
@@ -210,5 +210,5 @@ public sealed class KvUniqueIds : IAsyncDisposable
         : long.TryParse(there.ValueText, NumberStyles.None, CultureInfo.InvariantCulture, out var end)
             && end <= IdClock.MillisecondsEnd ? end
         : throw new KvPreconditionFailedException(
-            $"The key '{there.KeyText}' holds no time that was reserved for ids.");
+            $"The key '{there.KeyText}' does not contain a valid timestamp reservation.");
 }

@@ -77,7 +77,7 @@ public sealed class KvWorkItem : IAsyncDisposable
         var result =
             await _keyspace.Transaction().When(KvCompare.Exists(_key)).Then(effects.Append(KvOperation.Delete(_key)))
             .CommitAsync(new KvWriteOptions { Fence = Fence }, cancellationToken).ConfigureAwait(false);
-        if (!result.Succeeded) throw new KvNotFoundException($"complete job {Id}: it was deleted from its queue");
+        if (!result.Succeeded) throw new KvNotFoundException($"complete job {Id}: the job was deleted from the queue");
         await _held.DisposeAsync().ConfigureAwait(false);
         return result;
     }

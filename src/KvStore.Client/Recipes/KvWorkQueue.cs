@@ -49,7 +49,7 @@ public sealed class KvWorkQueue
     public KvWorkQueue(KvClient client, string name)
     {
         ArgumentNullException.ThrowIfNull(client);
-        (_client, Name) = (client, RecipeNames.Part(name, "queue's name"));
+        (_client, Name) = (client, RecipeNames.Part(name, "queue name"));
         _keyspace = client.Keyspace(client.Options.DefaultKeyspace);
         (_prefix, _sequenceKey) = ($"queue/{Name}/jobs/", $"queue/{Name}/sequence");
     }
@@ -120,7 +120,7 @@ public sealed class KvWorkQueue
             var left = options.Wait is { } whole ? whole - time.GetElapsedTime(started) : options.TimeToLive;
             if (left <= TimeSpan.Zero)
                 throw new KvTimeoutException(
-                    $"take a job of queue '{Name}': there was none for "
+                    $"take a job from queue '{Name}': no job became available within "
                     + $"{Internal.FailureTranslation.Seconds(options.Wait ?? default)}");
             await arrivals.WaitAsync(left < options.TimeToLive ? left : options.TimeToLive).ConfigureAwait(false);
             if (await TryTakeAsync(options, cancellationToken).ConfigureAwait(false) is { } item) return item;

@@ -22,7 +22,7 @@ public abstract record KvOperationResult
             new KvDeleteResult((long)result.Delete.Deleted, [.. result.Delete.Previous.Select(KvEntry.From)]),
         V1.TransactionResult.ResultOneofCase.Transaction =>
             new KvNestedResult(result.Transaction.Succeeded, Of(result.Transaction.Results)),
-        _ => throw new FormatException("the node answers an operation with something that this version does not know"),
+        _ => throw new FormatException("The node returned a kind of result that this client version does not know."),
     };
 }
 

@@ -13,8 +13,8 @@ namespace KvStore.Client.Transactions;
 /// <remarks>
 /// <para>
 /// All keys and intervals must be in one colocation unit. A unit consists of the keys that share the prefix up to and
-/// including the first <c>/</c>, and a key without <c>/</c> is its own unit. In the keyspaces <c>system</c> and
-/// <c>etcd</c>, the whole keyspace is one unit.
+/// including the first <c>/</c>, and a key without <c>/</c> is its own unit. In the keyspace <c>etcd</c>, the
+/// whole keyspace is one unit.
 /// </para>
 /// <para>
 /// The transaction and its results are each limited to 4 MiB minus 8 KiB. It can nest 8 levels deep and examine
@@ -84,7 +84,8 @@ public sealed class KvTransaction
     private ValueTask<KvTransactionResult> SendAsync(KvKeyspace keyspace, KvWriteOptions? options,
         CancellationToken cancellationToken)
     {
-        var key = FirstKey(_request) ?? throw new KvInvalidArgumentException("The transaction names no key.");
+        var key = FirstKey(_request)
+            ?? throw new KvInvalidArgumentException("The transaction must contain at least one key.");
         var bytes = _request.ToByteArray();
         if (bytes.Length > BytesMax)
             throw new KvInvalidArgumentException($"The transaction has {bytes.Length} bytes; the limit is {BytesMax}.");

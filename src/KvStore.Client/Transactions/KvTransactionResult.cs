@@ -35,6 +35,6 @@ public sealed record KvTransactionResult(bool Succeeded, ulong Revision, IReadOn
         index >= 0 && index < Results.Count && Results[index] is T result
         ? result
         : throw new InvalidOperationException(
-            $"The branch that was taken ({(Succeeded ? "then" : "else")}) has no {typeof(T).Name} at {index}: it has "
+            $"The branch that ran ({(Succeeded ? "then" : "else")}) has no {typeof(T).Name} at index {index}. It has "
             + $"{Results.Count} results.");
 }

@@ -13,10 +13,10 @@ internal static class CertificateCheck
             return RefusalByAuthorities(chain!) is { } refusal
                 ? $"its certificate ({certificate!.Subject}) is not accepted: {refusal}" : null;
         if (certificate is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
-            return "it shows no certificate";
+            return "it presented no certificate";
         if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) && chain is not null)
             return $"its certificate ({certificate.Subject}) is not accepted: {Describe(chain)}";
-        return $"its certificate ({certificate.Subject}) is for another address";
+        return $"its certificate ({certificate.Subject}) is not valid for this address";
     }
 
     /// <summary>Why a valid chain is not covered by the CA file that it was built with, or null if it is.</summary>
@@ -26,13 +26,13 @@ internal static class CertificateCheck
     public static string Describe(X509Chain chain)
     {
         var all = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (sum, status) => sum | status.Status);
-        if (all.HasFlag(X509ChainStatusFlags.NotTimeValid)) return "it has ended, or not begun";
-        if (all.HasFlag(X509ChainStatusFlags.NotValidForUsage)) return "it is not for this use";
+        if (all.HasFlag(X509ChainStatusFlags.NotTimeValid)) return "it has expired or is not yet valid";
+        if (all.HasFlag(X509ChainStatusFlags.NotValidForUsage)) return "its extended key usage does not allow this use";
         if (all.HasFlag(X509ChainStatusFlags.PartialChain))
-            return "it comes from an unknown authority, or a certificate between them is missing";
+            return "it was issued by an unknown certificate authority, or an intermediate certificate is missing";
         // One whose name is known, but not its key.
         if ((all & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0)
-            return "it comes from an unknown authority";
+            return "it was issued by an unknown certificate authority";
         return string.Join(", ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()));
     }
 }

@@ -29,7 +29,7 @@ internal sealed class TrustedAuthorities
     public string? Refusal(IReadOnlyList<ChainLink> chain)
     {
         if (_certificates.Count == 0) return null;
-        if (!_certificates.Contains(chain[^1].Certificate)) return "it comes from an unknown authority";
+        if (!_certificates.Contains(chain[^1].Certificate)) return "it was issued by an unknown certificate authority";
         var (depth, lowest) = chain.Index().First(link => _holders.ContainsKey(link.Item.Holder));
         var role = _holders[lowest.Holder];
         return !role.HasListedIntermediates || (role.IsIntermediate && depth <= 1)

@@ -84,7 +84,7 @@ public sealed class LockTests(SingleNode node) : IClassFixture<SingleNode>, IAsy
         var over =
             await Assert.ThrowsAsync<KvTimeoutException>(
                 () => Client.Locks.AcquireAsync("queue", Long with { Wait = TimeSpan.FromMilliseconds(100) }));
-        Assert.Contains("somebody else has held it", over.Message, StringComparison.Ordinal);
+        Assert.Contains("another client still held the lock", over.Message, StringComparison.Ordinal);
         var first = await WaitingAsync("queue", 1, "first", CancellationToken.None);
         using var cancelled = new CancellationTokenSource();
         var second = await WaitingAsync("queue", 2, "second", cancelled.Token);

@@ -80,7 +80,7 @@ public sealed class CredentialTests : IDisposable
     {
         using var source = Open(_authority.Make("short", null, ends: 120), null);
         source.Look();
-        Assert.Contains("short.crt ends on ", Assert.Single(_log.Lines), StringComparison.Ordinal);
+        Assert.Contains("short.crt expires on ", Assert.Single(_log.Lines), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -88,11 +88,11 @@ public sealed class CredentialTests : IDisposable
     {
         using var middle = new TestAuthority(_authority, ends: 110);
         var certificate = middle.MakeNode(1);
-        Refused(certificate, null, "a certificate between them is missing");
+        Refused(certificate, null, "an intermediate certificate is missing");
         middle.AppendTo(certificate);
         using var source = Open(certificate, null);
         Assert.Equal(source.Current.Certificate!.NotAfter.ToUniversalTime().AddDays(-90), source.Current.Ends);
-        Assert.StartsWith("The authority CN=middle", Assert.Single(_log.Lines), StringComparison.Ordinal);
+        Assert.StartsWith("The CA CN=middle", Assert.Single(_log.Lines), StringComparison.Ordinal);
     }
 
     [Fact]

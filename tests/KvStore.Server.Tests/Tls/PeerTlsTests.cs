@@ -61,15 +61,15 @@ public sealed class PeerTlsTests : IDisposable
         claimed.Start([claimed]);
         node.Start([node]);
         using var stranger = new TestAuthority();
-        Refused(null, "it shows no certificate");
-        Refused(stranger.MakeNode(2), "(CN=node-2) is not accepted: it comes from an unknown authority");
+        Refused(null, "it presented no certificate");
+        Refused(stranger.MakeNode(2), "(CN=node-2) is not accepted: it was issued by an unknown certificate authority");
         Refused(_authority.Make("other", "kvstore://other/node/2"), "its certificate is for node 2 of cluster other");
         Refused(_authority.Make("user", "kvstore://test/client/2"),
             "its certificate is for client 2 of cluster test, not for node 2");
-        Refused(_authority.Make("past", "kvstore://test/node/2", ends: 99), "it has ended, or not begun");
-        Refused(_authority.Make("future", "kvstore://test/node/2", begins: 101), "it has ended, or not begun");
+        Refused(_authority.Make("past", "kvstore://test/node/2", ends: 99), "has expired or is not yet valid");
+        Refused(_authority.Make("future", "kvstore://test/node/2", begins: 101), "has expired or is not yet valid");
         Refused(_authority.Make("server", "kvstore://test/node/2", [TestAuthority.ServerUsage]),
-            "it is not for this use");
+            "does not allow this use");
         Refused(_authority.MakeNode(3), "its certificate is for node 3 of cluster test, not for node 2");
         Refused(_authority.Make("nobody", null), "its certificate is for no KvStore identity, not for node 2");
 

@@ -27,7 +27,7 @@ public sealed class SecureNodeTests(NodeWithTls node) : IClassFixture<NodeWithTl
     public async Task Any_other_caller_is_refused_at_once()
     {
         using var stranger = new TestAuthority();
-        await RefusedAsync(null, "accepts only clients with a certificate");
+        await RefusedAsync(null, "requires a client certificate");
         await RefusedAsync(stranger.MakeClient(), "does not accept the client's certificate (CN=client)");
         await RefusedAsync(Authority.MakeClient("elsewhere", cluster: "other"),
             "does not accept the client's certificate (CN=elsewhere)");
@@ -48,7 +48,7 @@ public sealed class SecureNodeTests(NodeWithTls node) : IClassFixture<NodeWithTl
         var refused =
             await Assert.ThrowsAsync<KvUnavailableException>(
                 () => KvClient.ConnectAsync(Address, stranger.ClientOptions(stranger.MakeClient())));
-        Assert.Contains("its certificate (CN=node-1) is not accepted: it comes from an unknown authority",
+        Assert.Contains("its certificate (CN=node-1) is not accepted: it was issued by an unknown certificate",
             refused.Message, StringComparison.Ordinal);
     }
 
@@ -57,7 +57,7 @@ public sealed class SecureNodeTests(NodeWithTls node) : IClassFixture<NodeWithTl
     {
         var refused = await Assert.ThrowsAsync<KvUnavailableException>(() => KvClient.ConnectAsync(
             $"localhost:{node.Node.Options.ClientPort}", Authority.ClientOptions(Authority.MakeClient())));
-        Assert.Contains("(CN=node-1) is for another address", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("(CN=node-1) is not valid for this address", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -53,7 +53,7 @@ internal sealed class OptionsFromConfiguration(IConfiguration configuration)
                 && number * milliseconds <= KvClientOptions.TimeoutMax.TotalMilliseconds)
                 return TimeSpan.FromMilliseconds(number * milliseconds);
         }
-        throw Malformed(name, text, "a time of at most 24 hours, such as 00:00:05, 5s or 250ms");
+        throw Malformed(name, text, "a duration of at most 24 hours, such as 00:00:05, 5s or 250ms");
     }
 
     private KvInvalidArgumentException Malformed(string name, string text, string expected)

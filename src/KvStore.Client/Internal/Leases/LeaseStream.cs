@@ -16,7 +16,7 @@ internal sealed class LeaseStream(AsyncDuplexStreamingCall<LeaseKeepAliveRequest
         await call.RequestStream.WriteAsync(request, cancellationToken).ConfigureAwait(false);
         while (await call.ResponseStream.MoveNext(cancellationToken).ConfigureAwait(false))
             if (call.ResponseStream.Current.Id == request.Id) return call.ResponseStream.Current;
-        throw new RpcException(new Status(StatusCode.Unavailable, "the node closed the stream of keep-alives"));
+        throw new RpcException(new Status(StatusCode.Unavailable, "the node closed the keep-alive stream"));
     }
 
     public void Dispose() => call.Dispose();

@@ -32,10 +32,10 @@ internal sealed class LockCalls(KvClient client)
     public static void Check(string name, KvBytes value)
     {
         ArgumentNullException.ThrowIfNull(name);
-        var bytes = Utf8Text.LengthOf(name, "lock's name");
+        var bytes = Utf8Text.LengthOf(name, "lock name");
         if (bytes is 0 or > NameBytesMax)
             throw new KvInvalidArgumentException(
-                $"The lock's name has {bytes} bytes; it must have 1 to {NameBytesMax}.");
+                $"The lock name has {bytes} bytes; it must have 1 to {NameBytesMax}.");
         if (value.Length > ValueBytesMax)
             throw new KvInvalidArgumentException($"The value has {value.Length} bytes; the limit is {ValueBytesMax}.");
     }

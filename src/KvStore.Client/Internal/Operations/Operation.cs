@@ -204,8 +204,8 @@ internal sealed class Operation
     }
 
     private static InvalidOperationException AwaitedTwice() =>
-        new("The result of this call was awaited before, and can be awaited only once: keep what the first await gave, "
-            + "or the task that AsTask() gives.");
+        new("This call was already awaited, and can be awaited only once. Store the result of the first await, "
+            + "or convert the call with AsTask().");
 
     private void Take(short token)
     {
@@ -213,7 +213,7 @@ internal sealed class Operation
             throw Volatile.Read(ref _isAwaited) != 0
                 ? AwaitedTwice()
                 : new InvalidOperationException(
-                    "The call has not ended yet: await it, or wait for the task that AsTask() gives.");
+                    "The call has not completed yet. Await it, or wait for the task that AsTask() returns.");
         if (Interlocked.CompareExchange(ref _untaken, Taken, token) != token) throw AwaitedTwice();
         try
         {

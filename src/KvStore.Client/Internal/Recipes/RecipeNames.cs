@@ -13,7 +13,7 @@ internal static class RecipeNames
         if (bytes is 0 or > PartBytesMax)
             throw new KvInvalidArgumentException($"The {what} has {bytes} bytes; it must have 1 to {PartBytesMax}.");
         return name.Contains('/', StringComparison.Ordinal)
-            ? throw new KvInvalidArgumentException($"The {what} '{name}' contains '/'.") : name;
+            ? throw new KvInvalidArgumentException($"The {what} '{name}' must not contain '/'.") : name;
     }
 
     /// <summary>
@@ -23,7 +23,7 @@ internal static class RecipeNames
     {
         ArgumentNullException.ThrowIfNull(prefix);
         if (prefix.Length < 2 || prefix[0] == '/' || prefix[^1] != '/')
-            throw new KvInvalidArgumentException($"The prefix '{prefix}' must end with '/', and not begin with it.");
+            throw new KvInvalidArgumentException($"The prefix '{prefix}' must end with '/' and not start with '/'.");
         return Utf8Text.LengthOf(prefix, "prefix") <= PrefixBytesMax
             ? prefix
             : throw new KvInvalidArgumentException($"The prefix has more than {PrefixBytesMax} bytes.");

@@ -19,6 +19,6 @@ internal readonly record struct WindowCount(KvLeaseId Window, int Given)
             && window != 0
             && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out var given)
             ? new WindowCount(new KvLeaseId(window), given)
-            : throw new KvPreconditionFailedException($"The key '{entry.KeyText}' holds no state of a rate limiter.");
+            : throw new KvPreconditionFailedException($"The key '{entry.KeyText}' contains no rate limiter state.");
     }
 }

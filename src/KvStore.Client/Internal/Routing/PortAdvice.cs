@@ -77,7 +77,7 @@ internal sealed class PortAdvice(string scheme, ClientTls tls)
             if (await IsEndedAsync(stream, patience.Token).ConfigureAwait(false))
                 return tls.Credentials?.Certificate is { } own
                     ? $"{address} does not accept the client's certificate ({own.Subject})"
-                    : $"{address} accepts only clients with a certificate";
+                    : $"{address} requires a client certificate";
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException
             or OperationCanceledException)

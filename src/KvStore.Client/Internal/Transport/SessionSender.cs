@@ -71,7 +71,7 @@ internal sealed class SessionSender : IOperationSender
         foreach (var operation in _expired) _dispatcher.Expire(operation, ExpiredWhile.Sent);
         foreach (var operation in _misplaced)
             _dispatcher.OnFailure(operation,
-                new Failure(Protocol.V1.ErrorCode.Unavailable, $"{_connection.Address} does not answer")
+                new Failure(Protocol.V1.ErrorCode.Unavailable, $"{_connection.Address} is not responding")
                 {
                     OutcomeUnknown = true,
                 });
@@ -126,7 +126,7 @@ internal sealed class SessionSender : IOperationSender
 
     private Failure NotSent =>
         new(Protocol.V1.ErrorCode.Unavailable,
-            $"{_connection.Address}: the stream ended before the operation was sent");
+            $"{_connection.Address}: the stream closed before the operation was sent");
 
     private SessionStream? OpenStream()
     {

@@ -142,7 +142,7 @@ internal sealed class SessionStream
             {
                 if (!_next.GetAwaiter().GetResult())
                 {
-                    End(new RpcException(new Status(StatusCode.Unavailable, "the node ended the stream")));
+                    End(new RpcException(new Status(StatusCode.Unavailable, "the node closed the stream")));
                     break;
                 }
                 Receive(_call.ResponseStream.Current);
@@ -199,7 +199,7 @@ internal sealed class SessionStream
             _failed.Add(
                 (operation,
                     new Failure(ErrorCode.Internal,
-                        $"{_connection.Address} gave an answer of kind {kind} to an operation of kind "
+                        $"{_connection.Address} returned a result of kind {kind} for an operation of kind "
                         + $"{(int)operation.Kind}")));
         else _dispatcher.Answered(operation, answer);
     }

@@ -42,7 +42,7 @@ internal sealed class SlotTable
     {
         var index = (int)(id & SlotMask);
         if (index >= _high || !_slots[index].InUse || _slots[index].Uses != id >> SlotBits)
-            throw new FormatException($"An answer to operation {id}, which is not open.");
+            throw new FormatException($"Received a result for operation {id}, which is not pending.");
         ref var slot = ref _slots[index];
         var operation = slot.Operation;
         if (operation is not null) Count--;

@@ -49,7 +49,7 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         catch (RpcException e) when (e.StatusCode == StatusCode.Cancelled
             && options.CancellationToken.IsCancellationRequested)
         {
-            failure = new Failure(ErrorCode.DeadlineExceeded, $"{connection.Address}: no answer in time")
+            failure = new Failure(ErrorCode.DeadlineExceeded, $"{connection.Address}: the attempt timed out")
             {
                 OutcomeUnknown = true, Cause = e,
             };

@@ -60,7 +60,7 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWat
                     _isOver = true;
                     _outcome.TrySetResult(
                         new WatchOutcome(update.Ended.Error is { } error
-                            ? Failure.From(error) : new Failure(ErrorCode.Unavailable, "the node ended the watch")));
+                            ? Failure.From(error) : new Failure(ErrorCode.Unavailable, "the node closed the watch")));
                     break;
             }
         }

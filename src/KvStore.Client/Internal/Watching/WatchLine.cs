@@ -90,7 +90,7 @@ internal sealed class WatchLine
                 _connection.Works();
                 foreach (var update in _call.ResponseStream.Current.Updates) Hand(update);
             }
-            End(new Failure(ErrorCode.Unavailable, $"{_connection.Address}: the node ended the stream of watches"));
+            End(new Failure(ErrorCode.Unavailable, $"{_connection.Address}: the node closed the watch stream"));
         }
         catch (Exception e)
         {

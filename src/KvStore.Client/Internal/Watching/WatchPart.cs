@@ -71,7 +71,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         if (events.Count > 0 && events[0].Revision <= _revision)
         {
             session.Fail(
-                new KvInternalException($"watch: a node told revision {events[0].Revision} after {_revision}"));
+                new KvInternalException($"watch: a node delivered revision {events[0].Revision} after {_revision}"));
             return false;
         }
         _revision = header.Revision;
@@ -114,7 +114,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
     }
 
     private KvUnavailableException Unavailable(Failure last) => new(_wasEstablished ? $"watch: {last.Message}"
-        : $"watch: not established within {FailureTranslation.Seconds(session.Timeout)}; last: {last.Message}",
+        : $"watch: not established within {FailureTranslation.Seconds(session.Timeout)}; last error: {last.Message}",
         KvOutcome.NotApplied, last.Cause);
 
     private static bool IsTransient(Failure failure) => !failure.Denied
@@ -176,7 +176,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
                 {
                     return new WatchOutcome(
                         new Failure(ErrorCode.Unavailable,
-                            $"{place.Connection.Address}: nothing was heard of the watch for "
+                            $"{place.Connection.Address}: the watch received no update for "
                             + $"{FailureTranslation.Seconds(limit)}"));
                 }
             }

@@ -60,8 +60,8 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
         {
             if (options.FromRevision != 0 && !_isEstablished)
                 throw new KvInvalidArgumentException(
-                    $"{nameof(KvWatchOptions.FromRevision)}: the interval lies in several ranges, whose revisions do "
-                    + $"not compare; use {nameof(KvWatchOptions.ResumeFrom)} or watch each range by itself.");
+                    $"{nameof(KvWatchOptions.FromRevision)}: the interval spans several ranges, whose revisions are "
+                    + $"not comparable. Use {nameof(KvWatchOptions.ResumeFrom)} or watch each range separately.");
             Run(interval, revision);
         }
     }
@@ -98,10 +98,10 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
             }
             if (token.Positions.Keyspace != keyspace)
                 throw new KvInvalidArgumentException(
-                    $"The resume token is of keyspace '{token.Positions.Keyspace}', not of '{keyspace}'.");
+                    $"The resume token belongs to keyspace '{token.Positions.Keyspace}', not to '{keyspace}'.");
             var parts = token.Positions.Within(range)
                 ?? throw new KvInvalidArgumentException(
-                    "The resume token is of a watch that did not cover all of these keys.");
+                    "The resume token belongs to a watch that did not cover all of these keys.");
             foreach (var part in parts) Run(part.Interval, part.Revision);
         }
     }

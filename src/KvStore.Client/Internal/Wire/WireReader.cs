@@ -67,5 +67,5 @@ internal ref struct WireReader(ReadOnlySpan<byte> message)
     }
 
     private readonly FormatException Malformed() =>
-        new($"The answer is no valid message at byte {_at} of {_message.Length}.");
+        new($"The response is malformed at byte {_at} of {_message.Length}.");
 }
