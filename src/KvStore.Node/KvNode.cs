@@ -166,7 +166,7 @@ public sealed class KvNode : IDisposable
         : Membership.NotReadyReason is { } notAMember ? notAMember
         : Readiness.Reason(_options.Id, _replicas.View) is not { } reason ? null
         : _runtime.WalWriter.HasRoomForOthers ? reason
-        : $"{reason}; this node's disk is nearly full, and what it has missed needs room";
+        : $"{reason}; this node's disk is nearly full, so it cannot store the entries that it has missed";
 
     /// <summary>Whether the node is joining, a member, or removed.</summary>
     public NodeMembership Membership => _runtime.Membership;
@@ -229,7 +229,7 @@ public sealed class KvNode : IDisposable
     public Task<LeaseView?> FindLeaseAsync(GroupId group, LeaseId lease, int keysMax,
         CancellationToken cancellationToken)
     {
-        RefuseRead();
+        ThrowIfFailed();
         return _leases.FindAsync(group, lease, keysMax, cancellationToken);
     }
 
@@ -240,7 +240,7 @@ public sealed class KvNode : IDisposable
     public Task<IReadOnlyList<LeaseId>> ListLeasesAsync(GroupId group, LeaseId after, int limit, uint? granter,
         CancellationToken cancellationToken)
     {
-        RefuseRead();
+        ThrowIfFailed();
         return _leases.ListAsync(group, after, limit, granter, cancellationToken);
     }
 
@@ -249,7 +249,7 @@ public sealed class KvNode : IDisposable
         uint user = 0)
     {
         ArgumentNullException.ThrowIfNull(completed);
-        if (_writes.Refuse(group, out var replica) is { } error)
+        if (_writes.ValidateLeader(group, out var replica) is { } error)
         {
             completed(LogIndex.None, error);
             return;
@@ -265,7 +265,8 @@ public sealed class KvNode : IDisposable
         var proposal = new GroupProposal(command, deadline, (_, result, failure) =>
         {
             if (failure is null && result.Status != CommandStatus.Ok)
-                failure = new NodeError(NodeErrorCode.Internal, $"the session was not opened: {result.Status}");
+                failure = new NodeError(NodeErrorCode.Internal,
+                    $"the client session could not be opened: {result.Status}");
             completed(failure is null ? new LogIndex((ulong)result.Number) : LogIndex.None, failure);
         });
         replica!.Loop.Post(LoopInput.Propose(replica, proposal));
@@ -295,7 +296,7 @@ public sealed class KvNode : IDisposable
     public void ChangeMap(ChangeClusterMap change, MonotonicTime deadline, Action<CommandResult, NodeError?> completed)
     {
         ArgumentNullException.ThrowIfNull(completed);
-        if (_writes.Refuse(GroupId.Meta, out var replica) is { } error)
+        if (_writes.ValidateLeader(GroupId.Meta, out var replica) is { } error)
         {
             completed(default, error);
             return;
@@ -309,7 +310,7 @@ public sealed class KvNode : IDisposable
     /// <exception cref="NodeException">Why it cannot be answered here and now.</exception>
     public ValueTask<GetAnswer> GetAsync(GetQuery query, CancellationToken cancellationToken)
     {
-        RefuseRead();
+        ThrowIfFailed();
         return _reads.GetAsync(query, cancellationToken);
     }
 
@@ -324,7 +325,7 @@ public sealed class KvNode : IDisposable
         TimeSpan maxStaleness, TQuery query, Func<OwnedRange, TQuery, ValueTask<TAnswer>> read,
         CancellationToken cancellationToken)
     {
-        RefuseRead();
+        ThrowIfFailed();
         return _reads.ReadRangeAsync(route, consistency, maxStaleness, query, read, cancellationToken);
     }
 
@@ -332,14 +333,14 @@ public sealed class KvNode : IDisposable
     /// <exception cref="NodeException">There is nothing here now.</exception>
     internal OwnedRanges Applied(GroupId group)
     {
-        RefuseRead();
+        ThrowIfFailed();
         return _reads.Applied(group);
     }
 
     /// <exception cref="NodeException">Why it cannot be answered here and now.</exception>
     public ValueTask<ScanAnswer> ScanAsync(ScanQuery query, CancellationToken cancellationToken)
     {
-        RefuseRead();
+        ThrowIfFailed();
         return _reads.ScanAsync(query, cancellationToken);
     }
 
@@ -351,7 +352,7 @@ public sealed class KvNode : IDisposable
     public ValueTask<HeldRange> HoldAsync(RangeRoute route, Storage.Engine.Revision? at,
         CancellationToken cancellationToken)
     {
-        RefuseRead();
+        ThrowIfFailed();
         return _reads.HoldAsync(route, at, cancellationToken);
     }
 
@@ -364,7 +365,7 @@ public sealed class KvNode : IDisposable
     public ValueTask<Watch> WatchAsync(WatchQuery query, IWatchSink sink, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(query);
-        RefuseWatch();
+        ThrowIfFailedOrStopping();
         return _watches.OpenAsync(query, sink, cancellationToken);
     }
 
@@ -375,7 +376,7 @@ public sealed class KvNode : IDisposable
     public ValueTask RequestProgressAsync(Watch watch, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(watch);
-        RefuseWatch();
+        ThrowIfFailedOrStopping();
         return _watches.RequestProgressAsync(watch, cancellationToken);
     }
 
@@ -389,15 +390,15 @@ public sealed class KvNode : IDisposable
     /// <summary>Watches that are open on this node.</summary>
     public long Watches => _runtime.Watches.Count;
 
-    private void RefuseWatch()
+    private void ThrowIfFailedOrStopping()
     {
-        RefuseRead();
+        ThrowIfFailed();
         if (Volatile.Read(ref _stopping) != 0) throw new NodeException(Stopping);
     }
 
     private static NodeError Stopping => new(NodeErrorCode.Unavailable, "the node is stopping");
 
-    private void RefuseRead()
+    private void ThrowIfFailed()
     {
         if (_failure.Exception is not null) throw new NodeException(_failure.AsError() with { OutcomeUnknown = false });
     }

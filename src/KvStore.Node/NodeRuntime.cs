@@ -29,7 +29,7 @@ internal sealed class NodeRuntime
     private readonly NodeServices _services;
     private readonly NodeFailure _failure;
     private readonly BackgroundWorker _background;
-    private readonly AddressNotice _addressNotice;
+    private readonly AddressPublisher _addressPublisher;
     private readonly FrameRouter _frames;
 
     /// <remarks>
@@ -64,7 +64,7 @@ internal sealed class NodeRuntime
 
         LeaseTrust = new LeaseTrust(options.LeaseReads);
         Calls = new GroupCalls(options, () => View, transport, time, random.Next(), failure);
-        _addressNotice = new AddressNotice(options, () => View.Map, Calls, time, logger);
+        _addressPublisher = new AddressPublisher(options, () => View.Map, Calls, time, logger);
         Watches = new WatchHub(options, time, () => View, failure);
         LeaseAdmissions = new LeaseAdmissions(Calls, () => View.Map);
         var damaged = new DamagedReplicas(directory, () => View, Calls, removal);
@@ -162,7 +162,7 @@ internal sealed class NodeRuntime
         Factory.IdentifyCorrupt(map);
         Factory.CreateMissing(map.Groups);
         _background.Wake();
-        _addressNotice.Compare(map);
+        _addressPublisher.Compare(map);
     }
 
     /// <summary>

@@ -22,10 +22,10 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <summary>Of the entry at <see cref="Last"/>.</summary>
     public Term LastTerm { get; init; }
 
-    /// <inheritdoc cref="Completeness.WholeAt"/>
+    /// <inheritdoc cref="RecoveryPointTracker.WholeAt"/>
     internal MonotonicTime? WholeAt { get; init; }
 
-    /// <inheritdoc cref="Completeness.WritesPerSecondMax"/>
+    /// <inheritdoc cref="RecoveryPointTracker.WritesPerSecondMax"/>
     internal long WritesPerSecondMax { get; init; }
 
     /// <summary>What remains to be reconciled after a recovery; null if nothing does.</summary>
@@ -53,7 +53,7 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
             replica.StoppedReason)
         {
             Alarm = statistics.Alarm, LastTerm = replica.LastTerm,
-            WholeAt = replica.Completeness.WholeAt, WritesPerSecondMax = replica.Completeness.WritesPerSecondMax,
+            WholeAt = replica.RecoveryPoint.WholeAt, WritesPerSecondMax = replica.RecoveryPoint.WritesPerSecondMax,
             Reconciliation = replica.Machine?.Reconciliation.Describe(),
             CompleteAt = replica.HasCaughtUp ? replica.FreshSince : null,
             TimesLed = replica.TimesLed, Followers = view.IsLeader ? replica.Followers : [],

@@ -11,9 +11,9 @@ namespace KvStore.Node.Calls;
 /// it confirms, and then records the confirmation in its own log. Every step is idempotent, and a new leader starts
 /// again from the applied state.
 /// </summary>
-/// <typeparam name="TErrand">A pending task, as recorded in the applied state.</typeparam>
+/// <typeparam name="TTask">A pending task, as recorded in the applied state.</typeparam>
 /// <typeparam name="TKey">At most one task per key is in progress at a time.</typeparam>
-internal abstract class CrossGroupTasks<TErrand, TKey>(GroupReplica replica, GroupCalls calls) where TKey : notnull
+internal abstract class CrossGroupTasks<TTask, TKey>(GroupReplica replica, GroupCalls calls) where TKey : notnull
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
     /// <summary>How long a proposed confirmation may remain without effect before the task starts again.</summary>
@@ -21,7 +21,7 @@ internal abstract class CrossGroupTasks<TErrand, TKey>(GroupReplica replica, Gro
     private const int UnderWayMax = 1000;
 
     private readonly Dictionary<TKey, Attempt> _attempts = [];
-    private IReadOnlyList<TErrand> _known = [];
+    private IReadOnlyList<TTask> _known = [];
 
     private sealed class Attempt
     {
@@ -31,50 +31,50 @@ internal abstract class CrossGroupTasks<TErrand, TKey>(GroupReplica replica, Gro
         public long NotBefore;
     }
 
-    protected abstract TKey KeyOf(TErrand errand);
-    protected abstract GroupId GroupOf(TErrand errand);
-    protected abstract GroupCommand Order(TErrand errand);
+    protected abstract TKey KeyOf(TTask task);
+    protected abstract GroupId GroupOf(TTask task);
+    protected abstract GroupCommand CommandFor(TTask task);
     protected abstract bool IsDone(in CommandResult answer);
     /// <summary>The command that records the task's completion in this group's own log.</summary>
-    protected abstract GroupCommand Confirmation(TErrand errand);
+    protected abstract GroupCommand Confirmation(TTask task);
 
     /// <summary>Starts the tasks that are due. Call it on the leader's loop.</summary>
     /// <param name="pending">The pending tasks. The list is a new instance whenever its content changes.</param>
     /// <param name="now">The time of the loop iteration.</param>
-    public void Run(IReadOnlyList<TErrand> pending, MonotonicTime now)
+    public void Run(IReadOnlyList<TTask> pending, MonotonicTime now)
     {
         if (!ReferenceEquals(pending, _known)) ForgetDone(pending);
         for (var i = 0; i < pending.Count && i < UnderWayMax; i++) Run(pending[i], now);
     }
 
-    private void ForgetDone(IReadOnlyList<TErrand> pending)
+    private void ForgetDone(IReadOnlyList<TTask> pending)
     {
         if (_attempts.Count > 0)
         {
             var left = pending.Select(KeyOf).ToHashSet();
-            foreach (var errand in _known)
-                if (!left.Contains(KeyOf(errand))) _attempts.Remove(KeyOf(errand));
+            foreach (var task in _known)
+                if (!left.Contains(KeyOf(task))) _attempts.Remove(KeyOf(task));
         }
         _known = pending;
     }
 
-    private void Run(TErrand errand, MonotonicTime now)
+    private void Run(TTask task, MonotonicTime now)
     {
-        if (!_attempts.TryGetValue(KeyOf(errand), out var attempt))
-            _attempts.Add(KeyOf(errand), attempt = new Attempt());
+        if (!_attempts.TryGetValue(KeyOf(task), out var attempt))
+            _attempts.Add(KeyOf(task), attempt = new Attempt());
         if (now.Nanoseconds < Volatile.Read(ref attempt.NotBefore)) return;
         Volatile.Write(ref attempt.NotBefore, (now + CallTimeout + Patience).Nanoseconds);
-        calls.Call(GroupOf(errand), Order(errand), now + CallTimeout, CallRetry.UntilAnswered, (_, answer, error) =>
+        calls.Call(GroupOf(task), CommandFor(task), now + CallTimeout, CallRetry.UntilAnswered, (_, answer, error) =>
         {
-            if (error is null && IsDone(answer)) Confirm(errand, attempt, now);
+            if (error is null && IsDone(answer)) Confirm(task, attempt, now);
             else Volatile.Write(ref attempt.NotBefore, 0);
         });
     }
 
-    private void Confirm(TErrand errand, Attempt attempt, MonotonicTime began)
+    private void Confirm(TTask task, Attempt attempt, MonotonicTime began)
     {
         var proposal =
-            new GroupProposal(Confirmation(errand), began + CallTimeout + Patience,
+            new GroupProposal(Confirmation(task), began + CallTimeout + Patience,
                 (_, _, _) => Volatile.Write(ref attempt.NotBefore, 0));
         replica.Loop.Post(LoopInput.Propose(replica, proposal));
     }

@@ -25,13 +25,14 @@ internal sealed class LeaderBalance(GroupReplica replica, DriverServices service
             || map.Find(replica.Group) is not { Wanted.Count: 0 } group
             || map.Find(services.Options.Id) is not { } self)
             return;
-        var heir = group.Replicas.Where(other => other.Kind == ReplicaKind.Voter && raft.Configuration.IsVoter(other.Id)
+        var successor = group.Replicas
+            .Where(other => other.Kind == ReplicaKind.Voter && raft.Configuration.IsVoter(other.Id)
                 && followers.IsHeard(other.Id, now, services.Options.ElectionTimeoutMin)
                 && map.Find(other.Node) is { State: NodeState.Active } node && !node.SharesMachineWith(self))
             .MinBy(other => followers.LedByNodeOf(other.Id));
-        if (heir is not null && followers.LedByNodeOf(heir.Id) + 1 < services.Led.Count()
+        if (successor is not null && followers.LedByNodeOf(successor.Id) + 1 < services.Led.Count()
             && services.Led.TryHandOver(now, Rest))
-            raft.TransferLeadership(heir.Id, now);
+            raft.TransferLeadership(successor.Id, now);
     }
 }
 

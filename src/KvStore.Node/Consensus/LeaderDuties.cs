@@ -33,7 +33,7 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
         _next = now + Interval;
         if (replica.Group == GroupId.Meta && machine.Map is null && services.Options.Founders.Count > 0
             && now >= _mapPatience)
-            Found(proposals, now);
+            ProposeFirstMap(proposals, now);
         if (services.Map() is { } map) CreateRanges(map, machine.Owned, proposals, now);
         foreach (var owned in machine.Owned.All)
             if (_history.Next(owned, now) is { } compaction)
@@ -44,7 +44,7 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
     /// A new cluster starts at the newest version that all initial members support. An unresponsive member has reported
     /// its version in its greeting. If a restart has lost that report, the member is assumed to run the first release.
     /// </summary>
-    private void Found(ProposalQueue proposals, MonotonicTime now)
+    private void ProposeFirstMap(ProposalQueue proposals, MonotonicTime now)
     {
         var founding = services.Options.Founding;
         var version = versions.CommonTo(founding.Founders.Select(founder => founder.Id));

@@ -33,7 +33,7 @@ internal sealed class ReplicaDriver
     private int _submissionsInFlight;
     private bool _stopped;
     private RemovalStep _removal;
-    private readonly RemovalNews _removalNews = new();
+    private readonly RemovalDetector _removalDetector = new();
     private MonotonicTime? _transferUntil;
     /// <summary>
     /// The latest of the reads by which the replica confirms that it is up to date; null before the first.
@@ -160,7 +160,7 @@ internal sealed class ReplicaDriver
             NodeLog.ClockWrong(_services.Logger, Replica.Group, fault.Ours.TotalMilliseconds,
                 fault.Theirs.TotalMilliseconds, from);
         _times.Learn(message, decoded, now);
-        if (decoded.Term == _raft.Term) Replica.Completeness.Hear(message, now);
+        if (decoded.Term == _raft.Term) Replica.RecoveryPoint.Hear(message, now);
     }
 
     public void Tick(MonotonicTime now)
@@ -171,7 +171,7 @@ internal sealed class ReplicaDriver
         NoticeRemoval();
         CatchUp(now);
         _proposals.FailUndecided(now);
-        Replica.Completeness.Tick(Replica, now);
+        Replica.RecoveryPoint.Tick(Replica, now);
         if (Replica.View.Leader == NodeId.None) _services.Leaders.Leaderless(Replica, now);
     }
 
@@ -274,7 +274,7 @@ internal sealed class ReplicaDriver
 
     private void NoticeRemoval()
     {
-        if (_removal != RemovalStep.None || !_removalNews.IsRemoved(Replica, _raft, _services.Map())) return;
+        if (_removal != RemovalStep.None || !_removalDetector.IsRemoved(Replica, _raft, _services.Map())) return;
         _removal = RemovalStep.Told;
         _services.Removal.Begin(Replica);
     }

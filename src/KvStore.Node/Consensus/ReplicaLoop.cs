@@ -77,7 +77,7 @@ internal sealed class ReplicaLoop : NodeWorker
             _turn.Wal = _submissions.TryPop(out var submission) ? submission : new WalSubmission(this);
         }
         _turn.Frames.Send();
-        GoOnDraining();
+        ContinueDrain();
         return _nextTick;
     }
 
@@ -178,7 +178,7 @@ internal sealed class ReplicaLoop : NodeWorker
         }
     }
 
-    private void GoOnDraining()
+    private void ContinueDrain()
     {
         if (_drain is not { } drain) return;
         var done = true;

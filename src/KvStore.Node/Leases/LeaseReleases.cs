@@ -11,14 +11,14 @@ namespace KvStore.Node.Leases;
 internal sealed class LeaseReleases(GroupReplica replica, GroupCalls calls)
     : CrossGroupTasks<LeaseRelease, GroupId>(replica, calls)
 {
-    protected override GroupId KeyOf(LeaseRelease errand) => errand.User;
-    protected override GroupId GroupOf(LeaseRelease errand) => errand.User;
-    protected override GroupCommand Order(LeaseRelease errand) =>
-        new() { EndLeases = new EndLeases { Leases = { Ids(errand) } } };
+    protected override GroupId KeyOf(LeaseRelease task) => task.User;
+    protected override GroupId GroupOf(LeaseRelease task) => task.User;
+    protected override GroupCommand CommandFor(LeaseRelease task) =>
+        new() { EndLeases = new EndLeases { Leases = { Ids(task) } } };
     /// <summary>It goes on until the last key is deleted.</summary>
     protected override bool IsDone(in CommandResult answer) => answer is { Status: CommandStatus.Ok, Flag: true };
-    protected override GroupCommand Confirmation(LeaseRelease errand) =>
-        new() { ReleaseLeases = new ReleaseLeases { Leases = { Ids(errand) }, Group = errand.User.Value } };
+    protected override GroupCommand Confirmation(LeaseRelease task) =>
+        new() { ReleaseLeases = new ReleaseLeases { Leases = { Ids(task) }, Group = task.User.Value } };
 
-    private static IEnumerable<ulong> Ids(LeaseRelease errand) => errand.Leases.Select(lease => lease.Value);
+    private static IEnumerable<ulong> Ids(LeaseRelease task) => task.Leases.Select(lease => lease.Value);
 }

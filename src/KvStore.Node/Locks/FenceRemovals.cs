@@ -14,17 +14,17 @@ namespace KvStore.Node.Locks;
 internal sealed class FenceRemovals(GroupReplica replica, GroupCalls calls)
     : CrossGroupTasks<PendingRemoval, PendingRemoval>(replica, calls)
 {
-    protected override PendingRemoval KeyOf(PendingRemoval errand) => errand;
-    protected override GroupId GroupOf(PendingRemoval errand) => errand.Group;
-    protected override GroupCommand Order(PendingRemoval errand) =>
-        new() { RemoveFence = new RemoveFence { Lock = errand.Lock, Token = errand.Token } };
+    protected override PendingRemoval KeyOf(PendingRemoval task) => task;
+    protected override GroupId GroupOf(PendingRemoval task) => task.Group;
+    protected override GroupCommand CommandFor(PendingRemoval task) =>
+        new() { RemoveFence = new RemoveFence { Lock = task.Lock, Token = task.Token } };
     protected override bool IsDone(in CommandResult answer) => answer.Status == CommandStatus.Ok;
-    protected override GroupCommand Confirmation(PendingRemoval errand) =>
+    protected override GroupCommand Confirmation(PendingRemoval task) =>
         new()
         {
             ConfirmFenceRemoval = new ConfirmFenceRemoval
             {
-                Lock = errand.Lock, Token = errand.Token, GroupId = errand.Group.Value,
+                Lock = task.Lock, Token = task.Token, GroupId = task.Group.Value,
             },
         };
 }

@@ -12,7 +12,7 @@ internal static class LockErrors
         CommandStatus.Ok => null,
         CommandStatus.InvalidArgument =>
             new NodeError(NodeErrorCode.InvalidArgument,
-                $"lock '{Shown(name)}': the name, the value or the sequence is out of bounds; nothing changed"),
+                $"lock '{Shown(name)}': the name, the value or the sequence number exceeds its limit; nothing changed"),
         CommandStatus.EpochNotMatch =>
             new NodeError(NodeErrorCode.Unavailable,
                 $"lock '{Shown(name)}' is moving to another group; nothing changed")
@@ -29,22 +29,23 @@ internal static class LockErrors
             },
         CommandStatus.SessionExpired =>
             new NodeError(NodeErrorCode.SessionExpired,
-                "the client session has ended or the result was already acknowledged")
+                "the client session has expired, or the result was already acknowledged")
             {
                 OutcomeUnknown = true,
             },
         CommandStatus.LeaseNotFound =>
             new NodeError(NodeErrorCode.LeaseNotFound,
-                $"lock '{Shown(name)}': the lease is unknown or has ended; nothing changed"),
+                $"lock '{Shown(name)}': the lease does not exist, has expired or was revoked; nothing changed"),
         CommandStatus.Fenced =>
             new NodeError(NodeErrorCode.Fenced,
-                $"lock '{Shown(name)}': the token does not hold it any more; nothing changed"),
+                $"lock '{Shown(name)}': the token no longer holds the lock; nothing changed"),
         CommandStatus.LockNotFound =>
             new NodeError(NodeErrorCode.LockNotFound,
-                $"lock '{Shown(name)}': that token was never given out; nothing changed"),
+                $"lock '{Shown(name)}': the token was never issued; nothing changed"),
         CommandStatus.ResourceExhausted =>
             new NodeError(NodeErrorCode.ResourceExhausted,
-                $"lock '{Shown(name)}': too many claims wait for it, or there are too many locks; nothing changed")
+                $"lock '{Shown(name)}': the limit of waiters for this lock, or the limit of locks, has been reached; "
+                + "nothing changed")
             {
                 RetryAfter = TimeSpan.FromSeconds(1),
             },

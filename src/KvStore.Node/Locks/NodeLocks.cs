@@ -42,7 +42,7 @@ public sealed class NodeLocks
     {
         ArgumentNullException.ThrowIfNull(acquisition);
         ArgumentNullException.ThrowIfNull(completed);
-        if (Refuse(acquisition, out var home) is { } error)
+        if (Validate(acquisition, out var home) is { } error)
         {
             completed(default, error);
             return null;
@@ -106,7 +106,7 @@ public sealed class NodeLocks
     public async ValueTask<LockDescription> DescribeAsync(string name, int waitingMax,
         CancellationToken cancellationToken)
     {
-        if (RefuseHere(name, out var home) is { } error) throw new NodeException(error);
+        if (ValidateLocal(name, out var home) is { } error) throw new NodeException(error);
         var consistency = _replicas.View.Find(home)!.View.IsLeader
             ? ReadConsistency.Linearizable : ReadConsistency.Follower;
         return await _reads.InspectAsync(home, consistency,
@@ -121,7 +121,7 @@ public sealed class NodeLocks
     public LockWatch Watch(string name, Action changed)
     {
         ArgumentNullException.ThrowIfNull(changed);
-        return RefuseHere(name, out var home) is { } error
+        return ValidateLocal(name, out var home) is { } error
             ? throw new NodeException(error) : _waits.Watch(home, name, changed);
     }
 
@@ -129,21 +129,21 @@ public sealed class NodeLocks
     /// <exception cref="NodeException">The name is none, or this node has no replica of the lock's home (any
     /// more).</exception>
     public bool HearsOf(string name) =>
-        RefuseHere(name, out var home) is { } error
+        ValidateLocal(name, out var home) is { } error
             ? throw new NodeException(error) : _replicas.View.Find(home)!.View.Leader != NodeId.None;
 
     private void Call(string name, GroupCommand command, MonotonicTime deadline,
         Action<CommandResult, NodeError?> completed, CallRetry retry = CallRetry.UntilAnswered)
     {
-        if (Refuse(name, out var home) is { } error) completed(default, error);
+        if (Validate(name, out var home) is { } error) completed(default, error);
         else
             _calls.Call(home, command, deadline, retry,
                 (_, result, failure) => completed(result, failure ?? LockErrors.Of(result, name)));
     }
 
-    private NodeError? Refuse(LockAcquisition acquisition, out GroupId home)
+    private NodeError? Validate(LockAcquisition acquisition, out GroupId home)
     {
-        if (RefuseHere(acquisition.Lock, out home) is { } error) return error;
+        if (ValidateLocal(acquisition.Lock, out home) is { } error) return error;
         if (CheckCounter("write_id.sequence", acquisition.Sequence) is { } refusal) return refusal;
         if (acquisition.Lease.IsNone)
             return new NodeError(NodeErrorCode.InvalidArgument,
@@ -161,7 +161,7 @@ public sealed class NodeLocks
         ? null
         : new NodeError(NodeErrorCode.InvalidArgument, CounterLimits.Exceeded(field, value, CounterLimits.ValueMax));
 
-    private NodeError? Refuse(string name, out GroupId home)
+    private NodeError? Validate(string name, out GroupId home)
     {
         home = default;
         if (LockLimits.Refuse(name) is { } reason) return new NodeError(NodeErrorCode.InvalidArgument, reason);
@@ -174,9 +174,9 @@ public sealed class NodeLocks
         return null;
     }
 
-    private NodeError? RefuseHere(string name, out GroupId home)
+    private NodeError? ValidateLocal(string name, out GroupId home)
     {
-        if (Refuse(name, out home) is { } error) return error;
+        if (Validate(name, out home) is { } error) return error;
         if (_replicas.View.Find(home) is not { } replica)
             return new NodeError(NodeErrorCode.NotLeader, $"this node has no replica of group {home}")
             {

@@ -90,9 +90,9 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
             // These learners belong to a cancelled move.
             Propose(raft, current.Learners.Select(learner => (StepKind.Remove, learner)), now);
         }
-        else if (HeirOnActiveNode(current, group, now) is { } heir)
+        else if (SuccessorOnActiveNode(current, group, now) is { } successor)
         {
-            raft.TransferLeadership(heir, now);
+            raft.TransferLeadership(successor, now);
         }
     }
 
@@ -100,7 +100,7 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
     /// Returns a successor if this node is not active. A draining node must not lead any group, even while its replicas
     /// wait to be moved. This includes the meta group, whose replica stays.
     /// </summary>
-    private ReplicaId? HeirOnActiveNode(Configuration current, GroupDescriptor group, MonotonicTime now)
+    private ReplicaId? SuccessorOnActiveNode(Configuration current, GroupDescriptor group, MonotonicTime now)
     {
         var map = services.Map()!;
         if (map.Find(services.Options.Id) is not { State: not NodeState.Active }) return null;
@@ -139,11 +139,11 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
         if (leaving.Contains(replica.Id))
         {
             // If no remaining member is a live voter yet, promote the learners first.
-            var heir = current.Voters.Where(voter => voters.Contains(voter) && IsLive(voter, now))
+            var successor = current.Voters.Where(voter => voters.Contains(voter) && IsLive(voter, now))
                 .OrderByDescending(followers.Of).FirstOrDefault();
-            if (heir != ReplicaId.None)
+            if (successor != ReplicaId.None)
             {
-                raft.TransferLeadership(heir, now);
+                raft.TransferLeadership(successor, now);
                 return;
             }
             leaving.Clear();

@@ -28,7 +28,7 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
         ReplicaRegistry replicas, ReadPath reads, GroupId group, RecoveryMark recovery)
     {
         var map = group == GroupId.Meta ? null : await ReadCurrentMapAsync(reads);
-        if (replicas.View.Find(group) is not { } replica) return "this node has no replica of it";
+        if (replicas.View.Find(group) is not { } replica) return "this node has no replica of the group";
         var order = new TakeOver(group, recovery, map);
         replica.Loop.Post(LoopInput.TakeOver(replica, order));
         return await order.Refusal;
@@ -46,14 +46,14 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
         if (newer is not null ? KeepsQuorum(newer)
             : HasQuorum(current.Voters) && (!current.IsJoint || HasQuorum(current.Outgoing)))
         {
-            Refuse("a quorum of its voters is left");
+            Refuse("the group still has a quorum of voters");
             return;
         }
         List<ReplicaId> voters = [.. current.Voters.Union(current.Outgoing).Where(Survives)];
         var isTaken = voters.Count > 0 && raft.TakeOver(
             new Configuration(voters, learners: [.. current.Learners.Where(Survives)]), FirstEntry(map, groupTime),
             now);
-        _refusal.SetResult(isTaken ? null : "it has a leader, or this replica does not vote");
+        _refusal.SetResult(isTaken ? null : "the group has a leader, or this replica is not a voter");
 
         bool Survives(ReplicaId member) => newer is null ? !recovery.LostNodes.Contains(nodeOf(member))
             : newer.Any(replica => replica.Id == member && !recovery.LostNodes.Contains(replica.Node));

@@ -38,7 +38,7 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     public ReplicaId Id { get; } = id;
     public ReplicaLoop Loop { get; } = loop;
     public ApplyWorker ApplyWorker { get; } = applyWorker;
-    public Completeness Completeness { get; } = new();
+    public RecoveryPointTracker RecoveryPoint { get; } = new();
 
     public ReplicaView View { get => Volatile.Read(ref _view); set => Volatile.Write(ref _view, value); }
 

@@ -59,7 +59,8 @@ internal sealed class IncomingSnapshot : IDisposable
             var id = new RecordId(new Stay(record.Stay), new Revision(record.Revision), record.Sub);
             var range = _install.Store.FindRange(id.Stay)
                 ?? throw new InvalidDataException(
-                    $"snapshot record of stay {record.Stay}, which the snapshot's state does not name");
+                    $"a snapshot record belongs to range incarnation {record.Stay}, which the snapshot's state does "
+                    + "not list");
             CheckOrder(record);
             range.Restore(id, record.Record.Span);
             _bytes += record.Record.Length;

@@ -73,7 +73,9 @@ public sealed class PeerIdentities
             if (_known.TryGetValue(peer, out var known) && incarnation.SequenceEqual(known.Incarnation))
             {
                 if (lost < LostReplicaOf(peer))
-                    return $"the cluster has gone on without node {peer}: the directory of this one is of no use";
+                    return $"the data directory of node {peer} is obsolete, because the cluster was recovered without "
+                        + "that node or has replaced it: start it with an empty data directory, then run kvctl node "
+                        + $"replace {peer}";
                 if (lost == known.Lost) return null;
             }
             else if (lost < LostReplicaOf(peer) || (_known.ContainsKey(peer) && lost == known.Lost))

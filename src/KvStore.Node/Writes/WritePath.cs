@@ -17,20 +17,20 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Writes;
 
 /// <summary>
-/// What happens to a write, in order. Here, on the thread of who asks: the group learns of the fences and leases that
-/// it names, and it is refused or takes its place in the group's queue. Then:
+/// The first stage of a write, on the caller's thread: it registers the fences and leases that the batch names, and
+/// rejects the batch or adds it to the group's queue. The later stages are:
 /// <list type="number">
-/// <item><see cref="ProposalQueue.Fold"/>: the group's loop folds all that waits into one entry of the log.</item>
+/// <item><see cref="ProposalQueue.Fold"/>: the group's loop combines the waiting batches into one entry.</item>
 /// <item><see cref="ReplicaDriver.Gather"/>: the entry goes to the followers and to the WAL at the same time.</item>
 /// <item>
-/// <see cref="WalWriter"/>: one sync for all groups of the node; <see cref="ReplicaDriver.Durable"/> counts it. With a
-/// majority the entry is committed.
+/// <see cref="WalWriter"/>: one sync covers all groups of the node, and <see cref="ReplicaDriver.Durable"/> records it.
+/// The entry is committed when a majority has it on disk.
 /// </item>
 /// <item>
-/// <see cref="ReplicaApplier"/>: <see cref="GroupStateMachine.Apply"/> carries the commands out, each by a
-/// <see cref="CommandExecutor"/>, and publishes what they wrote.
+/// <see cref="ReplicaApplier"/>: <see cref="GroupStateMachine.Apply"/> executes each command with a
+/// <see cref="CommandExecutor"/>, and publishes the writes.
 /// </item>
-/// <item><see cref="WriteBatch.Applied"/>: the caller has the results.</item>
+/// <item><see cref="WriteBatch.Applied"/>: the caller receives the results.</item>
 /// </list>
 /// </summary>
 internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, WalWriter wal, GroupCalls calls,
@@ -45,7 +45,7 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
         else Enqueue(batch);
     }
 
-    /// <summary>Sees to it, once for each fence, that the group will be able to decide on them.</summary>
+    /// <summary>Registers each unknown fence once, so that the group can check it during apply.</summary>
     private void RegisterFences(WriteBatch batch, IReadOnlyList<WriteFence> fences, int registered)
     {
         var replica = replicas.View.Map?.Find(batch.Commands.Route.Range) is { } range
@@ -65,7 +65,7 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
 
     private void Enqueue(WriteBatch batch)
     {
-        if (Refuse(batch, out var replica) is { } error) batch.Failed(error);
+        if (ValidateAndReserve(batch, out var replica) is { } error) batch.Failed(error);
         else if (batch.Commands.Leases is { } leases && Unknown(leases, replica!) is { Count: > 0 } unknown)
             AdmitLeases(batch, replica!, unknown);
         else replica!.Loop.Post(LoopInput.Propose(replica, batch));
@@ -86,7 +86,11 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
         batch.Failed(error);
     });
 
-    private NodeError? Refuse(WriteBatch batch, out GroupReplica? replica)
+    /// <summary>
+    /// Returns why the batch is rejected. If it returns null, it has reserved space for the batch in the group's queue,
+    /// which <see cref="GroupReplica.Unqueue"/> must release.
+    /// </summary>
+    private NodeError? ValidateAndReserve(WriteBatch batch, out GroupReplica? replica)
     {
         replica = null;
         var route = batch.Commands.Route;
@@ -105,7 +109,7 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
             return new NodeError(NodeErrorCode.FailedPrecondition,
                 $"a key TTL requires cluster version {ClusterVersions.KeyTtl}, but the cluster has version "
                 + $"{map.ClusterVersion}. Run kvctl cluster upgrade");
-        if (Refuse(range.Group, out replica) is { } refusal) return refusal;
+        if (ValidateLeader(range.Group, out replica) is { } refusal) return refusal;
         if (replica!.Machine is not { } machine) return replica.NotLeaderError();
         if (machine.Reconciliation.BlocksRequests) return replica.ReconcilingError();
         var owned = machine.Owned.Find(route.Range);
@@ -123,8 +127,8 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
             };
     }
 
-    /// <summary>Why nothing can be proposed to the group here and now; null: it can.</summary>
-    public NodeError? Refuse(GroupId group, out GroupReplica? replica)
+    /// <summary>Returns why this node cannot propose to the group now, or null if it can.</summary>
+    public NodeError? ValidateLeader(GroupId group, out GroupReplica? replica)
     {
         replica = replicas.View.Find(group);
         if (failure.Exception is not null) return failure.AsError() with { OutcomeUnknown = false };

@@ -19,6 +19,7 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     /// </summary>
     public const long AnswerBytesMax = 16L << 20;
 
+    /// <summary>This text is part of the state hash, so its wording must be the same in every release.</summary>
     private static readonly byte[] TooMuchAtOnce =
         "the results of the commands that were folded together would take too much memory; nothing changed"u8.ToArray();
 

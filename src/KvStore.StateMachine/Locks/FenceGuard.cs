@@ -13,7 +13,7 @@ namespace KvStore.StateMachine.Locks;
 internal sealed class FenceGuard(RangeTable ranges, LockTable locks, FenceTable fences)
 {
     /// <returns>Null: it may. Else why not: nothing of the command is applied then.</returns>
-    public CommandResult? Refuse(HostedRange range, scoped in FenceView fence)
+    public CommandResult? Check(HostedRange range, scoped in FenceView fence)
     {
         var name = Encoding.UTF8.GetString(fence.Lock);
         var status = ranges.Find(KeyspaceId.System, LockKeys.KeyOf(name)) is not null
@@ -31,6 +31,7 @@ internal sealed class FenceGuard(RangeTable ranges, LockTable locks, FenceTable 
         };
     }
 
+    /// <summary>The reason is part of the state hash, so its wording must be the same in every release.</summary>
     private static CommandResult Refused(CommandStatus status, HostedRange range, FormattableString reason) =>
         new(status, range.Revision)
         {

@@ -65,5 +65,6 @@ internal readonly record struct MapChange(ClusterMap? Map, string? Refusal, ulon
 
     public static MapChange To(ClusterMap map, ulong number = 0) => new(map, null, number);
     public static MapChange None(ulong number = 0) => new(null, null, number);
+    /// <summary>The reason is part of the state hash, so its wording must be the same in every release.</summary>
     public static MapChange Refused(string reason) => new(null, reason, 0);
 }

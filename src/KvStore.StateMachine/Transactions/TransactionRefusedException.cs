@@ -3,8 +3,11 @@ using KvStore.StateMachine.Commands;
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>
-/// A transaction cannot be carried out, so nothing of it is. Caught where it is executed or checked, and nowhere else.
+/// Rejects a whole transaction. Only the code that validates or executes the transaction catches it.
 /// </summary>
+/// <remarks>
+/// A message that apply produces is part of the state hash. Rewording it would make replicas of two releases diverge.
+/// </remarks>
 internal sealed class TransactionRefusedException(CommandStatus status, string message) : Exception(message)
 {
     public CommandStatus Status { get; } = status;

@@ -295,7 +295,7 @@ internal sealed class VoteFile : IDisposable
     }
 
     private WalCorruptionException Damage(string what, long offset) => new(
-        $"The vote file '{_file.Path}' is corrupted at offset {offset}: {what}. This replica might vote twice in a "
+        $"The votes file '{_file.Path}' is corrupted at offset {offset}: {what}. This replica might vote twice in a "
         + "term, so the node does not start. To repair the node, start it with an empty data directory and run "
         + $"{WalFormat.RepairCommand}", _file.Path, offset);
 }

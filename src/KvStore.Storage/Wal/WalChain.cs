@@ -83,7 +83,7 @@ internal sealed class WalChain
         }
         if (sequenceSynced >= next)
             throw Damage(Live.Count == 0 ? directory : Newest.Path, Live.Count == 0 ? 0 : Newest.End,
-                $"it ends before batch {next}, but the vote file was written after batch {sequenceSynced} was synced");
+                $"it ends before batch {next}, but the votes file was written after batch {sequenceSynced} was synced");
     }
 
     private WalCorruptionException Missing(ulong segment, string directory)

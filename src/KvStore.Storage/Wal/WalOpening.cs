@@ -62,8 +62,8 @@ internal sealed class WalOpening(IFileSystem fileSystem, WalOptions options, ulo
         // The vote record is durable before the first segment exists.
         if (_scans.Exists(scan => scan.Batches.Count > 0 || scan.EvidenceSequence > 0))
             throw new WalCorruptionException(
-                $"The vote file '{path}' is missing, although the WAL exists. This replica might vote twice in a term, "
-                + "so the node does not start. To repair the node, start it with an empty data directory and run "
+                $"The votes file '{path}' is missing, although the WAL exists. This replica might vote twice in a "
+                + "term, so the node does not start. To repair the node, start it with an empty data directory and run "
                 + $"{WalFormat.RepairCommand}", path, 0);
         WalLog.Created(logger, options.Directory, walId);
         return VoteFile.Create(fileSystem, options.Directory, walId);
@@ -100,8 +100,8 @@ internal sealed class WalOpening(IFileSystem fileSystem, WalOptions options, ulo
             if (outline.LastTerm <= term) continue;
             string path = VoteFile.PathIn(options.Directory);
             throw new WalCorruptionException(
-                $"The vote file '{path}' has term {term} for group {group}, but its log has an entry of term "
-                + $"{outline.LastTerm}: the vote file is older than the log. The node does not start. To repair the "
+                $"The votes file '{path}' has term {term} for group {group}, but its log has an entry of term "
+                + $"{outline.LastTerm}: the votes file is older than the log. The node does not start. To repair the "
                 + $"node, start it with an empty data directory and run {WalFormat.RepairCommand}", path, 0);
         }
     }

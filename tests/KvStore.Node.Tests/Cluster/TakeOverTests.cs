@@ -30,11 +30,12 @@ public class TakeOverTests
     {
         using var cluster = VirtualCluster.Started(seed: 2);
         var node = cluster.Nodes[0].Node;
-        Assert.Equal("a quorum of its voters is left",
+        Assert.Equal("the group still has a quorum of voters",
             cluster.Run(node.TakeOverAsync(GroupId.Meta, Lost with { LostNodes = [new NodeId(3)] })));
-        Assert.Equal("it has a leader, or this replica does not vote",
+        Assert.Equal("the group has a leader, or this replica is not a voter",
             cluster.Run(node.TakeOverAsync(GroupId.Meta, Lost)));
-        Assert.Equal("this node has no replica of it", cluster.Run(node.TakeOverAsync(new GroupId(99), Lost)));
+        Assert.Equal("this node has no replica of the group",
+            cluster.Run(node.TakeOverAsync(new GroupId(99), Lost)));
     }
 
     [Fact]
@@ -66,7 +67,7 @@ public class TakeOverTests
         cluster.RunFor(TimeSpan.FromSeconds(1));
         Lose(cluster);
         Recover(cluster);
-        Assert.StartsWith("the cluster has gone on without node 2",
+        Assert.StartsWith("the data directory of node 2 is obsolete",
             survivor.Node.Peers.Refuse(old.Node, old.ClusterId.Span, old.Incarnation.Span), StringComparison.Ordinal);
 
         // Both are empty at once, and greet each other.

@@ -9,7 +9,7 @@ namespace KvStore.Node.Membership;
 /// Operators need both to assess the data loss of a recovery; no decision depends on them. The replica's loop writes
 /// them.
 /// </summary>
-internal sealed class Completeness
+internal sealed class RecoveryPointTracker
 {
     private static readonly TimeSpan RateInterval = TimeSpan.FromSeconds(1);
 

@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Node.Membership;
 
 /// <summary>Updates this node's addresses in the cluster map whenever they differ from its configuration.</summary>
-internal sealed class AddressNotice(NodeOptions options, Func<ClusterMap?> newest, GroupCalls calls, ITimeSource time,
-    ILogger logger)
+internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> newest, GroupCalls calls,
+    ITimeSource time, ILogger logger)
 {
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(5);
 

@@ -5,7 +5,7 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Membership;
 
 /// <summary>Detects that a running replica has been removed, from its Raft core or from the cluster map.</summary>
-internal sealed class RemovalNews
+internal sealed class RemovalDetector
 {
     private ClusterMap? _seen;
 
