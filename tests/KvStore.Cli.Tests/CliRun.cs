@@ -10,13 +10,17 @@ internal sealed record CliRun(int ExitCode, byte[] OutputBytes, string Error)
 
     public string Output => Encoding.UTF8.GetString(OutputBytes);
 
-    public static async Task<CliRun> OfAsync(string[] args, string? endpoints = null, string input = "",
+    public static Task<CliRun> OfAsync(string[] args, string? endpoints = null, string input = "",
+        Dictionary<string, string>? environment = null) =>
+        OfBytesAsync(args, endpoints, Encoding.UTF8.GetBytes(input), environment);
+
+    public static async Task<CliRun> OfBytesAsync(string[] args, string? endpoints, byte[] input,
         Dictionary<string, string>? environment = null)
     {
         var output = new MemoryStream();
         var error = new StringWriter();
         using var console =
-            new CliConsole(output, error, new MemoryStream(Encoding.UTF8.GetBytes(input)),
+            new CliConsole(output, error, new MemoryStream(input),
                 name => name == "KVCTL_ENDPOINTS" ? endpoints : environment?.GetValueOrDefault(name));
         var code = await Kvctl.RunAsync(args, console);
         return new CliRun(code, output.ToArray(), error.ToString().Replace(Notice, "", StringComparison.Ordinal));

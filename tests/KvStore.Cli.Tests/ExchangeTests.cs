@@ -102,6 +102,49 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
         Assert.StartsWith($$"""{"key":"e/1","value":"{{value}}"}""", await ExportAsync("e/"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("utf-8")]
+    [InlineData("utf-16")]
+    [InlineData("utf-16BE")]
+    [InlineData("utf-32")]
+    public async Task An_import_is_decoded_as_its_byte_order_mark_declares(string name)
+    {
+        var line = $$"""{"key":"{{name}}/1","value":"{{new string('é', 100_000)}}"}""";
+        var bytes = Encoding.GetEncoding(name).GetBytes($"\uFEFF{line}\r\n");
+        var import = await CliRun.OfBytesAsync(["import"], node.Endpoint, bytes);
+        Assert.Equal((0, "1\n", ""), (import.ExitCode, import.Output, import.Error));
+        Assert.Equal(line + "\n", await ExportAsync($"{name}/"));
+    }
+
+    [Fact]
+    public async Task An_import_that_contradicts_its_byte_order_mark_is_refused()
+    {
+        var import = await CliRun.OfBytesAsync(["import"], node.Endpoint, [0xFF, 0xFE, (byte)'{', 0, 0, 0xDC]);
+        Assert.Equal(1, import.ExitCode);
+        Assert.Contains("byte order mark of UTF-16 but is not valid", import.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_export_file_is_private_complete_and_never_overwritten()
+    {
+        const string Line = """{"key":"f/1","value":"1"}""" + "\n";
+        await ImportAsync(Line);
+        var file = new FileInfo(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()));
+        string[] export = ["export", "f/", "--file", file.FullName];
+        try
+        {
+            Assert.NotEqual(0, (await CliRun.OfAsync([.. export, "--keyspace", "none"], node.Endpoint)).ExitCode);
+            Assert.Equal("", await ExportAsync(export[1..]));
+            Assert.Equal(1, (await CliRun.OfAsync(export, node.Endpoint)).ExitCode);
+            Assert.Equal(Line, await File.ReadAllTextAsync(file.FullName));
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, file.UnixFileMode);
+        }
+        finally
+        {
+            file.Delete();
+        }
+    }
+
     private Task<CliRun> ImportAsync(string text) => CliRun.OfAsync(["import"], node.Endpoint, text);
 
     private async Task<string> ExportAsync(params string[] arguments)

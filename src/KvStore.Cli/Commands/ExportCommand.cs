@@ -1,5 +1,6 @@
 using System.CommandLine;
 using KvStore.Cli.Exchange;
+using KvStore.Cli.Local;
 using KvStore.Client;
 
 namespace KvStore.Cli.Commands;
@@ -19,22 +20,50 @@ internal static class ExportCommand
             Description = "Only keys that begin with it", Arity = ArgumentArity.ZeroOrOne,
         };
         var all = new Option<bool>("--all-keyspaces") { Description = "All keyspaces; each line names its own" };
+        var file = new Option<string?>("--file")
+        {
+            Description = "Write to this new file, which only you can read (0600), instead of standard output",
+            HelpName = "FILE",
+        };
         var command =
             CommandBuilder.New("export",
                 "Prints keys and values as JSON, one key a line, for kvctl import and for looking at them. Each range "
                 + "is read as it was at one moment.", "kvctl export user/");
         command.Add(prefix);
         command.Add(all);
-        return builder.Runs(command, (parsed, context, token) => RunAsync(
-            KvRange.Prefix(context.Keys.Read(parsed.GetValue(prefix) ?? "")),
-            parsed.GetValue(all) ? Keyspaces.All : Keyspaces.One, context, token));
+        command.Add(file);
+        return builder.Runs(command, (parsed, context, token) =>
+        {
+            var range = KvRange.Prefix(context.Keys.Read(parsed.GetValue(prefix) ?? ""));
+            var keyspaces = parsed.GetValue(all) ? Keyspaces.All : Keyspaces.One;
+            return parsed.GetValue(file) is { } path ? RunToFileAsync(range, keyspaces, path, context, token)
+                : RunAsync(range, keyspaces, context.Console.Output, context, token);
+        });
     }
 
-    internal static async Task<ExitCode> RunAsync(KvRange range, Keyspaces keyspaces, CommandContext context,
-        CancellationToken cancellationToken)
+    /// <summary>A failed export deletes its file, which would otherwise look like a complete export.</summary>
+    private static async Task<ExitCode> RunToFileAsync(KvRange range, Keyspaces keyspaces, string path,
+        CommandContext context, CancellationToken cancellationToken)
+    {
+        if (Path.Exists(path))
+            throw new CommandException(ExitCode.Error, $"{path} already exists. Delete it, or choose another name.");
+        await using var file = PrivateFiles.CreateNew(path);
+        try
+        {
+            return await RunAsync(range, keyspaces, file, context, cancellationToken).ConfigureAwait(false);
+        }
+        catch
+        {
+            File.Delete(path);
+            throw;
+        }
+    }
+
+    private static async Task<ExitCode> RunAsync(KvRange range, Keyspaces keyspaces, Stream destination,
+        CommandContext context, CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var output = new BufferedStream(context.Console.Output, 1 << 16);
+        var output = new BufferedStream(destination, 1 << 16);
         using var lines = new EntryLineWriter(output, context.Keys);
         if (keyspaces == Keyspaces.One) await WriteAsync(client, null).ConfigureAwait(false);
         else

@@ -12,6 +12,7 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
 {
     private const int EntryBytesMax = InputLimits.ImportEntryBytesMax;
 
+    private readonly Utf8Input _input = new(input);
     private byte[] _buffer = new byte[1 << 16];
     private int _start;
     private int _end;
@@ -24,9 +25,6 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
     /// <exception cref="CommandException">A line is not what it should be; it is named.</exception>
     public async IAsyncEnumerable<EntryLine> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        while (Left.Length < TextDecoding.MarkBytesMax && !_hasEnded)
-            await FillAsync(cancellationToken).ConfigureAwait(false);
-        SkipByteOrderMark();
         var isTruncated = false;
         while (!_hasEnded || !Left.IsEmpty)
         {
@@ -57,14 +55,6 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         if (isTruncated)
             throw new CommandException(ExitCode.Error, "the etcd dump is incomplete (\"more\":true): create it again "
                 + "without --limit, or import the remaining keys separately");
-    }
-
-    private void SkipByteOrderMark()
-    {
-        if (TextDecoding.DeclaredBy(Left) is not { } encoding) return;
-        if (encoding is not System.Text.UTF8Encoding)
-            throw Bad($"the input is {encoding.WebName}; convert it with iconv -f {encoding.WebName} -t utf-8");
-        Consume(encoding.Preamble.Length);
     }
 
     /// <summary>Whether a dump starts here, judged by its first members. Null if more input is needed.</summary>
@@ -162,11 +152,17 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
             if (_end >= EntryBytesMax) throw Bad($"is longer than {EntryBytesMax >> 20} MiB");
             Array.Resize(ref _buffer, _end * 2);
         }
-        // An interrupt does not wait for a pipe.
-        var read =
-            await input.ReadAsync(_buffer.AsMemory(_end), cancellationToken).AsTask().WaitAsync(cancellationToken)
+        try
+        {
+            // A read from a pipe cannot be cancelled, so an interrupt abandons it.
+            var read = await _input.ReadAsync(_buffer.AsMemory(_end), cancellationToken).WaitAsync(cancellationToken)
                 .ConfigureAwait(false);
-        _end += read;
-        _hasEnded = read == 0;
+            _end += read;
+            _hasEnded = read == 0;
+        }
+        catch (TextInputException e)
+        {
+            throw new CommandException(ExitCode.Error, $"the input cannot be read: {e.Message}");
+        }
     }
 }

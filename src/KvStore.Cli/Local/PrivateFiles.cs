@@ -1,6 +1,6 @@
 namespace KvStore.Cli.Local;
 
-/// <summary>Creates the directories and files of a local cluster so that only their owner can access them.</summary>
+/// <summary>Creates directories and files that only their owner can access.</summary>
 internal static class PrivateFiles
 {
     private const UnixFileMode OwnerReadWrite = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -24,6 +24,10 @@ internal static class PrivateFiles
 
     /// <summary>Creates an empty file with mode 0600, unless the file exists.</summary>
     public static void CreateIfMissing(string path) => Open(path, FileMode.OpenOrCreate).Dispose();
+
+    /// <summary>Creates a file with mode 0600 and opens it for writing.</summary>
+    /// <exception cref="IOException">The file already exists.</exception>
+    public static FileStream CreateNew(string path) => Open(path, FileMode.CreateNew);
 
     private static FileStream Open(string path, FileMode mode)
     {
