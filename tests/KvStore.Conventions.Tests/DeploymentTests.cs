@@ -1,0 +1,47 @@
+using System.Xml.Linq;
+
+namespace KvStore.Conventions.Tests;
+
+/// <summary>Properties of the deployment files whose absence only a production machine would reveal.</summary>
+public sealed class DeploymentTests
+{
+    [Fact]
+    public void Native_programs_are_compiled_for_a_portable_CPU_baseline()
+    {
+        var baselines = Repository.Projects()
+            .Concat(Directory.GetFiles(Repository.Root, "Directory.Build.*"))
+            .Append(Path.Combine(Repository.Root, "src", "Directory.Build.props"))
+            .SelectMany(file => XDocument.Load(file).Descendants("IlcInstructionSet"));
+        Assert.Equal(["x86-64-v2"], baselines.Select(element => element.Value));
+        Assert.All(Lines("Dockerfile").Concat(Lines("tools/lib.sh")),
+            line => Assert.DoesNotContain("IlcInstructionSet=native", line, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void The_systemd_unit_waits_for_readiness_and_runs_as_a_user_that_can_own_a_private_key()
+    {
+        var unit = Lines("config/systemd/kvstore.service");
+        Assert.Contains("Type=notify", unit);
+        Assert.Contains("User=kvstore", unit);
+        Assert.DoesNotContain(unit, line => line.StartsWith("DynamicUser=", StringComparison.Ordinal));
+        Assert.Contains(Lines("config/systemd/kvstore.sysusers"),
+            line => line.StartsWith("u kvstore ", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Only_one_compose_service_builds_the_image()
+    {
+        // The keys of a service have four spaces. Those of the template that all nodes share have two.
+        var build = Assert.Single(Lines("config/compose/compose.yaml"),
+            line => line.TrimStart().StartsWith("build:", StringComparison.Ordinal));
+        Assert.StartsWith("    build:", build, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(".gitignore", "certs/")]
+    [InlineData(".dockerignore", "**/certs")]
+    public void Private_keys_reach_neither_a_commit_nor_an_image(string file, string pattern) =>
+        Assert.Contains(pattern, Lines(file));
+
+    private static string[] Lines(string file) => File.ReadAllLines(Path.Combine(Repository.Root, file));
+}
