@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace KvStore.Client;
 
 /// <summary>
@@ -7,6 +9,7 @@ namespace KvStore.Client;
 public interface IKvCluster
 {
     /// <inheritdoc cref="KvCluster.History"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     History.IKvHistory History { get; }
 
     /// <inheritdoc cref="KvCluster.MapAsync"/>
@@ -16,11 +19,18 @@ public interface IKvCluster
     Task<KvNodeStatus> StatusAsync(string endpoint, CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="KvCluster.ReadRangeAsync"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision = 0, KvBytes start = default,
         CancellationToken cancellationToken = default);
 
     /// <inheritdoc cref="KvCluster.StartAboveAsync"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     Task StartAboveAsync(ulong number, ulong leaseNumber, CancellationToken cancellationToken = default);
+
+    /// <inheritdoc cref="KvCluster.PrepareRestoreAsync"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    Task PrepareRestoreAsync(ulong revision, IEnumerable<KvLeaseId> leases,
+        CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
     /// <inheritdoc cref="KvCluster.TransferLeadershipAsync"/>
     Task TransferLeadershipAsync(ulong group, ulong targetNode, CancellationToken cancellationToken = default);

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Grpc.Core;
 using KvStore.Client.History;
 using KvStore.Client.Internal;
@@ -23,6 +24,7 @@ public sealed class KvCluster : IKvCluster
     }
 
     /// <summary>The change logs of the ranges, which continuous backup reads.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public IKvHistory History { get; }
 
     /// <summary>
@@ -89,6 +91,7 @@ public sealed class KvCluster : IKvCluster
     /// <exception cref="KvCompactedException">The revision has been compacted.</exception>
     /// <exception cref="KvUnavailableException">No replica could continue the read within the client's
     /// timeout.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision = 0, KvBytes start = default,
         CancellationToken cancellationToken = default)
     {
@@ -106,11 +109,49 @@ public sealed class KvCluster : IKvCluster
     /// <param name="cancellationToken">Cancels the call, which may still take effect.</param>
     /// <exception cref="KvPreconditionFailedException">The cluster version is below 2.</exception>
     /// <exception cref="KvUnavailableException">A group has no reachable leader.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task StartAboveAsync(ulong number, ulong leaseNumber, CancellationToken cancellationToken = default) =>
         new RepeatedCalls(_client).CallAsync("start_above", "start above", 0, _client.Options.Timeout,
             (node, options) => new Backup.BackupClient(node).StartAboveAsync(
                 new StartAboveRequest { Number = number, LeaseNumber = leaseNumber }, options).ResponseAsync,
             cancellationToken);
+
+    /// <summary>
+    /// Prepares a new cluster for the restore of a backup, so that it never repeats a revision, fencing token, lease id
+    /// or session id of the source cluster. The package KvStore.Backup calls this method. It is idempotent.
+    /// </summary>
+    /// <param name="revision">The highest revision that the source cluster is known to have issued.</param>
+    /// <param name="leases">The newest known lease id of each group of the source cluster.</param>
+    /// <param name="cancellationToken">Cancels the call, which may still take effect.</param>
+    /// <exception cref="KvPreconditionFailedException">The node runs an earlier release, or the cluster version is
+    /// below 2. Nothing was changed.</exception>
+    /// <exception cref="KvUnavailableException">A group has no reachable leader.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task PrepareRestoreAsync(ulong revision, IEnumerable<KvLeaseId> leases,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(leases);
+        var request = new PrepareRestoreRequest
+        {
+            Revision = revision, Leases = { leases.Select(lease => lease.Value) },
+            UnixTimeUs = (ulong)(_client.Options.TimeProvider.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMicroseconds,
+        };
+        return _calls.CallAsync("prepare_restore", "prepare restore", group: 0, _client.Options.Timeout,
+            async (node, options) =>
+        {
+            try
+            {
+                return await new Backup.BackupClient(node).PrepareRestoreAsync(request, options).ResponseAsync
+                    .ConfigureAwait(false);
+            }
+            catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+            {
+                throw new KvPreconditionFailedException(
+                    "prepare restore: the node runs an earlier release, so nothing was changed. Upgrade all nodes "
+                    + "first, or restore only a prefix.", KvOutcome.NotApplied, e);
+            }
+        }, cancellationToken);
+    }
 
     /// <summary>Asks a group's leader to transfer its leadership to another node.</summary>
     /// <param name="group">The group's id.</param>

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace KvStore.Client;
 
 /// <summary>A part of the snapshot that <see cref="KvCluster.ReadRangeAsync"/> streams.</summary>
@@ -5,5 +7,6 @@ namespace KvStore.Client;
 /// <param name="Entries">The next entries in key order. The first part arrives immediately and has none.</param>
 /// <param name="RangeKeys">In the first part, the current number of keys in the whole range.</param>
 /// <param name="RangeBytes">In the first part, the total size of those keys and their values in bytes.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KvRangePart(ulong Revision, IReadOnlyList<KvEntry> Entries, long RangeKeys = 0,
     long RangeBytes = 0);

@@ -17,6 +17,8 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
     public async Task A_new_cluster_goes_on_where_the_old_one_was()
     {
         await using var before = await old.ConnectAsync();
+        // The old counters exceed the margins and the clock, so only the backup can tell the new cluster about them.
+        await before.Cluster.StartAboveAsync(1UL << 60, 1UL << 40);
         var lease = await before.Leases.GrantUnattendedAsync(TimeSpan.FromHours(1));
         await before.PutAsync("leased", "1", new KvWriteOptions { Lease = lease });
         for (var i = 0; i < 3; i++) await before.PutAsync("written/3", $"{i}");
@@ -37,7 +39,8 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
         Assert.InRange(left.Remaining, TimeSpan.FromMinutes(50), TimeSpan.FromHours(1));
 
         // What was given out before is behind all that is given out now.
-        Assert.NotEqual(lease, left.Id);
+        const ulong LeaseNumbers = 1UL << 43;
+        Assert.True(left.Id.Value % LeaseNumbers > lease.Value % LeaseNumbers + 1_000_000);
         Assert.True((await after.PutAsync("w", "next")).Revision > revision + 1_000_000);
         await Assert.ThrowsAsync<KvFencedException>(
             async () => await after.PutAsync("w", "late", new KvWriteOptions { Fence = held.Fence }));

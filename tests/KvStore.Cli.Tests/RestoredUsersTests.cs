@@ -87,7 +87,8 @@ public sealed class RestoredUsersTests(SingleNode plain) : IClassFixture<SingleN
         await root.Roles.AddAsync("app");
         await root.Roles.GrantAsync("app", new KvPermission(KvAccess.ReadWrite, KvRange.Prefix("app/")));
         await root.Users.AddAsync("late", roles: ["app"]);
-        await new LogWriter(cluster, start, null, TimeProvider.System, Assert.Fail).SaveAsync(default);
+        var schedule = new SegmentSchedule(TimeSpan.Zero, TimeProvider.System);
+        await new LogWriter(cluster, start, null, schedule, TimeProvider.System, Assert.Fail).SaveAsync(default);
     }
 
     private KvClient Connect(string certificate)

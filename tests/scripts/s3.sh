@@ -70,7 +70,7 @@ moment=$(date -u -d '+1 second' +%FT%TZ)
 covered() { [[ $("$kvctl" backup show s3://backups/running | awk 'END { print $2 }') > $moment ]]; }
 until_so covered
 kill $backup
-wait $backup || fail "the running backup failed"
+wait $backup || fail "the continuous backup failed"
 [ "$("$kvctl" restore s3://backups/running --at "$moment" --prefix late --as back 2>err)" = 1 ] || fail "$moment did not come back"
 
 AWS_ACCESS_KEY_ID=example AWS_SECRET_ACCESS_KEY=mistyped refused 8 "check the keys" backup list "$place"

@@ -11,7 +11,8 @@ namespace KvStore.Backup.Catalog;
 /// </summary>
 /// <remarks>
 /// A backup is deleted only in favor of newer backups whose checksums were just verified. Backups with a corrupt
-/// manifest and backups that a user renamed are neither counted nor deleted.
+/// manifest and backups that a user renamed are neither counted nor deleted. A renamed backup keeps only those log
+/// segments that the retention period needs.
 /// </remarks>
 internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, DateTimeOffset now, Notices notices)
 {
@@ -27,7 +28,7 @@ internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, Dat
         catalog.RequireLocation();
         catalog.RequireKnownFormats();
         catalog.WarnOfUnreadable(notices);
-        var backups = catalog.Finished.FindAll(backup => BackupFolder.TimeOf(backup.Folder.Name) is not null);
+        var backups = catalog.Finished.FindAll(backup => !IsRenamed(backup));
         var oldestKept =
             Math.Min(backups.Count - options.KeepCount, backups.FindLastIndex(backup => IsOldEnough(backup.Manifest)));
         if (oldestKept < 0) return [];
@@ -35,14 +36,16 @@ internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, Dat
         var logs = await LogCatalog.ReadAsync(storage, catalog.Finished, cancellationToken).ConfigureAwait(false);
         logs.WarnOfCorruption(notices);
 
-        var obsolete = await FindObsoleteAsync(backups, oldestKept, logs.Windows, cancellationToken)
-            .ConfigureAwait(false);
-        obsolete.AddRange(FindAbandoned(catalog, horizon));
+        var retained = oldestKept == 0 && !logs.Windows.Exists(window => IsRenamed(window.Base)) ? []
+            : await FindRetainedAsync(logs.Windows, cancellationToken).ConfigureAwait(false);
+        var obsolete = await FindObsoleteAsync(backups, oldestKept, retained, cancellationToken).ConfigureAwait(false);
+        obsolete.AddRange(await FindAbandonedAsync(catalog, horizon, cancellationToken).ConfigureAwait(false));
         if (!options.DryRun)
             foreach (var folder in obsolete) await folder.DeleteAsync(cancellationToken).ConfigureAwait(false);
 
         var removed = obsolete.ConvertAll(folder => folder.Name);
-        var kept = logs.Windows.FindAll(window => !obsolete.Contains(window.Base.Folder));
+        var kept = logs.Windows.FindAll(window =>
+            IsRenamed(window.Base) ? retained.Contains(window) : !obsolete.Contains(window.Base.Folder));
         foreach (var (log, last) in logs.Logs)
         {
             var needed = kept.Where(window => window.Log == log).Min(window => (long?)window.First);
@@ -55,23 +58,37 @@ internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, Dat
         return removed;
     }
 
+    private static bool IsRenamed(StoredBackup backup) => BackupFolder.TimeOf(backup.Folder.Name) is null;
+
     private bool IsOldEnough(BackupManifest manifest) => now - manifest.Started >= options.KeepFor;
 
     private static bool Replaces(BackupManifest newer, BackupManifest older) =>
         newer.ClusterId == older.ClusterId && !older.Keyspaces.Except(newer.Keyspaces).Any() && !newer.IsBehind(older);
 
-    /// <summary>Interrupted backups that can no longer be resumed, and the remains of interrupted deletions.</summary>
-    private IEnumerable<BackupFolder> FindAbandoned(BackupCatalog catalog, DateTimeOffset horizon) =>
-        catalog.Unfinished.Where(backup => !PendingBackup.IsRecent(backup.Manifest, now))
-            .Select(backup => backup.Folder).Concat(catalog.OtherFolders)
-            .Where(folder => BackupFolder.TimeOf(folder.Name) < horizon);
+    /// <summary>
+    /// Finds interrupted backups that can no longer be resumed, and the remains of interrupted deletions. A running
+    /// backup looks the same before it first saves its progress, or if it cannot save it, so a folder with recent
+    /// activity is left alone.
+    /// </summary>
+    private async Task<List<BackupFolder>> FindAbandonedAsync(BackupCatalog catalog, DateTimeOffset horizon,
+        CancellationToken cancellationToken)
+    {
+        var (abandoned, recent) = (new List<BackupFolder>(), now - PendingBackup.ResumableFor);
+        var stopped = catalog.Unfinished.Where(backup => !PendingBackup.IsRecent(backup.Manifest, now));
+        foreach (var folder in stopped.Select(backup => backup.Folder).Concat(catalog.OtherFolders))
+        {
+            if (BackupFolder.TimeOf(folder.Name) is not { } started || started >= horizon || started >= recent)
+                continue;
+            var files = await folder.ListAsync(cancellationToken).ConfigureAwait(false);
+            if (files.All(file => file.Written < recent)) abandoned.Add(folder);
+        }
+        return abandoned;
+    }
 
     private async Task<List<BackupFolder>> FindObsoleteAsync(List<StoredBackup> backups, int candidates,
-        List<RecoveryWindow> windows, CancellationToken cancellationToken)
+        List<RecoveryWindow> retained, CancellationToken cancellationToken)
     {
         var obsolete = new List<BackupFolder>();
-        if (candidates == 0) return obsolete;
-        var retained = await FindRetainedAsync(windows, cancellationToken).ConfigureAwait(false);
         for (var i = 0; i < candidates; i++)
         {
             var backup = backups[i];

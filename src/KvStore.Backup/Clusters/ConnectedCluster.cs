@@ -45,8 +45,9 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
     public Task<byte[]> ExportUsersAsync(CancellationToken cancellationToken) =>
         _client.Users.ExportAsync(cancellationToken);
 
-    public Task StartAboveAsync(ulong number, ulong leaseNumber, CancellationToken cancellationToken) =>
-        _client.Cluster.StartAboveAsync(number, leaseNumber, cancellationToken);
+    public Task PrepareRestoreAsync(ulong revision, IEnumerable<KvLeaseId> leases,
+        CancellationToken cancellationToken) =>
+        _client.Cluster.PrepareRestoreAsync(revision, leases, cancellationToken);
 
     public async Task<long> CountAsync(string keyspace, KvBytes prefix, CancellationToken cancellationToken) =>
         await _client.Keyspace(keyspace).CountAsync(KvRange.Prefix(prefix), cancellationToken).ConfigureAwait(false);

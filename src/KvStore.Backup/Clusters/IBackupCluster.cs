@@ -26,8 +26,8 @@ internal interface IBackupCluster
     /// <summary>Exports the users and roles. The result is empty if there are none.</summary>
     Task<byte[]> ExportUsersAsync(CancellationToken cancellationToken);
 
-    /// <inheritdoc cref="KvCluster.StartAboveAsync"/>
-    Task StartAboveAsync(ulong number, ulong leaseNumber, CancellationToken cancellationToken);
+    /// <inheritdoc cref="KvCluster.PrepareRestoreAsync"/>
+    Task PrepareRestoreAsync(ulong revision, IEnumerable<KvLeaseId> leases, CancellationToken cancellationToken);
 
     Task<long> CountAsync(string keyspace, KvBytes prefix, CancellationToken cancellationToken);
 

@@ -8,7 +8,7 @@ using KvStore.Client;
 namespace KvStore.Backup.Continuous;
 
 /// <summary>
-/// Runs a continuous backup. Each step stores a log segment, and starts a full backup in the background if the log has
+/// Runs a continuous backup. Each step stores the new writes, and starts a full backup in the background if the log has
 /// none or its newest one is too old. Transient failures, such as an unavailable cluster or a full disk, are reported
 /// and retried.
 /// </summary>
@@ -58,7 +58,11 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
         var mayStartFullBackup = _fullBackup is null;
         if (_fullBackup is { Task.IsCompleted: true } completed)
         {
-            if (await completed.Task.ConfigureAwait(false) is { } backup) _monitor.Adopt(backup);
+            if (await completed.Task.ConfigureAwait(false) is { } backup)
+            {
+                _monitor.Adopt(backup);
+                _log?.RequestSegment();
+            }
             await StopFullBackupAsync().ConfigureAwait(false);
         }
         if (_log is not null && await _monitor.FindLossAsync(_log.Folder, _log.Last, cancellationToken)
@@ -93,13 +97,15 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
 
     private async Task<LogWriter> OpenAsync(CancellationToken cancellationToken)
     {
-        _lock ??= await storage.ClaimAsync(LogFolder.Parent, cancellationToken).ConfigureAwait(false);
+        _lock ??= await storage.LockAsync(LogFolder.Parent, cancellationToken).ConfigureAwait(false);
         var opened =
             await new LogOpener(cluster, storage, userKey, options.FullBackup.Keyspaces, time, notices)
                 .OpenAsync(_abandoned, cancellationToken).ConfigureAwait(false);
         await _monitor.AuditAsync(opened.Last, cancellationToken).ConfigureAwait(false);
         _abandoned = null;
-        return new LogWriter(cluster, opened, options.Retention, time, notices.Warn);
+        var schedule =
+            new SegmentSchedule(storage.ChargesPerRequest ? SegmentSchedule.ObjectStoreIdleInterval : default, time);
+        return new LogWriter(cluster, opened, options.Retention, schedule, time, notices.Warn);
     }
 
     /// <summary>Also releases the lock, whose file is gone if the location was moved.</summary>

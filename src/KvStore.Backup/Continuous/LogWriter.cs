@@ -9,8 +9,8 @@ namespace KvStore.Backup.Continuous;
 /// <summary>
 /// Appends segments to a log. An unreachable range is reported and stays at its revision while the others advance.
 /// </summary>
-internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan? retention, TimeProvider time,
-    Action<string> warn)
+internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan? retention,
+    SegmentSchedule schedule, TimeProvider time, Action<string> warn)
 {
     /// <summary>Limits a range's share of a segment, which is built in memory. One revision may exceed it.</summary>
     private const long RangeBytesMax = 8 << 20;
@@ -23,6 +23,8 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     private readonly HashSet<KvLeaseId> _leases = [];
     /// <summary>The users as they were last stored, or null if that is unknown.</summary>
     private byte[]? _users;
+    /// <summary>The ranges of <see cref="Last"/>, with the newest second at which each was seen unchanged.</summary>
+    private List<LogRange> _saved = log.Last.Ranges;
     private bool _hasWarnedOfClock;
 
     public LogFolder Folder => log.Folder;
@@ -36,22 +38,29 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     /// <summary>Whether the last segment was too small for all pending writes.</summary>
     public bool IsBehind { get; private set; }
 
-    /// <summary>Writes one segment. May be called again after a failure.</summary>
+    /// <inheritdoc cref="SegmentSchedule.Request"/>
+    public void RequestSegment() => schedule.Request();
+
+    /// <summary>Stores a segment if there are changes or one is due. May be called again after a failure.</summary>
     /// <exception cref="KvCompactedException">The cluster no longer has writes that the log needs.</exception>
     public async Task SaveAsync(CancellationToken cancellationToken)
     {
         IsBehind = false;
         // A write that failed may have taken effect.
         while (await Folder.HasAsync(Last.Number + 1, cancellationToken).ConfigureAwait(false))
-            (Last, _users) = (await Folder.ReadAsync(Last.Number + 1, cancellationToken).ConfigureAwait(false), null);
+        {
+            var found = await Folder.ReadAsync(Last.Number + 1, cancellationToken).ConfigureAwait(false);
+            Adopt(found);
+            _users = null;
+        }
         var now = time.GetUtcNow();
         var marks =
-            await Task.WhenAll(Last.Ranges.Select(range => AdvanceAsync(range, cancellationToken)))
+            await Task.WhenAll(_saved.Select(range => AdvanceAsync(range, cancellationToken)))
                 .ConfigureAwait(false);
         if (marks.All(mark => mark is null)) return;
         using var file = new BackupFileWriter(Folder.Files, log.Key);
         var (ranges, writes, isBehind) = (new List<LogRange>(), 0L, false);
-        foreach (var (saved, mark) in Last.Ranges.Zip(marks))
+        foreach (var (saved, mark) in _saved.Zip(marks))
         {
             var copy = new RangeCopier(saved, file, _leases);
             if (mark is { Second: > 0 } end)
@@ -66,12 +75,28 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
             Number = Last.Number + 1, Written = now > Last.Written ? now : Last.Written, Ranges = ranges,
             PromisedSeconds = retention is { } age ? (long)Math.Ceiling(age.TotalSeconds) : Last.PromisedSeconds,
             Format = BackupFormat.Current, HasUsers = users is not null,
+        };
+        if (writes == 0 && recorded.Count == 0 && users is null && !schedule.IsDue(Last, segment))
+        {
+            // The stored segments already contain every write before these seconds, so the nodes may report them.
+            _saved = ranges;
+            return;
+        }
+        segment = segment with
+        {
             File = await file.StoreAsync(LogFolder.FileName(Last.Number + 1), 0, writes, cancellationToken)
                 .ConfigureAwait(false),
         };
         await Folder.AppendAsync(segment, log.Key, cancellationToken).ConfigureAwait(false);
-        (Last, _users, IsBehind) = (segment, users ?? _users, isBehind);
+        Adopt(segment);
+        (_users, IsBehind) = (users ?? _users, isBehind);
         _leases.ExceptWith(recorded);
+    }
+
+    private void Adopt(LogSegment stored)
+    {
+        schedule.RecordStored(Last, stored);
+        (Last, _saved) = (stored, stored.Ranges);
     }
 
     private async Task<KvHistoryMark?> AdvanceAsync(LogRange saved, CancellationToken cancellationToken)

@@ -33,9 +33,9 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
 
     public string PathOf(string file) => storage.PathOf(NameOf(file));
 
-    /// <inheritdoc cref="IBackupStorage.ClaimAsync"/>
+    /// <inheritdoc cref="IBackupStorage.LockAsync"/>
     public Task<IAsyncDisposable> LockAsync(CancellationToken cancellationToken) =>
-        storage.ClaimAsync(folder, cancellationToken);
+        storage.LockAsync(folder, cancellationToken);
 
     public async Task<bool> HasAsync(string file, CancellationToken cancellationToken) =>
         await storage.FindAsync(NameOf(file), cancellationToken).ConfigureAwait(false) is not null;

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using KvStore.Client;
 
 namespace KvStore.Backup.Files;
 
@@ -8,7 +9,7 @@ namespace KvStore.Backup.Files;
 /// <param name="Started">When the backup started.</param>
 /// <param name="Finished">When the backup finished, or null while it is unfinished.</param>
 /// <param name="Key">The data key, wrapped with the user's key, or null if the files are not encrypted.</param>
-/// <param name="LeaseNumber">The highest lease counter of any group.</param>
+/// <param name="LeaseNumber">Format 1: the highest lease counter of any group. Later formats store 0.</param>
 /// <param name="Ranges">The ranges of the selected keyspaces, in the order of the cluster map.</param>
 /// <param name="Files">All data files. The files of one range are in key order.</param>
 internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffset Started, DateTimeOffset? Finished,
@@ -16,6 +17,13 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
 {
     /// <summary>When an unfinished backup last saved its progress. Format 1 does not have this field.</summary>
     public DateTimeOffset? Updated { get; init; }
+
+    /// <summary>The newest lease id of each group, which only the nodes interpret. Absent in format 1.</summary>
+    public List<ulong>? NewestLeases { get; init; }
+
+    /// <summary>The nodes accept the lease counter of format 1 in place of an id.</summary>
+    [JsonIgnore]
+    public IEnumerable<KvLeaseId> KnownLeases => (NewestLeases ?? [LeaseNumber]).Select(id => new KvLeaseId(id));
 
     [JsonIgnore]
     public long Keys => Files.Where(file => file.Range != 0).Sum(file => file.Keys);

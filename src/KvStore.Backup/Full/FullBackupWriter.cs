@@ -67,8 +67,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
                 ranges.Count < map.Ranges.Count ? null
                     : await WriteUsersAsync(backup, cancellationToken).ConfigureAwait(false),
             ];
-            var leaseNumber = await FindLeaseNumberAsync(map, cancellationToken).ConfigureAwait(false);
-            return await backup.FinishAsync(files.OfType<BackupFile>(), leaseNumber, cancellationToken)
+            var newestLeases = await GrantProbeLeasesAsync(map, cancellationToken).ConfigureAwait(false);
+            return await backup.FinishAsync(files.OfType<BackupFile>(), newestLeases, cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (Exception e) when (e is not KvBackupException { Error: KvBackupError.Corrupt })
@@ -137,17 +137,17 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         return await writer.StoreAsync(BackupFormat.UsersFile, 0, 1, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Each group numbers its leases, so a new lease reveals the group's counter.</summary>
-    private async Task<ulong> FindLeaseNumberAsync(KvClusterMap map, CancellationToken cancellationToken)
+    /// <summary>Grants a short lease in each group. A restored cluster issues only lease ids after these.</summary>
+    private async Task<List<ulong>> GrantProbeLeasesAsync(KvClusterMap map, CancellationToken cancellationToken)
     {
-        var newest = 0UL;
+        var newest = new List<ulong>();
         foreach (var place in map.Ranges.DistinctBy(place => place.Group))
         {
             var near = place.Keys.Start.Length > 0 ? place.Keys.Start : "\0";
             var lease =
                 await cluster.GrantAsync(Client.Leases.KvLeases.TimeToLiveMin, place.Keyspace, near, cancellationToken)
                     .ConfigureAwait(false);
-            newest = Math.Max(newest, LeaseNumbers.Of(lease));
+            newest.Add(lease.Value);
         }
         return newest;
     }

@@ -15,13 +15,15 @@ namespace KvStore.Backup.Full;
 internal sealed class PendingBackup : IAsyncDisposable
 {
     /// <summary>After a longer interruption, the snapshots of the ranges would be too far apart in time.</summary>
-    private static readonly TimeSpan ResumableFor = TimeSpan.FromHours(1);
+    public static readonly TimeSpan ResumableFor = TimeSpan.FromHours(1);
 
-    /// <summary>Object stores charge for each write, and some accept only one write per second to an object.</summary>
-    private static readonly TimeSpan ObjectStoreSaveInterval = TimeSpan.FromSeconds(5);
+    /// <summary>
+    /// Saving the progress stalls all readers for an fsync or a request, and some object stores accept only one write
+    /// per second to an object.
+    /// </summary>
+    private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(5);
 
     private readonly IAsyncDisposable _lock;
-    private readonly TimeSpan _saveInterval;
     private readonly TimeProvider _time;
     private readonly Notices _notices;
     private readonly SemaphoreSlim _updating = new(1);
@@ -31,10 +33,10 @@ internal sealed class PendingBackup : IAsyncDisposable
     /// <summary>The timestamp of the last attempt to save the progress, or null before the first one.</summary>
     private long? _lastSave;
 
-    private PendingBackup(StoredBackup backup, BackupKey? key, IAsyncDisposable folderLock, TimeSpan saveInterval,
-        TimeProvider time, Notices notices)
+    private PendingBackup(StoredBackup backup, BackupKey? key, IAsyncDisposable folderLock, TimeProvider time,
+        Notices notices)
     {
-        (_saveInterval, _notices) = (saveInterval, notices);
+        _notices = notices;
         (Folder, _manifest, Key, _lock, _time) = (backup.Folder, backup.Manifest, key, folderLock, time);
         _lastFileNumber = _manifest.Files.Select(file => NumberOf(file.Name)).DefaultIfEmpty().Max();
     }
@@ -86,8 +88,7 @@ internal sealed class PendingBackup : IAsyncDisposable
             .ConfigureAwait(false);
 
         async Task<PendingBackup> LockAsync(StoredBackup backup, BackupKey? dataKey) =>
-            new(backup, dataKey, await backup.Folder.LockAsync(cancellationToken).ConfigureAwait(false),
-                storage is S3Storage ? ObjectStoreSaveInterval : TimeSpan.Zero, time, notices);
+            new(backup, dataKey, await backup.Folder.LockAsync(cancellationToken).ConfigureAwait(false), time, notices);
     }
 
     public string NextFileName() => $"{Interlocked.Increment(ref _lastFileNumber):D6}{BackupFormat.LinesExtension}";
@@ -108,14 +109,14 @@ internal sealed class PendingBackup : IAsyncDisposable
 
     /// <summary>Writes the manifest, after all ranges are complete.</summary>
     /// <exception cref="KvBackupException">A file that was stored earlier has disappeared.</exception>
-    public async Task<StoredBackup> FinishAsync(IEnumerable<BackupFile> otherFiles, ulong leaseNumber,
+    public async Task<StoredBackup> FinishAsync(IEnumerable<BackupFile> otherFiles, List<ulong> newestLeases,
         CancellationToken cancellationToken)
     {
         var rangeFiles = _manifest.Files.ToLookup(file => file.Range);
         var manifest = _manifest with
         {
             Files = [.. _manifest.Ranges.SelectMany(range => rangeFiles[range.Range]), .. otherFiles],
-            Finished = _time.GetUtcNow(), Updated = null, LeaseNumber = leaseNumber,
+            Finished = _time.GetUtcNow(), Updated = null, NewestLeases = newestLeases,
         };
         if (await Folder.FindMissingFileAsync(manifest, cancellationToken).ConfigureAwait(false) is { } missing)
             throw new KvBackupException(KvBackupError.Corrupt,
@@ -149,7 +150,7 @@ internal sealed class PendingBackup : IAsyncDisposable
                 Ranges = _manifest.Ranges.ConvertAll(other => other.Range == range.Range ? range : other),
                 Files = changeFiles(_manifest.Files), Updated = _time.GetUtcNow(),
             };
-            if (_lastSave is not { } last || _time.GetElapsedTime(last) >= _saveInterval)
+            if (_lastSave is not { } last || _time.GetElapsedTime(last) >= SaveInterval)
                 await SaveProgressAsync(cancellationToken).ConfigureAwait(false);
         }
         finally

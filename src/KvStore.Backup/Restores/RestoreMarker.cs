@@ -10,15 +10,10 @@ namespace KvStore.Backup.Restores;
 /// Prepares the target of a restore. The target must be empty unless the same restore was started there before, which
 /// a marker key in the keyspace "system" records until the restore finishes.
 /// </summary>
-internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target, TimeProvider time, Notices notices)
+internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target, Notices notices)
 {
     private const string Keyspace = "system";
     private const string Prefix = "restore";
-
-    /// <summary>
-    /// Revisions that the old cluster may have given out since the backup, if the clock says nothing better.
-    /// </summary>
-    private const ulong RevisionGap = 1UL << 32;
 
     private readonly string _key =
         target.IsWholeCluster ? Prefix : $"{Prefix}/{target.Into}/{Convert.ToHexStringLower(target.As.Span)}";
@@ -48,11 +43,7 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
         }
         await RequireEmptyAsync(map, cancellationToken).ConfigureAwait(false);
         if (target.IsWholeCluster)
-        {
-            var now = (ulong)(time.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMicroseconds;
-            await cluster.StartAboveAsync(Math.Max(now, source.Revision + RevisionGap),
-                LeaseNumbers.After(source.LeaseNumber), cancellationToken).ConfigureAwait(false);
-        }
+            await cluster.PrepareRestoreAsync(source.Revision, source.Leases, cancellationToken).ConfigureAwait(false);
         await cluster.PutAsync(Keyspace, _key, $"{identity}{source.Segments.Count}", null, cancellationToken)
             .ConfigureAwait(false);
         return source;

@@ -2,6 +2,7 @@ using KvStore.Backup.Catalog;
 using KvStore.Backup.Continuous;
 using KvStore.Backup.Encryption;
 using KvStore.Backup.Files;
+using KvStore.Client;
 
 namespace KvStore.Backup.Restores;
 
@@ -28,8 +29,8 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     /// <summary>The highest revision that the source cluster is known to have issued, at any time.</summary>
     public required ulong Revision { get; init; }
 
-    /// <summary>The highest lease counter that the source cluster is known to have reached.</summary>
-    public required ulong LeaseNumber { get; init; }
+    /// <summary>The newest lease ids that the source cluster is known to have issued, at any time.</summary>
+    public required List<KvLeaseId> Leases { get; init; }
 
     /// <summary>The second before which all writes are restored, or null for a full backup alone.</summary>
     public long? RecoveryPoint => At ?? Segments.LastOrDefault()?.Until;

@@ -106,7 +106,7 @@ internal sealed class RestoreSourceSelector
         {
             Revision = manifests.SelectMany(other => other.Ranges).Select(range => range.Revision)
                 .Concat(logged.Select(range => range.Through)).Max(),
-            LeaseNumber = manifests.Max(other => other.LeaseNumber),
+            Leases = [.. manifests.SelectMany(other => other.KnownLeases).Distinct()],
         };
     }
 

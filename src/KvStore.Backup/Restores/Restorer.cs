@@ -38,7 +38,7 @@ internal sealed class Restorer
     public Restorer(IBackupCluster cluster, RestoreTarget target, TimeProvider time, Notices notices)
     {
         (_cluster, _target, _time, _notices) = (cluster, target, time, notices);
-        _marker = new RestoreMarker(cluster, target, time, notices);
+        _marker = new RestoreMarker(cluster, target, notices);
         _batcher = new EntryBatcher(PutAsync);
     }
 

@@ -35,6 +35,10 @@ internal static class BackupLocation
     public static KvBackupException IsSingleBackup(BackupFolder folder) => new(KvBackupError.InvalidArgument,
         $"{folder.Path} is the folder of a single backup. Use the location that contains it.");
 
+    /// <summary>The error for a folder whose lock another process holds.</summary>
+    public static KvBackupException IsLocked(string path) => new(KvBackupError.Failed,
+        $"another kvctl or application is writing to {path}. Wait until it has finished, or stop it.");
+
     private static KvBackupException Invalid(string location, string advice) =>
         new(KvBackupError.InvalidArgument, $"'{location}' is not a valid backup location. {advice}");
 }

@@ -8,6 +8,8 @@ internal sealed class DirectoryStorage(string directory) : IBackupStorage
 
     private readonly string _root = Path.TrimEndingDirectorySeparator(directory);
 
+    public bool ChargesPerRequest => false;
+
     public string PathOf(string name) => Path.Combine(_root, name);
 
     public Task CreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
@@ -57,7 +59,7 @@ internal sealed class DirectoryStorage(string directory) : IBackupStorage
         return Task.CompletedTask;
     }
 
-    public Task<IAsyncDisposable> ClaimAsync(string folder, CancellationToken cancellationToken)
+    public Task<IAsyncDisposable> LockAsync(string folder, CancellationToken cancellationToken)
     {
         DurableFiles.CreateFolder(PathOf(folder));
         var path = Path.Combine(PathOf(folder), "lock");
@@ -68,7 +70,7 @@ internal sealed class DirectoryStorage(string directory) : IBackupStorage
         }
         catch (IOException) when (File.Exists(path))
         {
-            throw new KvBackupException(KvBackupError.Failed, $"another kvctl is at {PathOf(folder)}");
+            throw BackupLocation.IsLocked(PathOf(folder));
         }
     }
 

@@ -1,4 +1,4 @@
 namespace KvStore.Backup.Storage;
 
-/// <summary>What is directly in a folder, in the ordinal order of the names, which are without that folder.</summary>
+/// <summary>The direct children of a folder, in ordinal order. The names are relative to the folder.</summary>
 internal sealed record FolderListing(IReadOnlyList<string> Folders, IReadOnlyList<StoredFile> Files);

@@ -1,41 +1,43 @@
 namespace KvStore.Backup.Storage;
 
 /// <summary>
-/// Where backups are kept: whole files, small enough for memory. Names are relative, with '/' between folders; "" is
-/// the place itself. A file is there completely or not at all, and what a call has done when it returns outlasts a loss
-/// of power. Calls may run side by side. One that fails throws <see cref="IOException"/> and may have taken effect.
+/// Stores the files of a backup location, each of which fits into memory. Names are relative and use '/' as the
+/// separator, and "" is the location itself. Writes are atomic, and durable when the call returns. Calls may run
+/// concurrently. A call that fails throws <see cref="IOException"/> and may have taken effect.
 /// </summary>
 internal interface IBackupStorage : IDisposable
 {
-    /// <summary>A file or folder as a user writes it.</summary>
+    /// <summary>Whether each write costs money, as in an object store.</summary>
+    bool ChargesPerRequest { get; }
+
+    /// <summary>Returns the path of a file or folder in the form that a user would type.</summary>
     string PathOf(string name);
 
-    /// <summary>Writes a file that is not there yet, and makes its folders.</summary>
-    /// <exception cref="IOException">There is one of that name, which stays as it is.</exception>
+    /// <summary>Writes a new file and creates its folders.</summary>
+    /// <exception cref="IOException">The file already exists. It is left unchanged.</exception>
     Task CreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken);
 
-    /// <summary>Writes a file, in the place of the one of that name if there is one.</summary>
+    /// <summary>Writes a file, replacing an existing one.</summary>
     Task ReplaceAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken);
 
-    /// <summary>Null: there is no such file.</summary>
+    /// <summary>Returns the content of a file, or null if it does not exist.</summary>
     Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken);
 
-    /// <summary>Null: there is no such file.</summary>
+    /// <summary>Returns the metadata of a file, or null if it does not exist.</summary>
     Task<StoredFile?> FindAsync(string name, CancellationToken cancellationToken);
 
     /// <summary>
-    /// What is directly in a folder; null: there is no such folder. Some stores list late, so a listing proves nothing
-    /// to be missing or complete.
+    /// Lists the direct children of a folder, or returns null if it does not exist. Listings of some stores are
+    /// eventually consistent, so a listing does not prove that a file is missing.
     /// </summary>
     Task<FolderListing?> ListAsync(string folder, CancellationToken cancellationToken);
 
-    /// <summary>Removes a file if it is there. A folder goes with its last file.</summary>
+    /// <summary>Deletes a file if it exists. A folder is deleted with its last file.</summary>
     Task DeleteAsync(string name, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Keeps others who claim the folder away until the result is disposed or this process dies. It takes the name
-    /// "lock" there.
+    /// Locks a folder until the result is disposed or this process exits. The lock is a file named "lock" in it.
     /// </summary>
-    /// <exception cref="KvBackupException">Another kvctl has it.</exception>
-    Task<IAsyncDisposable> ClaimAsync(string folder, CancellationToken cancellationToken);
+    /// <exception cref="KvBackupException">Another process holds the lock.</exception>
+    Task<IAsyncDisposable> LockAsync(string folder, CancellationToken cancellationToken);
 }

@@ -9,14 +9,14 @@ using Amazon.S3.Model;
 namespace KvStore.Backup.Storage;
 
 /// <summary>
-/// The requests for the objects under one folder of a bucket. The SDK repeats those that fail for a passing reason.
-/// Files are small enough for one PUT each, so no upload in parts is ever left over.
+/// Sends the requests for the objects under one folder of a bucket. The AWS SDK retries transient failures. Each file
+/// is small enough for a single PUT, so no incomplete multipart upload is ever left behind.
 /// </summary>
 internal sealed class S3Bucket(S3Settings settings) : IDisposable
 {
-    /// <summary>Well below the quarter of an hour after which a signature is too old.</summary>
+    /// <summary>Well below the 15 minutes after which a request signature expires.</summary>
     private static readonly TimeSpan TransferTimeMax = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan QuestionTimeMax = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RequestTimeMax = TimeSpan.FromMinutes(1);
 
     /// <summary>Cloudflare R2 and Google Cloud Storage accept one write per second to each object.</summary>
     private static readonly TimeSpan ThrottledPause = TimeSpan.FromSeconds(1.1);
@@ -24,7 +24,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
 
     private readonly AmazonS3Client _client = settings.NewClient();
 
-    /// <summary>The store has said that it knows no conditions on writes.</summary>
+    /// <summary>Whether the store has reported that it does not implement conditional writes.</summary>
     private volatile bool _lacksConditions;
 
     /// <summary>Ceph RGW and DigitalOcean Spaces match an ETag in If-Match only without its quotes.</summary>
@@ -35,17 +35,17 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
 
     public string PathOf(string name) => $"{S3Settings.Scheme}{settings.Bucket}/{KeyOf(name)}".TrimEnd('/');
 
-    /// <summary>Null: there is no such object.</summary>
+    /// <summary>Returns null if the object does not exist.</summary>
     public Task<(byte[] Content, string Tag)?> GetAsync(string name, CancellationToken cancellationToken) =>
         CallAsync<(byte[], string)?>(name, TransferTimeMax, async token =>
         {
             try
             {
-                using var answer =
+                using var response =
                     await _client.GetObjectAsync(settings.Bucket, KeyOf(name), token).ConfigureAwait(false);
-                using var content = new MemoryStream((int)Math.Clamp(answer.ContentLength, 0, Array.MaxLength));
-                await answer.ResponseStream.CopyToAsync(content, token).ConfigureAwait(false);
-                return (content.Length == content.Capacity ? content.GetBuffer() : content.ToArray(), answer.ETag);
+                using var content = new MemoryStream((int)Math.Clamp(response.ContentLength, 0, Array.MaxLength));
+                await response.ResponseStream.CopyToAsync(content, token).ConfigureAwait(false);
+                return (content.Length == content.Capacity ? content.GetBuffer() : content.ToArray(), response.ETag);
             }
             catch (AmazonS3Exception e) when (e.ErrorCode == "NoSuchKey")
             {
@@ -53,15 +53,15 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
             }
         }, cancellationToken);
 
-    /// <summary>Null: there is no such object.</summary>
+    /// <summary>Returns null if the object does not exist.</summary>
     public Task<StoredFile?> HeadAsync(string name, CancellationToken cancellationToken) =>
-        CallAsync(name, QuestionTimeMax, async token =>
+        CallAsync(name, RequestTimeMax, async token =>
         {
             try
             {
-                var answer =
+                var response =
                     await _client.GetObjectMetadataAsync(settings.Bucket, KeyOf(name), token).ConfigureAwait(false);
-                return Describe(name, answer.ContentLength, answer.LastModified);
+                return Describe(name, response.ContentLength, response.LastModified);
             }
             catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.NotFound)
             {
@@ -70,24 +70,24 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
             catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.BadRequest)
             {
                 // The response to HEAD has no body. The same request as a GET names the cause, such as ExpiredToken.
-                using var answer =
+                using var response =
                     await _client.GetObjectAsync(settings.Bucket, KeyOf(name), token).ConfigureAwait(false);
-                return Describe(name, answer.ContentLength, answer.LastModified);
+                return Describe(name, response.ContentLength, response.LastModified);
             }
         }, cancellationToken);
 
     public Task PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
         CallAsync(name, TransferTimeMax, token => _client.PutObjectAsync(Put(name, content), token), cancellationToken);
 
-    /// <summary>Writes an object if it has that tag, or for null if there is none.</summary>
-    /// <returns>Whether the object has this content.</returns>
+    /// <summary>Writes an object only if it has the given ETag or, for null, if it does not exist.</summary>
+    /// <returns>Whether the object now has the given content.</returns>
     public async Task<bool> PutIfAsync(string name, string? tag, ReadOnlyMemory<byte> content,
         CancellationToken cancellationToken)
     {
         var unquoted = _unquotesTags;
         if (!_lacksConditions && await TryAsync(unquoted).ConfigureAwait(false)) return true;
-        var there = await GetAsync(name, cancellationToken).ConfigureAwait(false);
-        if (!_lacksConditions && tag is not null && there?.Tag == tag)
+        var existing = await GetAsync(name, cancellationToken).ConfigureAwait(false);
+        if (!_lacksConditions && tag is not null && existing?.Tag == tag)
         {
             // The object is unchanged, so the store may expect the other form of the ETag.
             if (await TryAsync(!unquoted).ConfigureAwait(false))
@@ -95,11 +95,11 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
                 _unquotesTags = !unquoted;
                 return true;
             }
-            there = await GetAsync(name, cancellationToken).ConfigureAwait(false);
+            existing = await GetAsync(name, cancellationToken).ConfigureAwait(false);
         }
-        // A request that is repeated since its answer was lost is refused for what it wrote itself.
-        if (!_lacksConditions) return there is { } found && content.Span.SequenceEqual(found.Content);
-        if (there?.Tag != tag) return false;
+        // If a response was lost, the retry fails its condition because the first attempt wrote the object.
+        if (!_lacksConditions) return existing is { } found && content.Span.SequenceEqual(found.Content);
+        if (existing?.Tag != tag) return false;
         await PutAsync(name, content, cancellationToken).ConfigureAwait(false);
         return true;
 
@@ -108,7 +108,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
     }
 
     public Task DeleteAsync(string name, CancellationToken cancellationToken) =>
-        CallAsync(name, QuestionTimeMax, async token =>
+        CallAsync(name, RequestTimeMax, async token =>
         {
             try
             {
@@ -128,10 +128,10 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         do
         {
             var page =
-                await CallAsync(folder, QuestionTimeMax, token => _client.ListObjectsV2Async(request, token),
+                await CallAsync(folder, RequestTimeMax, token => _client.ListObjectsV2Async(request, token),
                     cancellationToken).ConfigureAwait(false);
             folders.UnionWith((page.CommonPrefixes ?? []).Select(found => found[prefix.Length..^1]));
-            // Consoles make a folder by an empty object of its name.
+            // Web consoles represent a folder by an empty object with the folder's name.
             files.AddRange((page.S3Objects ?? []).Where(found => found.Key != prefix)
                 .Select(found => Describe(found.Key, found.Size, found.LastModified)));
             request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
@@ -179,7 +179,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         };
     }
 
-    /// <exception cref="KvBackupException">The keys are refused, or there is no such bucket.</exception>
+    /// <exception cref="KvBackupException">The credentials are rejected, or the bucket does not exist.</exception>
     /// <exception cref="IOException">Any other failure.</exception>
     private async Task<T> CallAsync<T>(string name, TimeSpan timeMax, Func<CancellationToken, Task<T>> call,
         CancellationToken cancellationToken)
@@ -203,11 +203,11 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         catch (AmazonServiceException e) when (e.StatusCode is HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized)
         {
             throw new KvBackupException(KvBackupError.PermissionDenied,
-                $"{PathOf(name)}: the store refuses ({e.ErrorCode}): check the keys and what they may do");
+                $"{PathOf(name)}: the store denied access ({e.ErrorCode}): check the keys and their permissions");
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new IOException($"{PathOf(name)}: the store does not answer in time", e);
+            throw new IOException($"{PathOf(name)}: the store did not respond within {timeMax.TotalSeconds} s", e);
         }
         catch (Exception e) when (e is AmazonServiceException or AmazonClientException or HttpRequestException
             or IOException or SocketException or TimeoutException)

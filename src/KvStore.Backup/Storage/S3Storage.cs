@@ -2,26 +2,28 @@ using System.Collections.Immutable;
 
 namespace KvStore.Backup.Storage;
 
-/// <summary>Backups in a bucket, an object a file. Who has lost a claim to another kvctl changes nothing.</summary>
+/// <summary>Stores each file as one object in a bucket. After a lock is lost, every write is refused.</summary>
 internal sealed class S3Storage(S3Bucket bucket, TimeProvider time) : IBackupStorage
 {
-    private ImmutableList<S3Claim> _claims = [];
+    private ImmutableList<S3Lock> _locks = [];
 
     /// <inheritdoc cref="S3Bucket.Endpoint"/>
     public Uri? Endpoint => bucket.Endpoint;
+
+    public bool ChargesPerRequest => true;
 
     public string PathOf(string name) => bucket.PathOf(name);
 
     public async Task CreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
     {
-        await RequireClaimsAsync(cancellationToken).ConfigureAwait(false);
+        await RequireLocksAsync(cancellationToken).ConfigureAwait(false);
         if (!await bucket.PutIfAsync(name, tag: null, content, cancellationToken).ConfigureAwait(false))
-            throw new IOException($"{PathOf(name)} is there already");
+            throw new IOException($"{PathOf(name)} already exists");
     }
 
     public async Task ReplaceAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken)
     {
-        await RequireClaimsAsync(cancellationToken).ConfigureAwait(false);
+        await RequireLocksAsync(cancellationToken).ConfigureAwait(false);
         await bucket.PutAsync(name, content, cancellationToken).ConfigureAwait(false);
     }
 
@@ -39,21 +41,21 @@ internal sealed class S3Storage(S3Bucket bucket, TimeProvider time) : IBackupSto
 
     public async Task DeleteAsync(string name, CancellationToken cancellationToken)
     {
-        await RequireClaimsAsync(cancellationToken).ConfigureAwait(false);
+        await RequireLocksAsync(cancellationToken).ConfigureAwait(false);
         await bucket.DeleteAsync(name, cancellationToken).ConfigureAwait(false);
     }
 
-    public async Task<IAsyncDisposable> ClaimAsync(string folder, CancellationToken cancellationToken)
+    public async Task<IAsyncDisposable> LockAsync(string folder, CancellationToken cancellationToken)
     {
-        var claim = await S3Claim.TakeAsync(bucket, folder, time, cancellationToken).ConfigureAwait(false);
-        ImmutableInterlocked.Update(ref _claims, claims => claims.RemoveAll(old => old.IsReleased).Add(claim));
-        return claim;
+        var held = await S3Lock.TakeAsync(bucket, folder, time, cancellationToken).ConfigureAwait(false);
+        ImmutableInterlocked.Update(ref _locks, locks => locks.RemoveAll(old => old.IsReleased).Add(held));
+        return held;
     }
 
     public void Dispose() => bucket.Dispose();
 
-    private async Task RequireClaimsAsync(CancellationToken cancellationToken)
+    private async Task RequireLocksAsync(CancellationToken cancellationToken)
     {
-        foreach (var claim in _claims) await claim.RequireAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var held in _locks) await held.RequireAsync(cancellationToken).ConfigureAwait(false);
     }
 }

@@ -1,7 +1,7 @@
 namespace KvStore.Backup.Storage;
 
-/// <summary>What a storage tells of a file without reading it.</summary>
-/// <param name="Name">Without its folder.</param>
-/// <param name="Bytes">Its length.</param>
-/// <param name="Written">By the storage's clock.</param>
+/// <summary>The metadata of a stored file.</summary>
+/// <param name="Name">The file's name without its folder.</param>
+/// <param name="Bytes">The file's length.</param>
+/// <param name="Written">The time of the last write, by the storage's clock.</param>
 internal sealed record StoredFile(string Name, long Bytes, DateTimeOffset Written);

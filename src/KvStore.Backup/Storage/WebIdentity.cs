@@ -3,6 +3,7 @@ using Amazon;
 using Amazon.Runtime;
 using Amazon.SecurityToken;
 using Amazon.SecurityToken.Model;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Backup.Storage;
 
@@ -14,8 +15,6 @@ namespace KvStore.Backup.Storage;
 /// <param name="Region">The region of the bucket.</param>
 internal sealed record WebIdentity(string TokenFile, string Role, string SessionName, Uri? Endpoint, string Region)
 {
-    private const int TokenBytesMax = 64 << 10;
-
     /// <exception cref="KvBackupException">The token file is unusable, or STS rejects the token.</exception>
     public async Task<ImmutableCredentials> ExchangeAsync(CancellationToken cancellationToken)
     {
@@ -51,13 +50,10 @@ internal sealed record WebIdentity(string TokenFile, string Role, string Session
     {
         try
         {
-            using var reader = new StreamReader(TokenFile);
-            var text = new char[TokenBytesMax + 1];
-            var length = reader.ReadBlock(text);
-            return length <= TokenBytesMax && text.AsSpan(0, length).Trim() is { Length: > 0 } token
-                ? token.ToString() : throw Unusable("the file is empty or larger than 64 KiB");
+            return TextFile.Read(TokenFile, InputLimits.SecretBytesMax).Trim() is { Length: > 0 } token
+                ? token : throw Unusable("it is empty");
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (TextInputException e)
         {
             throw Unusable(e.Message);
         }

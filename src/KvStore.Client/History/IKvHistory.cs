@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace KvStore.Client.History;
 
 /// <summary>
 /// All writes of a range with their seconds, kept until they are saved: what a running backup is made of. Needs cluster
 /// version 2. Thread-safe; each call may be repeated.
 /// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IKvHistory
 {
     /// <summary>

@@ -62,6 +62,15 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         return new StartAboveResponse();
     });
 
+    public override async Task<PrepareRestoreResponse> PrepareRestore(PrepareRestoreRequest request,
+        ServerCallContext context)
+    {
+        var (number, leaseNumber) = RestoredCounters.After(request.Revision, request.Leases, request.UnixTimeUs);
+        await StartAbove(new StartAboveRequest { Number = number, LeaseNumber = leaseNumber }, context)
+            .ConfigureAwait(false);
+        return new PrepareRestoreResponse();
+    }
+
     public override Task<HoldHistoryResponse> HoldHistory(HoldHistoryRequest request, ServerCallContext context) =>
         AnswerAsync(async () =>
     {

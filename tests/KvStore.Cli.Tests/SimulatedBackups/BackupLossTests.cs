@@ -1,5 +1,6 @@
 using KvStore.Backup;
 using KvStore.Backup.Continuous;
+using KvStore.Backup.Files;
 using KvStore.Backup.Full;
 using KvStore.Node.Backups;
 using KvStore.Simulation.World;
@@ -37,16 +38,37 @@ public sealed class BackupLossTests
     {
         using var scene = new BackupScene(1);
         scene.Save(4);
-        var folder = scene.Covered.Single().Base.Folder.Name;
-        foreach (var (name, content) in scene.Storage.Files.Where(file => file.Key.StartsWith(folder + "/",
-            StringComparison.Ordinal)).ToList())
-        {
-            scene.Storage.Files.Remove(name);
-            Done(scene.Storage.CreateAsync("pinned" + name[folder.Length..], content, default));
-        }
+        RenameBase(scene);
         scene.Save(2);
         Assert.Empty(scene.Told);
         Assert.Equal("pinned", scene.Covered.Single().Base.Folder.Name);
+    }
+
+    [Fact]
+    public void A_renamed_full_backup_keeps_the_log_only_for_the_retention_period()
+    {
+        using var scene = new BackupScene(1);
+        scene.Options =
+            scene.Options with { FullBackupInterval = TimeSpan.FromSeconds(6), Retention = TimeSpan.FromSeconds(10) };
+        scene.Save(4);
+        var first = scene.Covered.Single().From;
+        RenameBase(scene);
+        scene.Save(6);
+        Assert.Equal(first, scene.Covered.Single().From);
+        scene.Save(16);
+        Assert.InRange(scene.Covered.Single().From, first + 1, scene.Second - 10);
+        Assert.Contains("pinned/manifest.json", scene.Storage.Files.Keys);
+    }
+
+    [Fact]
+    public void Pruning_spares_a_running_backup_that_has_not_saved_its_progress()
+    {
+        using var scene = new BackupScene(1);
+        var slow = BackupFolder.NameAt(scene.GetUtcNow().AddHours(-2));
+        Done(scene.Storage.CreateAsync($"{slow}/000001.jsonl.zst", new byte[1], default));
+        Done(scene.CreateAsync(scene.Cluster));
+        Assert.Empty(scene.Prune(new KvPruneOptions(), scene.GetUtcNow()));
+        Assert.Equal([slow], scene.Prune(new KvPruneOptions(), scene.GetUtcNow().AddHours(2)));
     }
 
     [Theory]
@@ -131,6 +153,17 @@ public sealed class BackupLossTests
             scene.Cluster.Ranges, null, scene, scene.Notices, default));
         Assert.NotEqual(finished.Folder.Name, pending.Folder.Name);
         Done(pending.DisposeAsync().AsTask());
+    }
+
+    private static void RenameBase(BackupScene scene)
+    {
+        var folder = scene.Covered.Single().Base.Folder.Name;
+        foreach (var (name, content) in scene.Storage.Files.Where(file => file.Key.StartsWith(folder + "/",
+            StringComparison.Ordinal)).ToList())
+        {
+            scene.Storage.Files.Remove(name);
+            Done(scene.Storage.CreateAsync("pinned" + name[folder.Length..], content, default));
+        }
     }
 
     private static List<HoldStatus> Holds(BackupScene scene)

@@ -217,7 +217,7 @@ public sealed class CoveredMomentsTests
         scene.Save(1);
         using var world = scene.NewCluster();
         var target = new SimulatedCluster(world, scene.Life);
-        Done(new RestoreMarker(target, RestoreTarget.WholeCluster, scene, scene.Notices).BeginAsync(before, default));
+        Done(new RestoreMarker(target, RestoreTarget.WholeCluster, scene.Notices).BeginAsync(before, default));
         Assert.NotEqual(0, Done(scene.RestoreAsync(target, null)).Keys);
         Assert.Null(Done(target.GetAsync("default", "later", default)));
     }

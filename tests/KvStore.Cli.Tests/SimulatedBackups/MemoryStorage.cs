@@ -13,6 +13,8 @@ internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackup
     /// <summary>Files that are there, and that a listing does not have yet.</summary>
     public Func<string, bool> IsUnlisted { get; set; } = static _ => false;
 
+    public bool ChargesPerRequest { get; set; }
+
     public string PathOf(string name) => Path.Combine("memory", name);
 
     public Task CreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
@@ -34,7 +36,7 @@ internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackup
         Task.FromResult(Files.GetValueOrDefault(name));
 
     public Task<StoredFile?> FindAsync(string name, CancellationToken cancellationToken) =>
-        Task.FromResult(Files.ContainsKey(name) ? Describe(name) : null);
+        Task.FromResult(Files.ContainsKey(name) || _late.ContainsKey(name) ? Describe(name) : null);
 
     public Task<FolderListing?> ListAsync(string folder, CancellationToken cancellationToken)
     {
@@ -48,12 +50,13 @@ internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackup
     public Task DeleteAsync(string name, CancellationToken cancellationToken) =>
         Task.FromResult(Files.ContainsKey(name) && life.Step(() => Files.Remove(name)));
 
-    public Task<IAsyncDisposable> ClaimAsync(string folder, CancellationToken cancellationToken) =>
+    public Task<IAsyncDisposable> LockAsync(string folder, CancellationToken cancellationToken) =>
         Task.FromResult<IAsyncDisposable>(Stream.Null);
 
     public void Dispose()
     {
     }
 
-    private StoredFile Describe(string name) => new(Path.GetFileName(name), Files[name].Length, _written[name]);
+    private StoredFile Describe(string name) =>
+        new(Path.GetFileName(name), (Files.GetValueOrDefault(name) ?? _late[name]).Length, _written[name]);
 }

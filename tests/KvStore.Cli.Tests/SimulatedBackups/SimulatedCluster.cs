@@ -82,9 +82,12 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
 
     public Task<byte[]> ExportUsersAsync(CancellationToken cancellationToken) => Task.FromResult(Users);
 
-    public Task StartAboveAsync(ulong number, ulong leaseNumber, CancellationToken cancellationToken) =>
+    public Task PrepareRestoreAsync(ulong revision, IEnumerable<KvLeaseId> leases,
+        CancellationToken cancellationToken) =>
         life.Bug == BackupBug.RevisionsGoBack ? Task.CompletedTask : Step(async node =>
     {
+        var (number, leaseNumber) = RestoredCounters.After(revision, leases.Select(lease => lease.Value),
+            (ulong)world.WallClock.ToUnixTimeMilliseconds() * 1000);
         await new NodeBackups(node).StartAboveAsync(number, leaseNumber, Deadline);
         return true;
     });

@@ -1,3 +1,4 @@
+using Amazon.Util;
 using KvStore.Backup;
 using KvStore.Backup.Continuous;
 using KvStore.Backup.Full;
@@ -31,14 +32,30 @@ public sealed class ObjectStoreTests : IAsyncLifetime
     {
         _bucket.ExpectsUnquotedTags = unquoted;
         using var storage = _bucket.Open(_time);
-        await using var claim = await storage.ClaimAsync("a", default);
-        for (var at = S3Claim.RenewedEvery; at <= S3Claim.DeadAfter; at += S3Claim.RenewedEvery)
+        await using var claim = await storage.LockAsync("a", default);
+        for (var at = S3Lock.RenewalInterval; at <= S3Lock.StaleAfter; at += S3Lock.RenewalInterval)
         {
             _time.AdvanceTo(at);
-            await _time.UntilTimerIsSetAsync(at + S3Claim.RenewedEvery);
+            await _time.UntilTimerIsSetAsync(at + S3Lock.RenewalInterval);
             await storage.ReplaceAsync("a/file", One, default);
         }
         Assert.Equal(4, _bucket.Writes.Count(key => key == "in/a/lock"));
+    }
+
+    [Fact]
+    public async Task An_idle_holder_renews_its_lock_as_often_as_released_programs_expect()
+    {
+        using var storage = _bucket.Open(_time);
+        Assert.True(storage.ChargesPerRequest);
+        await using var held = await storage.LockAsync(LogFolder.Parent, default);
+        // A released kvctl takes the lock over if the object "lock" is unchanged for 15 s.
+        for (var second = 5; second <= 15; second += 5)
+        {
+            var before = await storage.ReadAsync("log/lock", default);
+            _time.AdvanceTo(TimeSpan.FromSeconds(second));
+            await _time.UntilTimerIsSetAsync(TimeSpan.FromSeconds(second + 5));
+            Assert.NotEqual(before, await storage.ReadAsync("log/lock", default));
+        }
     }
 
     [Fact]
@@ -107,6 +124,55 @@ public sealed class ObjectStoreTests : IAsyncLifetime
         var error = await Assert.ThrowsAsync<KvBackupException>(() => storage.ReadAsync("first", default));
         Assert.Equal(KvBackupError.PermissionDenied, error.Error);
         Assert.StartsWith("STS rejected", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_library_neither_changes_the_environment_nor_contacts_the_metadata_service()
+    {
+        Assert.Equal(FakeMetadataService.Endpoint, EC2InstanceMetadata.ServiceEndpoint);
+        var file = Path.Combine(_home, "token");
+        await File.WriteAllTextAsync(file, _bucket.ValidToken = "token");
+        using var storage = Open(new()
+        {
+            ["KVCTL_S3_WEB_IDENTITY"] = "true", ["AWS_WEB_IDENTITY_TOKEN_FILE"] = file, ["AWS_ROLE_ARN"] = "role",
+        });
+        await storage.CreateAsync("file", One, default);
+        await storage.ListAsync("", default);
+        Assert.False(FakeMetadataService.WasContacted);
+        Assert.Equal(FakeMetadataService.SwitchAtStart, Environment.GetEnvironmentVariable(FakeMetadataService.Switch));
+    }
+
+    [Theory]
+    [InlineData("credentials", "1 MiB")]
+    [InlineData("config", "1 MiB")]
+    [InlineData("token", "64 KiB")]
+    public async Task An_oversized_credentials_or_token_file_is_refused(string name, string limit)
+    {
+        await File.WriteAllTextAsync(Path.Combine(_home, "credentials"), "");
+        await File.WriteAllTextAsync(Path.Combine(_home, name), new string('#', (1 << 20) + 1));
+        var run = await CliRun.OfAsync(["backup", "list", "s3://bucket/in"], environment: new()
+        {
+            ["AWS_ENDPOINT_URL"] = _bucket.Endpoint, ["KVCTL_S3_WEB_IDENTITY"] = "true", ["AWS_ROLE_ARN"] = "role",
+            ["AWS_SHARED_CREDENTIALS_FILE"] = Path.Combine(_home, "credentials"),
+            ["AWS_WEB_IDENTITY_TOKEN_FILE"] = Path.Combine(_home, "token"),
+        });
+        Assert.Equal(2, run.ExitCode);
+        Assert.Matches($"/{name} cannot be \\w+: it is larger than the limit of {limit}", run.Error);
+    }
+
+    [Fact]
+    public async Task Progress_in_a_directory_is_saved_only_every_few_seconds()
+    {
+        using var storage = new DirectoryStorage(_home);
+        await using var backup = await PendingBackup.OpenAsync(storage, [], "cluster",
+            [new KvRangePlace(1, 1, 1, "default", KvRange.Prefix("a"))], null, _time,
+            new Notices(Assert.Fail, Assert.Fail), default);
+        foreach (var (second, saved) in ((int, ulong)[])[(1, 1), (2, 1), (6, 6)])
+        {
+            _time.AdvanceTo(TimeSpan.FromSeconds(second));
+            await backup.RecordAsync(backup.Manifest.Ranges[0] with { Revision = (ulong)second }, null, default);
+            Assert.Equal(saved, (await backup.Folder.ReadProgressAsync(default)).Ranges[0].Revision);
+        }
     }
 
     [Fact]

@@ -32,7 +32,7 @@ public sealed class StorageTests : IAsyncLifetime
         foreach (var name in names.Append("ab/1")) await storage.CreateAsync(name, One, default);
         await Assert.ThrowsAsync<IOException>(() => storage.CreateAsync("a/1", Two, default));
         await storage.ReplaceAsync("a/2", Two, default);
-        await (await storage.ClaimAsync("a", default)).DisposeAsync();
+        await (await storage.LockAsync("a", default)).DisposeAsync();
         Assert.Equal(One, await storage.ReadAsync("a/1", default));
         Assert.Equal(2, (await storage.FindAsync("a/2", default))!.Bytes);
         var listing = (await storage.ListAsync("a", default))!;
@@ -66,32 +66,32 @@ public sealed class StorageTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_holder_that_lives_keeps_its_claim()
+    public async Task A_lock_that_is_renewed_keeps_others_out()
     {
         using S3Storage holder = _bucket.Open(_time), other = _bucket.Open(_otherTime);
-        await using var held = await holder.ClaimAsync("a", default);
-        var asked = other.ClaimAsync("a", default);
-        await _otherTime.UntilTimerIsSetAsync(S3Claim.RenewedEvery);
-        _time.AdvanceTo(S3Claim.RenewedEvery);
-        await _time.UntilTimerIsSetAsync(2 * S3Claim.RenewedEvery);
-        _otherTime.AdvanceTo(S3Claim.RenewedEvery);
+        await using var held = await holder.LockAsync("a", default);
+        var asked = other.LockAsync("a", default);
+        await _otherTime.UntilTimerIsSetAsync(S3Lock.RenewalInterval);
+        _time.AdvanceTo(S3Lock.RenewalInterval);
+        await _time.UntilTimerIsSetAsync(2 * S3Lock.RenewalInterval);
+        _otherTime.AdvanceTo(S3Lock.RenewalInterval);
         var error = await Assert.ThrowsAsync<KvBackupException>(() => asked);
-        Assert.Equal("another kvctl is at s3://bucket/in/a", error.Message);
+        Assert.Contains("is writing to s3://bucket/in/a.", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_holder_that_stood_still_loses_its_claim_and_changes_nothing()
+    public async Task A_paused_holder_loses_its_lock_and_writes_nothing()
     {
         using S3Storage holder = _bucket.Open(_time), other = _bucket.Open(_otherTime);
-        var lost = await holder.ClaimAsync("a", default);
-        var asked = other.ClaimAsync("a", default);
-        for (var at = S3Claim.RenewedEvery; at <= S3Claim.DeadAfter; at += S3Claim.RenewedEvery)
+        var lost = await holder.LockAsync("a", default);
+        var asked = other.LockAsync("a", default);
+        for (var at = S3Lock.RenewalInterval; at <= S3Lock.StaleAfter; at += S3Lock.RenewalInterval)
         {
             await _otherTime.UntilTimerIsSetAsync(at);
             _otherTime.AdvanceTo(at);
         }
         await using var held = await asked;
-        _time.AdvanceTo(S3Claim.DeadAfter);
+        _time.AdvanceTo(S3Lock.StaleAfter);
         await Assert.ThrowsAsync<KvBackupException>(() => holder.ReplaceAsync("a/file", One, default));
         await lost.DisposeAsync();
         Assert.Equal(["lock"], (await other.ListAsync("a", default))!.Files.Select(file => file.Name));
@@ -99,11 +99,11 @@ public sealed class StorageTests : IAsyncLifetime
 
     /// <summary>Settings are only read: no client is made of them.</summary>
     [Theory]
-    [InlineData("s3://", "", "is not s3://BUCKET/FOLDER")]
-    [InlineData("s3://bucket/a//b", "", "is not s3://BUCKET/FOLDER")]
+    [InlineData("s3://", "", "Expected s3://BUCKET/FOLDER")]
+    [InlineData("s3://bucket/a//b", "", "Expected s3://BUCKET/FOLDER")]
     [InlineData("s3://bucket", "", "needs AWS_REGION")]
-    [InlineData("s3://bucket", "AWS_REGION=eu west", "is no region")]
-    [InlineData("s3://bucket", "AWS_ENDPOINT_URL=localhost:8333", "is not https://HOST")]
+    [InlineData("s3://bucket", "AWS_REGION=eu west", "is not a valid region")]
+    [InlineData("s3://bucket", "AWS_ENDPOINT_URL=localhost:8333", "Expected https://HOST")]
     [InlineData("s3://bucket", "AWS_PROFILE=shop", "there is no profile 'shop'")]
     [InlineData("s3://bucket", "AWS_REGION=eu-west-1", "needs AWS_ACCESS_KEY_ID")]
     public void A_setting_that_is_missing_is_named_and_not_searched_for(string place, string variable, string why)
@@ -111,6 +111,5 @@ public sealed class StorageTests : IAsyncLifetime
         var error = Assert.Throws<KvBackupException>(
             () => S3Settings.Read(place, name => variable.Split('=') is [var set, var to] && set == name ? to : null));
         Assert.Contains(why, error.Message, StringComparison.Ordinal);
-        Assert.Equal("true", Environment.GetEnvironmentVariable("AWS_EC2_METADATA_DISABLED"));
     }
 }

@@ -3,16 +3,17 @@ using System.Text;
 namespace KvStore.Backup.Storage;
 
 /// <summary>
-/// A lock in a bucket, which cannot tell that its holder has died. So the holder writes it anew every few seconds, and
-/// whoever sees it stand still for long takes it over. No two clocks are compared.
+/// A lock object in a bucket. The store cannot detect that the holder has died, so the holder rewrites the object every
+/// few seconds, and another process takes the lock over if the object stays unchanged. No clocks are compared.
+/// Earlier releases use the same object and intervals, so changing them would let those releases take a held lock.
 /// </summary>
-internal sealed class S3Claim : IAsyncDisposable
+internal sealed class S3Lock : IAsyncDisposable
 {
-    internal static readonly TimeSpan RenewedEvery = TimeSpan.FromSeconds(5);
-    internal static readonly TimeSpan DeadAfter = 3 * RenewedEvery;
+    internal static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(5);
+    internal static readonly TimeSpan StaleAfter = 3 * RenewalInterval;
 
-    /// <summary>A holder that was held up for longer makes sure of its lock before it writes.</summary>
-    private static readonly TimeSpan TrustedFor = 2 * RenewedEvery;
+    /// <summary>After a longer pause, the holder renews the lock before it writes.</summary>
+    private static readonly TimeSpan TrustedFor = 2 * RenewalInterval;
 
     private readonly S3Bucket _bucket;
     private readonly string _folder;
@@ -23,37 +24,37 @@ internal sealed class S3Claim : IAsyncDisposable
     private Task _renewals = Task.CompletedTask;
     private long _writes;
 
-    /// <summary>When the last write of the lock that succeeded was begun; null: the last renewal failed.</summary>
+    /// <summary>When the last successful write of the lock began, or null if the last renewal failed.</summary>
     private long? _renewed;
 
-    private S3Claim(S3Bucket bucket, string folder, TimeProvider time) =>
+    private S3Lock(S3Bucket bucket, string folder, TimeProvider time) =>
         (_bucket, _folder, _time) = (bucket, folder, time);
 
     public bool IsReleased => _released.IsCancellationRequested;
 
     private string Name => _folder == "" ? "lock" : $"{_folder}/lock";
 
-    /// <exception cref="KvBackupException">Its holder lives.</exception>
-    public static async Task<S3Claim> TakeAsync(S3Bucket bucket, string folder, TimeProvider time,
+    /// <exception cref="KvBackupException">Another process holds and renews the lock.</exception>
+    public static async Task<S3Lock> TakeAsync(S3Bucket bucket, string folder, TimeProvider time,
         CancellationToken cancellationToken)
     {
-        var claim = new S3Claim(bucket, folder, time);
-        var tag = (await bucket.GetAsync(claim.Name, cancellationToken).ConfigureAwait(false))?.Tag;
-        for (var waited = TimeSpan.Zero; tag is not null && waited < DeadAfter; waited += RenewedEvery)
+        var taken = new S3Lock(bucket, folder, time);
+        var tag = (await bucket.GetAsync(taken.Name, cancellationToken).ConfigureAwait(false))?.Tag;
+        for (var waited = TimeSpan.Zero; tag is not null && waited < StaleAfter; waited += RenewalInterval)
         {
-            await Task.Delay(RenewedEvery, time, cancellationToken).ConfigureAwait(false);
-            var later = (await bucket.GetAsync(claim.Name, cancellationToken).ConfigureAwait(false))?.Tag;
-            tag = later is null || later == tag ? later : throw claim.Taken();
+            await Task.Delay(RenewalInterval, time, cancellationToken).ConfigureAwait(false);
+            var later = (await bucket.GetAsync(taken.Name, cancellationToken).ConfigureAwait(false))?.Tag;
+            tag = later is null || later == tag ? later : throw taken.HeldByAnother();
         }
-        await claim.WriteAsync(tag, cancellationToken).ConfigureAwait(false);
-        claim._renewals = claim.KeepAsync();
-        return claim;
+        await taken.WriteAsync(tag, cancellationToken).ConfigureAwait(false);
+        taken._renewals = taken.KeepAsync();
+        return taken;
     }
 
-    /// <exception cref="KvBackupException">Another one has taken it over.</exception>
+    /// <exception cref="KvBackupException">Another process has taken the lock over.</exception>
     public Task RequireAsync(CancellationToken cancellationToken) => RenewAsync(TrustedFor, cancellationToken);
 
-    /// <summary>A lock that cannot be removed stands still, and the next one takes it over.</summary>
+    /// <summary>If the object cannot be deleted, it becomes stale and the next process takes it over.</summary>
     public async ValueTask DisposeAsync()
     {
         await _released.CancelAsync().ConfigureAwait(false);
@@ -61,12 +62,12 @@ internal sealed class S3Claim : IAsyncDisposable
         await RemoveAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>After a renewal that fails the next write tries again, and tells why if it fails too.</summary>
+    /// <summary>After a failed renewal, the next write renews the lock and reports any failure.</summary>
     private async Task KeepAsync()
     {
         while (!IsReleased)
         {
-            await Task.Delay(RenewedEvery, _time, _released.Token).ConfigureAwait(false);
+            await Task.Delay(RenewalInterval, _time, _released.Token).ConfigureAwait(false);
             await RenewAsync(TimeSpan.Zero, _released.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -78,7 +79,7 @@ internal sealed class S3Claim : IAsyncDisposable
         {
             if (IsReleased || (_renewed is { } renewed && _time.GetElapsedTime(renewed) < unlessWithin)) return;
             _renewed = null;
-            var tag = await OwnTagAsync(cancellationToken).ConfigureAwait(false) ?? throw Taken();
+            var tag = await OwnTagAsync(cancellationToken).ConfigureAwait(false) ?? throw HeldByAnother();
             await WriteAsync(tag, cancellationToken).ConfigureAwait(false);
         }
         finally
@@ -91,13 +92,14 @@ internal sealed class S3Claim : IAsyncDisposable
     {
         var begun = _time.GetTimestamp();
         var content = Encoding.UTF8.GetBytes($"{_holder} {++_writes}\n");
-        if (!await _bucket.PutIfAsync(Name, tag, content, cancellationToken).ConfigureAwait(false)) throw Taken();
+        if (!await _bucket.PutIfAsync(Name, tag, content, cancellationToken).ConfigureAwait(false))
+            throw HeldByAnother();
         _renewed = begun;
     }
 
     private async Task RemoveAsync()
     {
-        using var limit = new CancellationTokenSource(RenewedEvery, _time);
+        using var limit = new CancellationTokenSource(RenewalInterval, _time);
         if (await OwnTagAsync(limit.Token).ConfigureAwait(false) is not null)
             await _bucket.DeleteAsync(Name, limit.Token).ConfigureAwait(false);
     }
@@ -106,5 +108,5 @@ internal sealed class S3Claim : IAsyncDisposable
         await _bucket.GetAsync(Name, cancellationToken).ConfigureAwait(false) is { } found
         && found.Content.AsSpan().StartsWith(Encoding.UTF8.GetBytes(_holder)) ? found.Tag : null;
 
-    private KvBackupException Taken() => new(KvBackupError.Failed, $"another kvctl is at {_bucket.PathOf(_folder)}");
+    private KvBackupException HeldByAnother() => BackupLocation.IsLocked(_bucket.PathOf(_folder));
 }

@@ -11,8 +11,8 @@ using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
 
-/// <summary>A running backup of a real node into a real folder: its files, its metrics, and bad input.</summary>
-public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
+/// <summary>A continuous backup of a real node into a real folder: its files, its metrics, and bad input.</summary>
+public sealed class ContinuousBackupTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("kvstore-run-").FullName;
 
@@ -97,11 +97,12 @@ public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNo
         }
         await RefusedAsync(2, "covers the keyspaces default,etcd,system", [.. run, .. key, "--keyspaces", "etcd"]);
         await RefusedAsync(3, "there is no keyspace 'none'", [.. run, .. key, "--keyspaces", "none"]);
-        await RefusedAsync(3, "not cover 2001-01-01T00:00:00Z", "restore", Backups, "--at", "2001-01-01T01:00:00+01:00");
+        await RefusedAsync(3, "not cover 2001-01-01T00:00:00Z", "restore", Backups, "--at",
+            "2001-01-01T01:00:00+01:00");
         await RefusedAsync(3, "has no users", ["restore", Backups, .. key, "--users", "only"]);
         using (var storage = new DirectoryStorage(Backups))
-        await using (await storage.ClaimAsync(LogFolder.Parent, default))
-            await RefusedAsync(1, "another kvctl is at", [.. run, .. key]);
+        await using (await storage.LockAsync(LogFolder.Parent, default))
+            await RefusedAsync(1, "another kvctl or application is writing", [.. run, .. key]);
 
         const string Newer = """{"format":3}""";
         var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Newer)));
@@ -141,7 +142,8 @@ public sealed class RunningBackupTests(SingleNode node) : IClassFixture<SingleNo
             TimeProvider.System, new Notices(Assert.Fail, Assert.Fail)).OpenAsync(null, default);
         Assert.Equal(0, (await RunAsync(["backup", "create", Backups, .. key])).ExitCode);
         await write();
-        var log = new LogWriter(cluster, start, null, TimeProvider.System, Assert.Fail);
+        var schedule = new SegmentSchedule(TimeSpan.Zero, TimeProvider.System);
+        var log = new LogWriter(cluster, start, null, schedule, TimeProvider.System, Assert.Fail);
         await log.SaveAsync(default);
         return log.Last;
     }

@@ -1,0 +1,38 @@
+namespace KvStore.Backup.Continuous;
+
+/// <summary>
+/// Decides whether a segment without any changes is stored. Such a segment only extends the recovery window, which is
+/// worth two requests to an object store shortly after a change, but rarely while the cluster is idle.
+/// </summary>
+/// <param name="idleInterval">The time between segments while the cluster is idle.</param>
+/// <param name="time">The clock.</param>
+internal sealed class SegmentSchedule(TimeSpan idleInterval, TimeProvider time)
+{
+    /// <summary>A segment consists of two objects, so this interval amounts to one PUT per minute.</summary>
+    public static readonly TimeSpan ObjectStoreIdleInterval = TimeSpan.FromMinutes(2);
+
+    /// <summary>The recovery window extends this far beyond the last write before the log becomes idle.</summary>
+    private const int SecondsAfterWrites = 3;
+
+    private bool _isRequested = true;
+    private long _wantedRecoveryPoint;
+    private long _lastStored;
+
+    /// <summary>Makes the next segment due, and those after it until one is a new recovery point.</summary>
+    public void Request() => _isRequested = true;
+
+    /// <summary>Whether <paramref name="next"/> must be stored although it has no changes.</summary>
+    public bool IsDue(LogSegment last, LogSegment next) =>
+        _isRequested || time.GetElapsedTime(_lastStored) >= idleInterval
+        || (last.Until < _wantedRecoveryPoint && next.Until > last.Until);
+
+    public void RecordStored(LogSegment previous, LogSegment stored)
+    {
+        var hasWrites = stored.File.Keys > 0;
+        // A window begins only after a segment in which every range has a date.
+        if (hasWrites || stored.HasUsers || _isRequested || previous.Until == 0)
+            _wantedRecoveryPoint = Math.Max(_wantedRecoveryPoint,
+                stored.Ranges.Max(range => range.Second) + (hasWrites ? SecondsAfterWrites : 1));
+        (_isRequested, _lastStored) = (false, time.GetTimestamp());
+    }
+}

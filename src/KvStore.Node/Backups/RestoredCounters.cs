@@ -1,0 +1,27 @@
+using KvStore.StateMachine.Leases;
+
+namespace KvStore.Node.Backups;
+
+/// <summary>
+/// The values above which a restored cluster continues counting. The source cluster kept running after its backup, so
+/// they leave room for everything that it may have issued since. In particular, a fencing token never repeats.
+/// </summary>
+/// <param name="Number">For revisions, fencing tokens and client sessions.</param>
+/// <param name="LeaseNumber">For the counter in the lease ids of each group.</param>
+internal readonly record struct RestoredCounters(ulong Number, ulong LeaseNumber)
+{
+    /// <summary>The margin that remains if the clock is wrong.</summary>
+    private const ulong RevisionGap = 1UL << 32;
+
+    /// <summary>Covers 10,000 leases per second for 39 days. A lease id has room for about 250 such gaps.</summary>
+    private const ulong LeaseGap = 1UL << 35;
+
+    private const ulong LeaseNumberMask = (1UL << LeaseId.NumberBits) - 1;
+
+    /// <param name="revision">The highest revision that the source cluster is known to have issued.</param>
+    /// <param name="leases">The newest known lease ids of the source cluster.</param>
+    /// <param name="unixMicroseconds">The current time, which grows faster than any cluster counts.</param>
+    public static RestoredCounters After(ulong revision, IEnumerable<ulong> leases, ulong unixMicroseconds) => new(
+        Math.Max(unixMicroseconds, Math.Min(revision, ulong.MaxValue - RevisionGap) + RevisionGap),
+        leases.Select(lease => lease & LeaseNumberMask).DefaultIfEmpty().Max() + LeaseGap);
+}
