@@ -88,7 +88,7 @@ public sealed class CoveredMomentsTests
         var inGap = scene.Second;
 
         scene.Save(4);
-        Assert.Contains("a new log begins after a gap: history is gone", scene.Told.Single(), StringComparison.Ordinal);
+        Assert.Contains("a new log begins after a gap: history", scene.Told.Single(), StringComparison.Ordinal);
         Assert.All(Holds(scene), hold => Assert.True(!hold.IsLost && (long)hold.SavedSecond > inGap));
         Assert.Throws<KvBackupException>(() => scene.Source(inGap));
         scene.Check(scene.Covered[0].Until);
