@@ -73,7 +73,7 @@ internal sealed class LeaderTasks
     {
         null => new NodeError(NodeErrorCode.Unavailable, "there is no cluster map yet"),
         { ClusterVersion: < ClusterVersions.ChangingMap and var version } =>
-            new NodeError(NodeErrorCode.FailedPrecondition, ClusterVersions.TooOld(version)),
+            new NodeError(NodeErrorCode.FailedPrecondition, ClusterVersions.UpgradeRequired(version)),
         var map => _placement.CheckReplaceable(map, node, now),
     };
 

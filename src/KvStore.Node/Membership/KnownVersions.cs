@@ -38,7 +38,7 @@ internal sealed class KnownVersions(NodeId self, TimeSpan silenceMax)
         if (change.ChangeCase != ChangeClusterMap.ChangeOneofCase.RaiseClusterVersion)
         {
             return map.ClusterVersion >= ClusterVersions.ChangingMap ? null
-                : ClusterVersions.TooOld(map.ClusterVersion);
+                : ClusterVersions.UpgradeRequired(map.ClusterVersion);
         }
         if (change.RaiseClusterVersion > ClusterVersions.Newest)
             return $"cluster version {change.RaiseClusterVersion} is not supported; the newest supported version is "

@@ -43,8 +43,8 @@ internal static class FirstStart
             if (identity.Admission != AdmissionState.InitialMember || Names(options.Token, options.Founders, identity))
                 return options;
             throw new NodeStartException(
-                $"the data directory {options.DataDirectory} belongs to another cluster: 'token' or 'founders' is not "
-                + "what it was when the directory was made");
+                $"the data directory {options.DataDirectory} belongs to another cluster: 'token' or 'founders' has "
+                + "changed since the directory was created. Restore the original settings, or use an empty directory");
         }
 
         // Nodes may have come and gone since: the map says which there are, and the founders are history.
@@ -80,9 +80,10 @@ internal static class FirstStart
         if (then != now)
         {
             throw new NodeStartException(
-                $"the data directory {options.DataDirectory} belongs to the cluster of the nodes {then}, and "
-                + $"'founders' names {now}: it is another cluster's, or 'founders' was changed, "
-                + "by which a cluster neither grows nor shrinks");
+                $"the data directory {options.DataDirectory} belongs to the cluster of the nodes {then}, but "
+                + $"'founders' lists {now}. Either the directory belongs to another cluster, or 'founders' was "
+                + "changed. That setting cannot add or remove nodes: restore it, and use kvctl node add or kvctl node "
+                + "remove");
         }
     }
 

@@ -33,7 +33,12 @@ public static class ClusterVersions
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 3;
 
-    /// <summary>Why the map does not change at that version.</summary>
+    /// <summary>The error for a change of the map that is rejected before it is proposed.</summary>
+    internal static string UpgradeRequired(uint version) =>
+        $"the cluster version is {version}, but changing nodes or replicas requires version {ChangingMap}: "
+        + "run kvctl cluster upgrade";
+
+    /// <summary>The same rejection during apply. It is part of the state hash, so its wording is fixed.</summary>
     internal static string TooOld(uint version) =>
         $"the cluster version is {version}; nodes and replicas change from version {ChangingMap} on: "
         + "kvctl cluster upgrade";

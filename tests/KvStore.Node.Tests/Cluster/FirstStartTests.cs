@@ -112,7 +112,7 @@ public class FirstStartTests
         Assert.Contains("another cluster", Assert.Throws<NodeStartException>(node.Start).Message,
             StringComparison.Ordinal);
         node.Configure = options => options with { Founders = [.. options.Founders.Take(1)] };
-        Assert.Contains("the nodes 1, 2, 3, and 'founders' names 1:",
+        Assert.Contains("the nodes 1, 2, 3, but 'founders' lists 1.",
             Assert.Throws<NodeStartException>(node.Start).Message, StringComparison.Ordinal);
         node.Configure = options => options with { Id = new NodeId(2) };
         Assert.Contains("belongs to node 1", Assert.Throws<NodeStartException>(node.Start).Message,

@@ -49,7 +49,7 @@ public class MemberTests
         Assert.Equal(new NodeId(1), cluster.WaitForLeaderOf(GroupId.Meta).Id);
         var raise = new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.ChangingMap };
         Assert.Equal(
-            "the cluster version is 1; nodes and replicas change from version 2 on: kvctl cluster upgrade",
+            "the cluster version is 1, but changing nodes or replicas requires version 2: run kvctl cluster upgrade",
             Refusal(cluster, new ChangeClusterMap { RemoveNode = 1 }));
         Assert.Equal("node 3 supports only cluster version 1: upgrade that node first", Refusal(cluster, raise));
         Assert.Equal(
