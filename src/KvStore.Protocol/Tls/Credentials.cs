@@ -14,6 +14,7 @@ internal sealed class Credentials
     private static readonly Oid ServerUsage = new("1.3.6.1.5.5.7.3.1"), ClientUsage = new("1.3.6.1.5.5.7.3.2");
     /// <summary>Empty: those that the system trusts.</summary>
     private readonly X509Certificate2Collection _authorities = [];
+    private TrustedAuthorities? _trusted;
 
     private Credentials(CredentialFiles files, CredentialTexts texts, CredentialUse use, DateTimeOffset now)
     {
@@ -61,9 +62,9 @@ internal sealed class Credentials
         return policy;
     }
 
-    /// <summary>Whether an authority that was accepted once, given in DER, is still among those trusted.</summary>
-    public bool Keeps(byte[] authority) =>
-        _authorities.Count == 0 || _authorities.Any(trusted => trusted.RawDataMemory.Span.SequenceEqual(authority));
+    /// <summary>Whether the CA file covers a chain that was valid when its connection was opened.</summary>
+    public bool Trusts(IReadOnlyList<ChainLink> chain) =>
+        (_trusted ??= new TrustedAuthorities(_authorities)).Refusal(chain) is null;
 
     private static void Check(X509Certificate2 certificate, string file, CredentialUse use, DateTimeOffset now)
     {

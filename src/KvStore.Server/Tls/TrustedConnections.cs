@@ -11,8 +11,8 @@ namespace KvStore.Server.Tls;
 internal sealed class TrustedConnections
 {
     private readonly CredentialSource _source;
-    /// <summary>With the authority of each, in DER.</summary>
-    private readonly ConcurrentDictionary<Connection, byte[]> _open = [];
+    /// <summary>The certificate chain of each connection, from the leaf to the root.</summary>
+    private readonly ConcurrentDictionary<Connection, ChainLink[]> _open = [];
 
     public TrustedConnections(CredentialSource source)
     {
@@ -25,8 +25,8 @@ internal sealed class TrustedConnections
 
     private void EndWithdrawn()
     {
-        foreach (var (connection, authority) in _open)
-            if (!_source.Current.Keeps(authority)) connection.End();
+        foreach (var (connection, chain) in _open)
+            if (!_source.Current.Trusts(chain)) connection.End();
     }
 
     /// <summary>One of them, from before its handshake until it is disposed.</summary>
@@ -36,17 +36,17 @@ internal sealed class TrustedConnections
         public RemoteCertificateValidationCallback? Noting(RemoteCertificateValidationCallback? accepts) =>
             accepts is null ? null : (sender, certificate, chain, errors) =>
                 accepts(sender, certificate, chain, errors)
-                && (certificate is null || Note(chain!.ChainElements[^1].Certificate.RawData));
+                && (certificate is null || Note(ChainLink.Of(chain!)));
 
         public void End() => end();
 
         public void Dispose() => all._open.TryRemove(this, out _);
 
         /// <summary>In this order a withdrawal during the handshake is seen here, or sees the connection.</summary>
-        private bool Note(byte[] authority)
+        private bool Note(ChainLink[] chain)
         {
-            all._open[this] = authority;
-            return all._source.Current.Keeps(authority);
+            all._open[this] = chain;
+            return all._source.Current.Trusts(chain);
         }
     }
 }

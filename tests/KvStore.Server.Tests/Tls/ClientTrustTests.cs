@@ -25,13 +25,17 @@ public sealed class ClientTrustTests : IAsyncLifetime
         Assert.Contains("is its setting Tls off?", refused.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task A_running_call_ends_when_its_authority_is_withdrawn()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_running_call_ends_when_its_authority_is_withdrawn(bool isIntermediate)
     {
-        using var old = new TestAuthority();
+        using var old = isIntermediate ? new TestAuthority(_authority) : new TestAuthority();
+        using var kept = new TestAuthority(_authority);
+        kept.AppendTo(_authority.File);
         var alone = await File.ReadAllTextAsync(_authority.File);
         old.AppendTo(_authority.File);
-        _node.Options = _authority.Secure(_node.Options, TlsMode.Required);
+        _node.Options = kept.Secure(_node.Options, TlsMode.Required) with { TlsAuthorityFile = _authority.File };
         await _node.InitializeAsync();
         var certificate = old.MakeClient();
         using var source = new CredentialSource(new(_authority.File, certificate, TestAuthority.KeyOf(certificate)),
