@@ -2,6 +2,7 @@ using System.ComponentModel;
 using Grpc.Core;
 using KvStore.Client.History;
 using KvStore.Client.Internal;
+using KvStore.Client.Internal.Routing;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client;
@@ -14,12 +15,14 @@ public sealed class KvCluster : IKvCluster
     private readonly Dispatcher _dispatcher;
     private readonly KvClient _client;
     private readonly RepeatedCalls _calls;
+    private readonly NodeCalls _nodes;
 
     internal KvCluster(Dispatcher dispatcher, KvClient client)
     {
         _dispatcher = dispatcher;
         _client = client;
         _calls = new RepeatedCalls(client);
+        _nodes = new NodeCalls(dispatcher.Connections, dispatcher.Topology);
         History = new HistoryCalls(client);
     }
 
@@ -67,8 +70,9 @@ public sealed class KvCluster : IKvCluster
         try
         {
             return KvNodeStatus.From(
-                await _dispatcher.Connections.To(address).Cluster.StatusAsync(new StatusRequest(),
-                    Options(cancellationToken)).ConfigureAwait(false));
+                await _nodes.CallAsync(address, Options(cancellationToken),
+                    static (cluster, options) => cluster.StatusAsync(new StatusRequest(), options),
+                    static status => status.NodeId).ConfigureAwait(false));
         }
         catch (RpcException e)
         {
@@ -167,13 +171,18 @@ public sealed class KvCluster : IKvCluster
             ?? throw new KvNotFoundException($"transfer: there is no group {group}.");
         if (map.Nodes.All(n => n.Id != targetNode))
             throw new KvNotFoundException($"transfer: there is no node {targetNode}.");
-        var leader = map.Nodes.FirstOrDefault(n => n.Id == known.Leader)
+        var leaderId = known.Leader;
+        // A node without a replica of the group does not know its leader, but the target does.
+        if (leaderId == 0)
+            leaderId = (await StatusAsync(map.Nodes.First(n => n.Id == targetNode).ClientAddress, cancellationToken)
+                .ConfigureAwait(false)).Replicas.FirstOrDefault(replica => replica.Group == group)?.Leader ?? 0;
+        var leader = map.Nodes.FirstOrDefault(n => n.Id == leaderId)
             ?? throw new KvUnavailableException($"transfer: the leader of group {group} is not known.");
         var request = new TransferLeadershipRequest { GroupId = group, TargetNode = targetNode };
         try
         {
-            await _dispatcher.Connections.To(leader.ClientAddress).Cluster.TransferLeadershipAsync(request,
-                Options(cancellationToken)).ConfigureAwait(false);
+            await _nodes.CallAsync(leader.ClientAddress, Options(cancellationToken),
+                (cluster, options) => cluster.TransferLeadershipAsync(request, options)).ConfigureAwait(false);
         }
         catch (RpcException e)
         {
@@ -308,7 +317,9 @@ public sealed class KvCluster : IKvCluster
         {
             cancellationToken.ThrowIfCancellationRequested();
             var failure = FailureReader.Read(e, address);
-            throw FailureTranslation.ToException(failure, $"take over: {failure.Message}", KvOutcome.Unknown);
+            var advice = _dispatcher.Connections.To(address).Reachability.HasAnswered ? ""
+                : ". A recovery is never forwarded: run it on a machine that reaches the nodes' client addresses";
+            throw FailureTranslation.ToException(failure, $"take over: {failure.Message}{advice}", KvOutcome.Unknown);
         }
     }
 
@@ -327,8 +338,9 @@ public sealed class KvCluster : IKvCluster
         {
             for (var (ticket, pause) = (0UL, 50); ; pause = Math.Min(2 * pause, 2000))
             {
-                var answer = await _dispatcher.Connections.To(address).Cluster.VerifyAsync(
-                    new VerifyRequest { Ticket = ticket }, Options(cancellationToken)).ConfigureAwait(false);
+                var request = new VerifyRequest { Ticket = ticket };
+                var answer = await _nodes.CallAsync(address, Options(cancellationToken),
+                    (cluster, options) => cluster.VerifyAsync(request, options)).ConfigureAwait(false);
                 if (answer.Done)
                     return new KvVerification((long)answer.Bytes,
                         [.. answer.Corruptions.Select(each => new KvCorruption(each.Path, each.Problem, each.Remedy))]);

@@ -14,4 +14,7 @@ internal static class CallHeaders
     /// relays the stream.
     /// </summary>
     public const string WatchGroup = "kvstore-watch-group";
+
+    /// <summary>Request header of the cluster service: the id of the node to which the call is forwarded.</summary>
+    public const string Node = "kvstore-node";
 }

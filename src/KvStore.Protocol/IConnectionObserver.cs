@@ -6,6 +6,9 @@ internal interface IConnectionObserver
     /// <summary>The time allowed for a connection that this request opens; null selects the default.</summary>
     TimeSpan? DialLimit(HttpRequestMessage request);
 
+    /// <summary>The time within which the other side must send its first bytes; null means no limit.</summary>
+    TimeSpan? FirstReplyLimit(HttpRequestMessage request);
+
     void Answered(HttpResponseMessage response);
 
     void Failed(HttpRequestException failure);

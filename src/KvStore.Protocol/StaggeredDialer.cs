@@ -13,11 +13,11 @@ internal static class StaggeredDialer
     private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(250);
 
     /// <exception cref="SocketException">The name is unknown, or every address failed.</exception>
-    public static async Task<Socket> ConnectAsync(DnsEndPoint host, CancellationToken cancellationToken)
+    public static async Task<Socket> ConnectAsync(DnsEndPoint host,
+        Func<string, CancellationToken, Task<IPAddress[]>> resolve, CancellationToken cancellationToken)
     {
         var addresses = IPAddress.TryParse(host.Host, out var literal) ? [literal]
-            : await Dns.GetHostAddressesAsync(host.Host, cancellationToken).WaitAsync(cancellationToken)
-                .ConfigureAwait(false);
+            : await resolve(host.Host, cancellationToken).WaitAsync(cancellationToken).ConfigureAwait(false);
         return await ConnectAsync(EndPointsOf(addresses, host.Port), cancellationToken).ConfigureAwait(false);
     }
 

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography.X509Certificates;
 using KvStore.Protocol.Tls;
 using KvStore.Server.Accounts;
+using KvStore.Server.Hosting;
 using KvStore.Server.Routes;
 using Microsoft.AspNetCore.Http;
 
@@ -47,7 +48,7 @@ internal sealed class Callers(AccessGate gate, Tokens tokens)
     {
         var certificate = connection.ClientCertificate;
         if (certificate is not null && _ofConnection.TryGetValue(certificate, out var known)) return known;
-        var address = connection.RemoteIpAddress?.ToString() ?? "";
+        var address = RemoteHost.Of(connection.RemoteIpAddress) ?? "";
         if (certificate is null) return new Caller(CallerKind.Nobody, "", address);
         var named = CertificateIdentity.Of(certificate);
         var caller = new Caller(named?.Role == CertificateIdentity.NodeRole ? CallerKind.Node : CallerKind.Certificate,

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using KvStore.Node;
 using KvStore.StateMachine.Placement;
 
@@ -377,7 +378,7 @@ public sealed record KvStoreServerOptions
         var colon = address.LastIndexOf(':');
         var host = address[..colon];
         var ip = host is "localhost" ? IPAddress.Loopback : IPAddress.TryParse(host, out var known) ? known
-            : IPAddress.Any;
+            : Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
         return new IPEndPoint(ip,
             int.Parse(address[(colon + 1)..], System.Globalization.CultureInfo.InvariantCulture));
     }

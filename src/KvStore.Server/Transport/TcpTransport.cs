@@ -93,6 +93,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     /// <summary>Where it listens, once started.</summary>
     public IPEndPoint? LocalEndPoint => _listener?.LocalEndPoint as IPEndPoint;
 
+    /// <summary>Whether the bound port accepts both IPv6 and IPv4.</summary>
+    internal bool IsDualStack => _listener is { AddressFamily: AddressFamily.InterNetworkV6, DualMode: true };
+
     /// <summary>Binds the port. Fails now rather than after the node has opened.</summary>
     /// <exception cref="SocketException">The port is in use.</exception>
     public void Bind()
@@ -100,6 +103,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         var socket = new Socket(listen.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
+            if (listen.Address.Equals(IPAddress.IPv6Any)) socket.DualMode = true;
             socket.Bind(listen);
         }
         catch
@@ -317,7 +321,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             refusal ??= duplicate;
             if (refusal is not null)
             {
-                PeerLog.Refused(logger, (socket.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "?", refusal);
+                PeerLog.Refused(logger, RemoteHost.Of((socket.RemoteEndPoint as IPEndPoint)?.Address) ?? "?", refusal);
                 var other = HelloTo(new NodeId(hello.NodeId));
                 (other.Refusal, other.IsDuplicate) = (refusal, duplicate is not null);
                 // All that earlier releases read of an answer is whether it fits: then the reason is in their log, too.

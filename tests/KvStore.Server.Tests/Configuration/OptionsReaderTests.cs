@@ -48,7 +48,8 @@ public sealed class OptionsReaderTests : IDisposable
     {
         string[] named = ["--ClientAddress", "kv1.example:7101", "--PeerAddress", "kv1.example:7201"];
         var options = KvStoreServerOptionsReader.Read([.. named, "--Insecure", "true"], new Hashtable());
-        Assert.Equal(new System.Net.IPEndPoint(System.Net.IPAddress.Any, 7101), options.ClientEndPoint);
+        Assert.Equal(System.Net.Sockets.Socket.OSSupportsIPv6 ? "[::]:7101" : "0.0.0.0:7101",
+            $"{options.ClientEndPoint}");
         Assert.Equal("kv1.example:7201", options.ToNodeOptions().Founders[0].PeerAddress);
         Assert.Contains("only loopback",
             Assert.Throws<ConfigurationException>(() => KvStoreServerOptionsReader.Read(named, new Hashtable()))

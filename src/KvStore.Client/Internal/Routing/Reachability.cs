@@ -12,6 +12,8 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
     private static readonly TimeSpan RepeatedDialMax = TimeSpan.FromMilliseconds(50);
     /// <summary>Longer than an election, so that an ordinary failover does not involve forwarding.</summary>
     private static readonly TimeSpan OutageMax = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan FirstReplyMax = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PatientReplyMax = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(2);
 
     private volatile bool _hasAnswered;
@@ -45,6 +47,10 @@ internal sealed class Reachability(bool isEndpoint, TimeProvider time) : IConnec
             return null;
         return !IsFailing ? FirstDialMax : path == "/kvstore.v1.Cluster/GetMap" ? null : RepeatedDialMax;
     }
+
+    /// <summary>An advertised address that accepts a connection and stays silent counts as unreachable.</summary>
+    public TimeSpan? FirstReplyLimit(HttpRequestMessage request) =>
+        isEndpoint || _hasAnswered ? null : DialLimit(request) is null ? PatientReplyMax : FirstReplyMax;
 
     public void Answered(HttpResponseMessage response)
     {

@@ -52,6 +52,21 @@ public sealed class AdvertisedAddressTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_advertised_address_that_accepts_connections_and_stays_silent_is_avoided()
+    {
+        using var silent = EndpointFallbackTests.SilentListener();
+        _first.Options = _first.Options with
+        {
+            ClientAddress = $"{silent.LocalEndPoint}", ClientListenAddress = _first.SpareAddress,
+        };
+        await _first.InitializeAsync();
+        await using var client = await SingleNode.ConnectAsync([_first.SpareAddress]);
+        // The two calls start at different addresses. Neither may wait for its deadline.
+        await Task.WhenAll(client.Cluster.MapAsync(), client.Cluster.MapAsync()).WaitAsync(Patiently.Limit / 2);
+        await UseEveryFeatureAsync(client);
+    }
+
+    [Fact]
     public async Task Writes_never_reach_another_cluster_at_the_advertised_address()
     {
         _first.Options = _first.Options with
@@ -89,7 +104,7 @@ public sealed class AdvertisedAddressTests : IAsyncLifetime
         Assert.Null(await fresh.GetAsync("a"));
     }
 
-    private static async Task UseEveryFeatureAsync(KvClient client)
+    internal static async Task UseEveryFeatureAsync(KvClient client)
     {
         await using var held = await client.Locks.AcquireAsync("job");
         foreach (var key in KeysOfAllRanges)

@@ -1,0 +1,68 @@
+using System.Globalization;
+using Grpc.Core;
+using KvStore.Client.Internal.Transport;
+using KvStore.Protocol;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Internal.Routing;
+
+/// <summary>
+/// Sends a repeatable call to one particular node. If the node's advertised address has never answered, the call also
+/// goes to one of the client's endpoints, whose node forwards it. Thread-safe.
+/// </summary>
+internal sealed class NodeCalls(ConnectionTable connections, TopologySource topology)
+{
+    /// <summary>How long the direct call runs alone.</summary>
+    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(300);
+
+    /// <param name="address">The node's client address.</param>
+    /// <param name="options">The deadline and cancellation token of the call.</param>
+    /// <param name="send">Sends the call.</param>
+    /// <param name="nodeOf">
+    /// Returns the node that gave a response. A node of an earlier release answers itself instead of forwarding.
+    /// </param>
+    /// <exception cref="RpcException">The node refused the call, or neither way reached it.</exception>
+    public async Task<T> CallAsync<T>(string address, CallOptions options,
+        Func<Cluster.ClusterClient, CallOptions, AsyncUnaryCall<T>> send, Func<T, ulong>? nodeOf = null)
+    {
+        var target = connections.To(address);
+        using var direct = send(target.Cluster, options);
+        if (DetourTo(target) is not var (node, endpoint)) return await direct.ResponseAsync.ConfigureAwait(false);
+        Task directEnded = ObserveAsync(direct.ResponseAsync);
+        if (!target.Reachability.IsFailing)
+            await directEnded.WaitAsync(HeadStart).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (IsReachable(target)) return await direct.ResponseAsync.ConfigureAwait(false);
+
+        var headers = new Metadata { { CallHeaders.Node, node.ToString(CultureInfo.InvariantCulture) } };
+        using var forwarded = send(endpoint.Cluster, options.WithHeaders(headers));
+        var forwardedEnded = ObserveAsync(forwarded.ResponseAsync);
+        await Task.WhenAny(directEnded, forwardedEnded).ConfigureAwait(false);
+        if (directEnded.IsCompleted && IsReachable(target)) return await direct.ResponseAsync.ConfigureAwait(false);
+        try
+        {
+            var response = await forwarded.ResponseAsync.ConfigureAwait(false);
+            if (nodeOf is null || nodeOf(response) == node) return response;
+        }
+        catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
+        {
+            // The direct call decides, because its error names the node's address.
+        }
+        return await direct.ResponseAsync.ConfigureAwait(false);
+    }
+
+    private static bool IsReachable(NodeConnection connection) =>
+        connection.Reachability is { HasAnswered: true, IsOtherCluster: false };
+
+    /// <summary>Completes with the call, and keeps the failure of an abandoned call from going unobserved.</summary>
+    private static async Task ObserveAsync(Task call) =>
+        await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private (ulong Node, NodeConnection Endpoint)? DetourTo(NodeConnection target)
+    {
+        if (IsReachable(target) || topology.Endpoints.Contains(target.Address)) return null;
+        var nodes = topology.Current.Nodes.Where(node => node.Value == target.Address).ToList();
+        var endpoint = topology.Endpoints.Select(connections.To).Where(IsReachable)
+            .MinBy(each => each.Reachability.IsFailing);
+        return nodes is [var only] && endpoint is not null ? (only.Key, endpoint) : null;
+    }
+}
