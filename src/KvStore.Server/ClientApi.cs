@@ -54,16 +54,19 @@ internal sealed class ClientApi(
         var kv = new KvService(node, ranges, router, limits, slow, access.Gate, time);
         var counts = new SessionCounts(operations, slow, time);
         var sessions = new SessionService(node, ranges, kv, limits, _keyspaces, counts, access.Gate, time);
-        var locks = new LockRequests(node, router, time);
+        var locks = new LockRequests(node, router, access.Claims, time);
+        var renewals = new GroupRenewals(node, access.Claims, time);
+        var cluster = new ClusterService(node, ranges, router, options.Tls, time);
         return
         [
             SessionBinding.Bind(kv, sessions),
             Protocol.V1.Locking.Lock.BindService(new LockService(locks)),
             Protocol.V1.Locking.Election.BindService(
                 new ElectionService(locks, options.ToNodeOptions().WatchLeaderlessMax)),
-            Protocol.V1.Lease.BindService(new LeaseService(node, ranges, router, limits, access.Leases, time)),
+            Protocol.V1.Lease.BindService(
+                new LeaseService(node, ranges, router, limits, access.Leases, renewals, time)),
             Protocol.V1.Backup.BindService(new BackupService(node, ranges, router, time)),
-            Protocol.V1.Cluster.BindService(new ClusterService(node, ranges, router, options.Tls, time)),
+            NamedNodeCalls.Wrap(Protocol.V1.Cluster.BindService(cluster), node.Id, router),
             Protocol.V1.Members.BindService(new MembersService(node, router, time)),
             Protocol.V1.Recovery.BindService(new RecoveryService(node, time)),
             Protocol.V1.Users.BindService(access.Users),

@@ -132,6 +132,17 @@ public sealed class NodeLocks
         ValidateLocal(name, out var home) is { } error
             ? throw new NodeException(error) : _replicas.View.Find(home)!.View.Leader != NodeId.None;
 
+    /// <summary>Reads the claims of those leases that have any. The read is linearizable.</summary>
+    /// <exception cref="NodeException">This node has no replica of the group, or the group has no leader.</exception>
+    internal ValueTask<List<LeaseClaims>> ClaimsAsync(GroupId home, IReadOnlyList<ulong> leases,
+        CancellationToken cancellationToken) =>
+        _reads.InspectAsync(home,
+            _replicas.View.Find(home) is { View.IsLeader: true }
+                ? ReadConsistency.Linearizable : ReadConsistency.Follower,
+            (machine, _) => leases.Where(machine.Locks.HasClaim).Select(lease => new LeaseClaims(new LeaseId(lease),
+                machine.Leases.Find(new LeaseId(lease))?.Granter ?? 0, machine.Locks.ClaimsOf(lease))).ToList(),
+            cancellationToken);
+
     private void Call(string name, GroupCommand command, MonotonicTime deadline,
         Action<CommandResult, NodeError?> completed, CallRetry retry = CallRetry.UntilAnswered)
     {

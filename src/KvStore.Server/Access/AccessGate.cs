@@ -66,6 +66,7 @@ internal sealed class AccessGate(KnownUsers users, TlsMode tls, FairShares? shar
     /// <summary>Every decision ends here, once. Returns what the caller is told; null: go on.</summary>
     public NodeError? Conclude(Caller caller, AccessRequest demand, NodeError? refusal)
     {
+        if (demand.IsRelayedUnseen && caller.IsForwarded) caller = caller with { IsForwarded = false };
         refusal ??= shares?.Admit(caller, demand);
         audit?.Note(caller, demand, refusal);
         return refusal;

@@ -26,6 +26,15 @@ internal sealed class AccessRequest(string method, Scope scope)
     /// <summary>The id of the user who owns the lease that is renewed or revoked, or null for other requests.</summary>
     public uint? LeaseUser { get; init; }
 
+    /// <summary>
+    /// The id of the user whose lease claims the locks in <see cref="Keys"/>. If it is set, that user's permissions
+    /// decide instead of those of the caller, who has been admitted before.
+    /// </summary>
+    public uint? ClaimUser { get; init; }
+
+    /// <summary>A node that forwards this request does not look at it, so this node audits and counts it.</summary>
+    public bool IsRelayedUnseen { get; init; }
+
     public int Operations { get; set; } = 1;
 
     /// <summary>The size of the request.</summary>

@@ -11,6 +11,8 @@ namespace KvStore.Server.Access;
 internal static class Authorizer
 {
     private static readonly NodeError
+        ForeignLock = new(NodeErrorCode.PermissionDenied,
+            "the user who granted the lease may not write a lock that the lease claims"),
         NoRule = new(NodeErrorCode.PermissionDenied, "the call is denied because no authorization rule covers it"),
         NotSignedIn = new(NodeErrorCode.Unauthenticated,
             "authentication is required: present a user certificate, or sign in with a user name and password over "
@@ -26,6 +28,7 @@ internal static class Authorizer
     public static NodeError? Refusal(UserTable users, Caller caller, AccessRequest demand)
     {
         if (demand.Scope == Scope.Nobody) return NoRule;
+        if (demand.ClaimUser is { } granter) return ClaimRefusal(users, granter, demand);
         if (demand.Scope == Scope.Anybody || caller.Kind == CallerKind.Node) return null;
         if (caller.Kind == CallerKind.Nobody) return NotSignedIn;
         if (caller.Kind == CallerKind.BadToken) return TokenEnded;
@@ -37,6 +40,9 @@ internal static class Authorizer
             : new NodeError(NodeErrorCode.Unauthenticated,
                 $"the certificate was issued to '{caller.Name}', which is not a user of this cluster");
     }
+
+    private static NodeError? ClaimRefusal(UserTable users, uint granter, AccessRequest demand) =>
+        users.FindUser(granter) is { } user && Refusal(users.RightsOf(user.Name)!, demand) is null ? null : ForeignLock;
 
     private static NodeError? Refusal(UserRights rights, AccessRequest demand)
     {

@@ -51,17 +51,31 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         var (caller, method, cancellationToken) = (Caller.Of(context), context.Method, context.CancellationToken);
         try
         {
-            if (await FindUserAsync(context, new LeaseId(lease)).ConfigureAwait(false) is not { } user)
+            if (await FindGranterAsync(context, new LeaseId(lease)).ConfigureAwait(false) is not { } user)
                 return LeaseService.NotFound(lease).Error;
             // Who held it before the cluster had users goes on.
             if (user == 0 && use == LeaseUse.Renew) return null;
             var demand = new AccessRequest(method, Scope.Keys) { LeaseUser = user, Operations = 0 };
             return await gate.DecideAsync(caller, demand, cancellationToken).ConfigureAwait(false);
         }
+        catch (NodeException e)
+        {
+            return e.Error;
+        }
+    }
+
+    /// <summary>Returns the id of the user who granted the lease, 0 if none did, or null if it is unknown.</summary>
+    /// <exception cref="NodeException">The lease's group does not answer.</exception>
+    public async Task<uint?> FindGranterAsync(ServerCallContext context, LeaseId lease)
+    {
+        try
+        {
+            return await FindUserAsync(context, lease).ConfigureAwait(false);
+        }
         catch (RpcException e)
         {
-            return new NodeError(NodeErrorCode.Unavailable,
-                $"the group that owns the lease did not respond: {e.Status.Detail}");
+            throw new NodeException(
+                new NodeError(NodeErrorCode.Unavailable, $"the lease's group does not answer: {e.Status.Detail}"));
         }
     }
 

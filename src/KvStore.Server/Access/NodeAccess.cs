@@ -16,14 +16,15 @@ internal sealed class NodeAccess : IDisposable
     private readonly RunningCalls _running;
 
     public NodeAccess(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time,
-        FairShares shares, AuditLog? audit)
+        FairShares shares, AuditLog? audit, TimeProvider wallClock)
     {
         Gate = new AccessGate(node.Users, tls, shares, audit);
         (_ranges, _running) = (ranges, new RunningCalls(node.Users));
-        var (tokens, passwords) = (new Tokens(TimeProvider.System), new Passwords());
+        var (tokens, passwords) = (new Tokens(wallClock), new Passwords());
         var (callers, signIns) = (new Callers(Gate, tokens), new SignIns(Gate, node.Users, passwords));
         Calls = new GuardedCalls(Gate, callers, new RequestDemands(ranges), _running);
         Leases = new LeaseAccess(node, router, Gate);
+        Claims = new ClaimAccess(node, router, Gate, Leases);
         Metrics = new MetricsAccess(Gate, callers, signIns);
         Users = new UsersService(node, Gate, new UserChanges(node, ranges, router, tls, time), passwords, signIns,
             tokens);
@@ -32,6 +33,7 @@ internal sealed class NodeAccess : IDisposable
     public AccessGate Gate { get; }
     public GuardedCalls Calls { get; }
     public LeaseAccess Leases { get; }
+    public ClaimAccess Claims { get; }
     public MetricsAccess Metrics { get; }
     public UsersService Users { get; }
 

@@ -14,7 +14,7 @@ internal sealed class WatchAccess(AccessGate gate, RunningCalls running, RangeRe
     public async ValueTask<AccessRequest> AdmitAsync(WatchQuery query, CancellationToken cancellationToken)
     {
         var range = ranges.Find(query.Route.Range.Value, query.Route.Epoch);
-        var demand = new AccessRequest(Method, Scope.Keys);
+        var demand = new AccessRequest(Method, Scope.Keys) { IsRelayedUnseen = true };
         new KeyDemands(demand, ranges.KeyspaceOf(range)).Watch(query.Start, query.End.IsEmpty ? range.End : query.End);
         return await gate.DecideAsync(caller, demand, cancellationToken).ConfigureAwait(false) is { } refusal
             ? throw new NodeException(refusal) : demand;

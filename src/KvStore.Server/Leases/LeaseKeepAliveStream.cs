@@ -1,14 +1,9 @@
 using Grpc.Core;
 using KvStore.Node;
-using KvStore.Node.Calls;
-using KvStore.Node.Time;
 using KvStore.Protocol.V1;
-using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Requests;
-using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
-using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Server.Leases;
 
@@ -16,14 +11,13 @@ namespace KvStore.Server.Leases;
 /// Serves one keep-alive stream. Each request is split by the groups that own its leases, and is answered when all of
 /// those groups have responded.
 /// </summary>
-internal sealed class LeaseKeepAliveStream(KvNode node, IServerStreamWriter<LeaseKeepAliveResponse> responses,
-    LeaseAccess access, ServerCallContext context, ITimeSource time)
+internal sealed class LeaseKeepAliveStream(GroupRenewals renewals,
+    IServerStreamWriter<LeaseKeepAliveResponse> responses, LeaseAccess access, ServerCallContext context)
 {
     /// <summary>The maximum number of requests in flight. At this limit the stream is not read.</summary>
     private const int OpenMax = 64;
     /// <summary>The maximum number of concurrent owner lookups per request.</summary>
     private const int AskedAtOnce = 64;
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private readonly SemaphoreSlim _open = new(OpenMax);
     private readonly SemaphoreSlim _writing = new(1);
@@ -79,29 +73,14 @@ internal sealed class LeaseKeepAliveStream(KvNode node, IServerStreamWriter<Leas
         var response = new LeaseKeepAliveResponse();
         IEnumerable<ulong> allowed = access.IsLimited(context)
             ? await OwnAsync(request, response).ConfigureAwait(false) : request.Leases;
-        var parts =
-            allowed.GroupBy(lease => new LeaseId(lease).Owner)
-                .Select(part => (Leases: part.ToList(), Answer: CallAsync(part.Key, part))).ToList();
-        foreach (var (leases, answer) in parts)
+        var parts = allowed.GroupBy(lease => new LeaseId(lease).Owner)
+            .Select(part => renewals.RenewAsync(part.Key, [.. part], context));
+        foreach (var part in await Task.WhenAll(parts).ConfigureAwait(false))
         {
-            try
-            {
-                var result = await answer.ConfigureAwait(false);
-                var ended = result.Response is null
-                    ? [] : KeepLeasesAlive.Parser.ParseFrom(result.Response).Leases.ToHashSet();
-                response.Renewed.AddRange(leases.Where(lease => !ended.Contains(lease)));
-                response.Ended.AddRange(leases.Where(ended.Contains));
-            }
-            catch (NodeException e) when (e.Error.Code == NodeErrorCode.LeaseNotFound)
-            {
-                response.Ended.AddRange(leases);
-            }
-            catch (NodeException e)
-            {
-                response.Error = Errors.ToProto(e.Error);
-            }
+            response.Renewed.AddRange(part.Renewed);
+            response.Ended.AddRange(part.Ended);
+            response.Error = part.Error ?? response.Error;
         }
-
         return response;
     }
 
@@ -121,22 +100,5 @@ internal sealed class LeaseKeepAliveStream(KvNode node, IServerStreamWriter<Leas
             }
         }
         return own;
-    }
-
-    private Task<CommandResult> CallAsync(GroupId owner, IEnumerable<ulong> leases)
-    {
-        if (node.Map is { } map && map.Find(owner) is null)
-            return Task.FromException<CommandResult>(
-                new NodeException(new NodeError(NodeErrorCode.LeaseNotFound, "unknown")));
-        var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Propose(owner, new GroupCommand
-        {
-            KeepLeasesAlive = new KeepLeasesAlive { Leases = { leases } },
-        }, time.Now + Timeout, CallRetry.UntilAnswered, (_, result, error) =>
-        {
-            if (error is not null) done.TrySetException(new NodeException(error));
-            else done.TrySetResult(result);
-        });
-        return done.Task;
     }
 }

@@ -23,7 +23,7 @@ namespace KvStore.Server.Leases;
 /// are forwarded once, to the node that leads the group.
 /// </summary>
 internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router router, RequestLimits limits,
-    LeaseAccess access, ITimeSource time) : Proto.Lease.LeaseBase
+    LeaseAccess access, GroupRenewals renewals, ITimeSource time) : Proto.Lease.LeaseBase
 {
     private const int KeysPerGroupMax = 10_000;
     private const int LeasesPerPageMax = 10_000;
@@ -80,7 +80,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
 
     public override Task KeepAlive(IAsyncStreamReader<LeaseKeepAliveRequest> requestStream,
         IServerStreamWriter<LeaseKeepAliveResponse> responseStream, ServerCallContext context) =>
-        new LeaseKeepAliveStream(node, responseStream, access, context, time)
+        new LeaseKeepAliveStream(renewals, responseStream, access, context)
             .RunAsync(requestStream, context.CancellationToken);
 
     public override async Task<LeaseTimeToLiveResponse> TimeToLive(LeaseTimeToLiveRequest request,

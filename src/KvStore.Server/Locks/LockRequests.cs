@@ -5,6 +5,7 @@ using KvStore.Node.Locks;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1.Locking;
 using KvStore.Raft;
+using KvStore.Server.Access;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Leases;
@@ -13,7 +14,7 @@ using KvStore.StateMachine.Sessions;
 namespace KvStore.Server.Locks;
 
 /// <summary>The logic that the lock and election services share: deadlines, errors and waiting for a claim.</summary>
-internal sealed class LockRequests(KvNode node, Router router, ITimeSource time)
+internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claims, ITimeSource time)
 {
     /// <summary>
     /// The part of a call's deadline that is reserved for withdrawing its claim and sending the response.
@@ -58,6 +59,7 @@ internal sealed class LockRequests(KvNode node, Router router, ITimeSource time)
 
     public async Task<AcquireLockResponse> AcquireAsync(AcquireLockRequest request, ServerCallContext context)
     {
+        await claims.AdmitClaimAsync(context, new LeaseId(request.Lease), request.Name).ConfigureAwait(false);
         var completion = new TaskCompletionSource<LockAnswer>(TaskCreationOptions.RunContinuationsAsynchronously);
         var claim =
             node.Locks.Acquire(AcquisitionOf(request), CallTime.Deadline(context, time), Completing(completion));

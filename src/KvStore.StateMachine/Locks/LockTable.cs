@@ -64,6 +64,9 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
     /// <summary>Whether the lease holds a lock or waits for one.</summary>
     public bool HasClaim(ulong lease) => _claims.ContainsKey(lease);
 
+    /// <summary>Returns a copy of the names of the locks that the lease holds or waits for.</summary>
+    public string[] ClaimsOf(ulong lease) => _claims.TryGetValue(lease, out var names) ? [.. names] : [];
+
     public void SuspendGrants() => AreGrantsSuspended = true;
 
     public void ResumeGrants(LogIndex index)

@@ -21,6 +21,8 @@ internal sealed class UserTable(UsersState state)
     public static readonly UserTable Empty = new(new UsersState());
 
     private readonly Dictionary<string, UserRecord> _users = state.Users.ToDictionary(user => user.Name);
+    private readonly Dictionary<uint, UserRecord> _usersById =
+        state.Users.DistinctBy(user => user.Id).ToDictionary(user => user.Id);
     private readonly Dictionary<string, RoleRecord> _roles = state.Roles.ToDictionary(role => role.Name);
     /// <summary>Worked out by who asks first, not in apply.</summary>
     private readonly ConcurrentDictionary<string, UserRights> _rights = [];
@@ -31,6 +33,8 @@ internal sealed class UserTable(UsersState state)
     public bool IsEmpty => state.Revision == 0;
 
     public UserRecord? FindUser(string name) => _users.GetValueOrDefault(name);
+
+    public UserRecord? FindUser(uint id) => _usersById.GetValueOrDefault(id);
 
     public RoleRecord? FindRole(string name) => name == Admin.Name ? Admin : _roles.GetValueOrDefault(name);
 

@@ -52,10 +52,10 @@ internal sealed class LeaseCalls(KvClient client)
     {
         using var stream = new LeaseStream(leases.KeepAlive(options));
         var answer = await stream.RenewAsync([lease.Value], options.CancellationToken).ConfigureAwait(false);
-        if (answer.Ended.Count > 0)
-            throw new KvLeaseNotFoundException($"keep lease {lease} alive: it is unknown or has ended");
         if (answer.Error is { } error && Failure.From(error).Denied)
             throw new KvPermissionDeniedException($"keep lease {lease} alive: {error.Message}");
+        if (answer.Ended.Count > 0)
+            throw new KvLeaseNotFoundException($"keep lease {lease} alive: it is unknown or has ended");
         if (answer.Renewed.Count == 0)
             throw new RpcException(new Status(StatusCode.Unavailable, answer.Error?.Message ?? "not renewed"));
         return answer;

@@ -106,6 +106,7 @@ internal sealed class LeaseKeeper(ulong group, KvClient client, LeaseCalls calls
             var answer =
                 await _stream.RenewAsync(due.Select(lease => lease.Id.Value), patience.Token).ConfigureAwait(false);
             Take(answer, due, sent);
+            if (answer.Error is { } error) Log.KeepAliveFailed(client.Dispatcher.Log, group, error.Message);
             return answer.Error is null;
         }
         catch (Exception e) when (e is RpcException or InvalidOperationException or IOException

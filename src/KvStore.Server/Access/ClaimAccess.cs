@@ -1,0 +1,64 @@
+using Grpc.Core;
+using Grpc.Net.Client;
+using KvStore.Node;
+using KvStore.Raft;
+using KvStore.Server.Routes;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Access;
+
+/// <summary>
+/// Ties the claims of a lease to the permissions of the user who granted it. A lease cannot claim a lock that its user
+/// may not write, and it is not renewed while it has such a claim. The lock is not released at once, because its
+/// holder may rely on the last confirmed renewal. Thread-safe.
+/// </summary>
+internal sealed class ClaimAccess(KvNode node, Router router, AccessGate gate, LeaseAccess leases)
+{
+    /// <summary>Whether renewals in this group need a check. A lock's leases belong to the lock's group.</summary>
+    public bool AppliesTo(GroupId group) => !gate.LastUsers.IsEmpty && node.Map is { } map
+        && map.Ranges.Any(range => range.Group == group && range.Keyspace == KeyspaceId.System);
+
+    /// <summary>Returns the node that must check renewals in this group, or null if this node can.</summary>
+    public GrpcChannel? CheckerOf(GroupId group, ServerCallContext context) => router.ChannelToReplica(group, context);
+
+    /// <summary>Refuses a claim that would make another user's lease impossible to renew.</summary>
+    /// <exception cref="NodeException">The claim is refused, or the lease's group does not answer.</exception>
+    public async Task AdmitClaimAsync(ServerCallContext context, LeaseId lease, string name)
+    {
+        if (gate.LastUsers.IsEmpty) return;
+        // The gate has checked the caller's own permission, and the claim itself reports an unknown lease.
+        if (await leases.FindGranterAsync(context, lease).ConfigureAwait(false) is not { } granter
+            || granter == 0 || granter == leases.UserOf(context))
+            return;
+        if (await RefusalAsync(context, granter, [name]).ConfigureAwait(false) is { } refusal)
+            throw new NodeException(refusal);
+    }
+
+    /// <summary>Returns the leases that must not be renewed, each with the reason.</summary>
+    /// <exception cref="NodeException">This node cannot read the group's locks.</exception>
+    public async Task<Dictionary<ulong, NodeError>> RefusedRenewalsAsync(ServerCallContext context, GroupId group,
+        IReadOnlyList<ulong> renewed, CancellationToken cancellationToken)
+    {
+        var refused = new Dictionary<ulong, NodeError>();
+        foreach (var claims in await node.Locks.ClaimsAsync(group, renewed, cancellationToken).ConfigureAwait(false))
+            if (await RefusalAsync(context, claims.Granter, claims.Locks).ConfigureAwait(false) is { } refusal)
+                refused[claims.Lease.Value] = refusal;
+        return refused;
+    }
+
+    /// <summary>For a lease that no user granted, the caller's permissions decide.</summary>
+    private async ValueTask<NodeError?> RefusalAsync(ServerCallContext context, uint granter, IEnumerable<string> locks)
+    {
+        var request = new AccessRequest(context.Method, Scope.Keys)
+        {
+            ClaimUser = granter == 0 ? null : granter, Operations = 0,
+        };
+        foreach (var name in locks) KeyDemands.Lock(request, KeyRights.Write, name);
+        var caller = Caller.Of(context);
+        // Only refusals reach the audit log, which would otherwise record every renewal.
+        return gate.Check(caller, request) is null
+            ? null : await gate.DecideAsync(caller, request, context.CancellationToken).ConfigureAwait(false);
+    }
+}

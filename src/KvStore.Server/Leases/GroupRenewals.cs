@@ -1,0 +1,99 @@
+using Grpc.Core;
+using Grpc.Net.Client;
+using KvStore.Node;
+using KvStore.Node.Calls;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Raft;
+using KvStore.Server.Access;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Server.Leases;
+
+/// <summary>Renews leases of one group, except those that claim a lock which their user may no longer write.</summary>
+internal sealed class GroupRenewals(KvNode node, ClaimAccess claims, ITimeSource time)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Returns the part of a keep-alive response that concerns these leases.</summary>
+    public async Task<LeaseKeepAliveResponse> RenewAsync(GroupId group, List<ulong> leases, ServerCallContext context)
+    {
+        var response = new LeaseKeepAliveResponse();
+        if (node.Map is { } map && map.Find(group) is null) return new LeaseKeepAliveResponse { Ended = { leases } };
+        try
+        {
+            if (claims.AppliesTo(group))
+            {
+                if (claims.CheckerOf(group, context) is { } replica)
+                    return await ForwardAsync(replica, leases, context).ConfigureAwait(false);
+                leases = await PermittedAsync(group, leases, response, context).ConfigureAwait(false);
+                if (leases.Count == 0) return response;
+            }
+            var result = await ProposeAsync(group, leases).ConfigureAwait(false);
+            var ended = result.Response is null
+                ? [] : KeepLeasesAlive.Parser.ParseFrom(result.Response).Leases.ToHashSet();
+            response.Renewed.AddRange(leases.Where(lease => !ended.Contains(lease)));
+            response.Ended.AddRange(leases.Where(ended.Contains));
+        }
+        catch (NodeException e) when (e.Error.Code == NodeErrorCode.LeaseNotFound)
+        {
+            response.Ended.AddRange(leases);
+        }
+        catch (NodeException e)
+        {
+            response.Error = Errors.ToProto(e.Error);
+        }
+        return response;
+    }
+
+    /// <summary>Returns the leases that may be renewed, and records the others in the response.</summary>
+    private async Task<List<ulong>> PermittedAsync(GroupId group, List<ulong> leases, LeaseKeepAliveResponse response,
+        ServerCallContext context)
+    {
+        var refused =
+            await claims.RefusedRenewalsAsync(context, group, leases, context.CancellationToken).ConfigureAwait(false);
+        foreach (var (lease, refusal) in refused)
+        {
+            // Clients stop renewing a lease that is listed as ended, and warn its holder at once.
+            if (refusal.Code == NodeErrorCode.PermissionDenied) response.Ended.Add(lease);
+            response.Error = Errors.ToProto(refusal);
+        }
+        return leases.FindAll(lease => !refused.ContainsKey(lease));
+    }
+
+    private static async Task<LeaseKeepAliveResponse> ForwardAsync(GrpcChannel replica, List<ulong> leases,
+        ServerCallContext context)
+    {
+        var reason = "it closed the stream";
+        try
+        {
+            using var call = new Lease.LeaseClient(replica)
+                .KeepAlive(Router.Options(context).WithDeadline(DateTime.UtcNow + Timeout));
+            await call.RequestStream.WriteAsync(new() { Leases = { leases } }, context.CancellationToken)
+                .ConfigureAwait(false);
+            if (await call.ResponseStream.MoveNext(context.CancellationToken).ConfigureAwait(false))
+                return call.ResponseStream.Current;
+        }
+        catch (Exception e) when (e is RpcException or InvalidOperationException or IOException)
+        {
+            reason = (e as RpcException)?.Status.Detail ?? e.Message;
+        }
+        throw new NodeException(
+            new NodeError(NodeErrorCode.Unavailable, $"a node of the lease's group did not answer: {reason}"));
+    }
+
+    private Task<CommandResult> ProposeAsync(GroupId group, List<ulong> leases)
+    {
+        var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var command = new GroupCommand { KeepLeasesAlive = new KeepLeasesAlive { Leases = { leases } } };
+        node.Propose(group, command, time.Now + Timeout, CallRetry.UntilAnswered, (_, result, error) =>
+        {
+            if (error is not null) done.TrySetException(new NodeException(error));
+            else done.TrySetResult(result);
+        });
+        return done.Task;
+    }
+}
