@@ -6,6 +6,7 @@ using KvStore.Node;
 using KvStore.Protocol.Tls;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
+using KvStore.Server.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Tls;
@@ -15,17 +16,18 @@ internal sealed class NodeTls : IDisposable
 {
     private readonly CredentialSource _source;
     private readonly ILogger _logger;
+    private readonly TimeProvider _clock;
 
-    private NodeTls(KvStoreServerOptions options, ILogger logger)
+    private NodeTls(KvStoreServerOptions options, ILogger logger, TimeProvider clock)
     {
-        _logger = logger;
+        (_logger, _clock) = (logger, clock);
         Required = options.Tls == TlsMode.Required;
         var files =
             new CredentialFiles(Path(nameof(options.TlsAuthorityFile), options.TlsAuthorityFile),
                 Path(nameof(options.TlsCertificateFile), options.TlsCertificateFile),
                 Path(nameof(options.TlsKeyFile), options.TlsKeyFile));
         _source =
-            new CredentialSource(files, CredentialUse.Server | CredentialUse.Client, RefuseOwn, logger);
+            new CredentialSource(files, CredentialUse.Server | CredentialUse.Client, RefuseOwn, logger, clock);
         Connections = new TrustedConnections(_source);
 
         string? RefuseOwn(Credentials credentials)
@@ -50,12 +52,12 @@ internal sealed class NodeTls : IDisposable
 
     /// <summary>Null when the node speaks plain text only.</summary>
     /// <exception cref="NodeStartException">The certificate cannot be used.</exception>
-    public static NodeTls? Open(KvStoreServerOptions options, ILoggerFactory loggers)
+    public static NodeTls? Open(KvStoreServerOptions options, ILoggerFactory loggers, TimeProvider? clock = null)
     {
         if (options.Tls == TlsMode.Off) return null;
         try
         {
-            return new NodeTls(options, loggers.CreateLogger<NodeTls>());
+            return new NodeTls(options, loggers.CreateLogger<NodeTls>(), clock ?? TimeProvider.System);
         }
         catch (CredentialException e)
         {
@@ -87,13 +89,14 @@ internal sealed class NodeTls : IDisposable
         if (callers == CallerCertificate.NotAsked) return options;
         options.ClientCertificateRequired = true;
         options.CertificateChainPolicy = credentials.NewPolicy();
+        options.CertificateChainPolicy.VerificationTime = _clock.GetUtcNow().LocalDateTime;
         options.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
         {
             if (certificate is null && callers == CallerCertificate.Optional) return true;
             if ((CertificateCheck.Refusal(certificate, chain, errors)
                 ?? RefuseCluster(CertificateIdentity.Of((X509Certificate2)certificate!))) is not { } refusal)
                 return true;
-            TlsLog.CallerRefused(_logger, (remote as IPEndPoint)?.Address.ToString() ?? "?", refusal);
+            TlsLog.CallerRefused(_logger, RemoteHost.Of((remote as IPEndPoint)?.Address) ?? "?", refusal);
             return false;
         };
         return options;

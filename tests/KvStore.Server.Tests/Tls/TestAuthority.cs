@@ -36,7 +36,8 @@ public sealed class TestAuthority : IDisposable
 
     /// <summary>Two files whose names begin with <paramref name="name"/>.</summary>
     /// <returns>The certificate's; the key's ends with <c>.key</c>.</returns>
-    public string Make(string name, string? uri, string[]? usages = null, int ends = 200, int begins = 0)
+    public string Make(string name, string? uri, string[]? usages = null, int ends = 200, int begins = 0,
+        DateTimeOffset? until = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = RequestFor(name, key, isAuthority: false);
@@ -46,7 +47,7 @@ public sealed class TestAuthority : IDisposable
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(
             [.. (usages ?? [ServerUsage, ClientUsage]).Select(usage => new Oid(usage))], false));
-        using var certificate = Sign(request, begins, ends);
+        using var certificate = Sign(request, begins, ends, until);
         Write($"{name}.key", key.ExportPkcs8PrivateKeyPem());
         return Write($"{name}.crt", certificate.ExportCertificatePem());
     }
@@ -89,11 +90,11 @@ public sealed class TestAuthority : IDisposable
         Directory.Delete(_directory, recursive: true);
     }
 
-    private X509Certificate2 Sign(CertificateRequest request, int begins, int ends)
+    private X509Certificate2 Sign(CertificateRequest request, int begins, int ends, DateTimeOffset? until = null)
     {
         using var key = _root.GetECDsaPrivateKey()!;
         return request.Create(_root.SubjectName, X509SignatureGenerator.CreateForECDsa(key), Begin.AddDays(begins),
-            Begin.AddDays(ends), Guid.NewGuid().ToByteArray());
+            until ?? Begin.AddDays(ends), Guid.NewGuid().ToByteArray());
     }
 
     private static CertificateRequest RequestFor(string name, ECDsa key, bool isAuthority)

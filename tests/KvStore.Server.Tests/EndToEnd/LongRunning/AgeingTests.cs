@@ -1,62 +1,117 @@
 using Google.Protobuf;
+using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Client;
-using KvStore.Client.Locks;
+using KvStore.Client.History;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Server.Tests.EndToEnd.LongRunning;
 
-/// <summary>One client outlives several lifetimes of client sessions and unrenewed leases.</summary>
+/// <summary>
+/// Two clients, one with a password and one with a certificate, outlive several lifetimes of client sessions, sign-in
+/// tokens, leases, history and certificates. A retention hold outlives the history that it keeps.
+/// </summary>
 public sealed class AgeingTests : IAsyncLifetime
 {
     private const int Generations = 3;
-    private readonly SingleNode _node = new();
+    /// <summary>Longer than the hour for which tokens, certificates, history and the tests' leases last.</summary>
+    private static readonly TimeSpan Generation = TimeSpan.FromMinutes(63);
+    private static readonly KvHistoryHold Hold = new("ageing", Log: 1, Run: 1);
+    private readonly AgeingCluster _cluster = new();
 
-    public Task InitializeAsync()
-    {
-        _node.Options = _node.Options with
-        {
-            SessionTimeToLiveSeconds = 1, UncheckedSetting = nameof(_node.Options.SessionTimeToLiveSeconds),
-        };
-        return _node.InitializeAsync();
-    }
+    public Task InitializeAsync() => _cluster.StartAsync();
 
-    public Task DisposeAsync() => _node.DisposeAsync();
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Writes_watches_and_locks_keep_working(bool isBusy)
+    public async Task Writes_watches_locks_and_retention_holds_outlive_every_timer(bool isBusy)
     {
-        await using var client = await _node.ConnectAsync();
-        using var channel = GrpcChannel.ForAddress(_node.Endpoint);
-        await using var held =
-            await client.Locks.AcquireAsync("job", new KvLockOptions { TimeToLive = TimeSpan.FromSeconds(9) });
-        await using var watch = client
-            .WatchAsync(KvRange.Single("count"), new KvWatchOptions { Bookmarks = KvWatchBookmarks.Deliver })
-            .GetAsyncEnumerator();
-        Assert.True(await watch.MoveNextAsync());
-        long written = 0, seen = 0;
+        // A busy client writes before its session expires after ten minutes. An idle one only renews its lease.
+        var step = TimeSpan.FromMinutes(isBusy ? 9 : 21);
+        await using var plain = await AgeingClient.StartAsync(await _cluster.ConnectAsync(password: null), "a");
+        await using var held = await AgeingClient.StartAsync(await _cluster.ConnectAsync(AgeingCluster.Password), "u");
+        var observer = await _cluster.ConnectAsync(password: null);
+        var range = (await observer.Cluster.MapAsync()).Ranges.Last(each => each.Keyspace == "default");
+        var history = held.Client.Cluster.History;
+        var saved = await history.BeginAsync(range, Hold);
+        var unsaved = new List<ulong>();
+        var oldest = await WriteAsync();
+
         for (var generation = 0; generation < Generations; generation++)
         {
-            await IncrementAsync();
-            // The cluster's own clock measures a generation: an unrenewed lease that outlasts a session.
-            var lease = await new Lease.LeaseClient(channel).GrantAsync(new LeaseGrantRequest { TtlMs = 1500 });
-            var key = ByteString.CopyFromUtf8("clock");
-            await new Kv.KvClient(channel).PutAsync(new PutRequest { Key = key, Lease = lease.Lease });
+            var expiring = _cluster.DialWithExpiringCertificate();
+            var (token, lease) = await SignInAndGrantAsync(_cluster.DialWithExpiringCertificate());
+            var newest = await WriteAsync();
+            for (var passed = TimeSpan.Zero; passed < Generation; passed += step) await StepAsync();
+            // The leader dates history by samples, so that it can need a few more steps.
             await Patiently.UntilAsync(async () =>
             {
-                if (isBusy) await IncrementAsync();
-                return (await new Kv.KvClient(channel).GetAsync(new GetRequest { Key = key })).Kv is null;
-            }, "the lease has expired");
-        }
-        await IncrementAsync();
-        while (seen < written && await watch.MoveNextAsync())
-            foreach (var happened in watch.Current.Events) Assert.Equal((ulong)++seen, happened.Entry.Version);
-        Assert.False(held.Lost.IsCancellationRequested);
+                if (await IsCompactedAsync(observer, oldest)) return true;
+                await StepAsync();
+                return false;
+            }, "the history has expired");
+            oldest = newest;
+            await AssertExpiredAsync(expiring, token, lease);
 
-        async Task IncrementAsync() =>
-            Assert.Equal(++written,
-                (await client.IncrementAsync("count", 1, new KvWriteOptions { Fence = held })).Value);
+            await WriteAsync();
+            var reached = await history.AdvanceAsync(range, Hold, saved);
+            var changes = await history.ReadAsync(range, saved.Revision, reached.Revision).ToListAsync();
+            Assert.Equal(unsaved, changes.Select(change => change.Entry.ModRevision));
+            (saved, unsaved) = (reached, []);
+        }
+
+        async Task<ulong> WriteAsync()
+        {
+            unsaved.Add(await held.WriteAsync());
+            return await plain.WriteAsync();
+        }
+
+        async Task StepAsync()
+        {
+            _cluster.Advance(step);
+            await Task.WhenAll(plain.RenewedAsync(), held.RenewedAsync());
+            if (isBusy) await WriteAsync();
+        }
+    }
+
+    private static async Task<(string Token, ulong Lease)> SignInAndGrantAsync(GrpcChannel channel)
+    {
+        var signIn = new SignInRequest { Name = "root", Password = AgeingCluster.Password };
+        var grant = new LeaseGrantRequest { TtlMs = 3_600_000, NearKey = ByteString.CopyFromUtf8("a") };
+        return ((await new Users.UsersClient(channel).SignInAsync(signIn)).Token,
+            (await new Lease.LeaseClient(channel).GrantAsync(grant)).Lease);
+    }
+
+    /// <summary>Shows that a generation is long enough: what nobody renewed during it is refused.</summary>
+    private async Task AssertExpiredAsync(GrpcChannel expiring, string token, ulong lease)
+    {
+        await Assert.ThrowsAsync<RpcException>(
+            () => new Cluster.ClusterClient(expiring).GetMapAsync(new GetMapRequest()).ResponseAsync);
+        var leases = new Lease.LeaseClient(_cluster.DialWithExpiringCertificate());
+        var request = new LeaseTimeToLiveRequest { Lease = lease };
+        Assert.Equal(ErrorCode.LeaseNotFound, await RefusalAsync([]));
+        Assert.Equal(ErrorCode.TokenExpired, await RefusalAsync(new() { { "authorization", $"Bearer {token}" } }));
+
+        async Task<ErrorCode> RefusalAsync(Metadata headers)
+        {
+            var refused =
+                await Assert.ThrowsAsync<RpcException>(() => leases.TimeToLiveAsync(request, headers).ResponseAsync);
+            return Error.Parser.ParseFrom(refused.Trailers.GetValueBytes("kvstore-error-bin")).Code;
+        }
+    }
+
+    private static async Task<bool> IsCompactedAsync(KvClient client, ulong revision)
+    {
+        try
+        {
+            await client.GetAsync("a", new KvReadOptions { Revision = revision });
+            return false;
+        }
+        catch (KvCompactedException)
+        {
+            return true;
+        }
     }
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Threading.Channels;
 using KvStore.Client;
 using KvStore.Client.Recipes;
+using KvStore.Client.Tests.Fakes;
 using KvStore.Server.Tests.Tls;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -34,6 +35,19 @@ public sealed class FailingCallbackTests(SingleNode node) : IClassFixture<Single
     {
         await using var client = Connect(new ThrowingLogger());
         Assert.Equal(1, (await client.IncrementAsync("logged").AsTask().WaitAsync(Patiently.Limit)).Value);
+    }
+
+    [Fact]
+    public async Task A_registration_on_a_lost_token_that_throws_is_logged()
+    {
+        using var log = new LineLog();
+        var clock = new ClientClock();
+        await using var client = new KvClient(node.Endpoint,
+            new KvClientOptions { LoggerFactory = log, Timeout = Patiently.Limit, TimeProvider = clock });
+        await using var lease = await client.Leases.GrantAsync(TimeSpan.FromHours(1));
+        await using var registration = lease.Lost.Register(() => throw new FormatException("The callback is broken."));
+        clock.Advance(TimeSpan.FromHours(1));
+        await Task.Run(() => log.Await("registration on the Lost token"));
     }
 
     private KvClient Connect(ILoggerFactory loggers) =>

@@ -1,0 +1,108 @@
+using Grpc.Net.Client;
+using KvStore.Client;
+using KvStore.Client.Tests.Fakes;
+using KvStore.Protocol;
+using KvStore.Protocol.Tls;
+using KvStore.Server.Configuration;
+using KvStore.Server.Tests.Tls;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace KvStore.Server.Tests.EndToEnd.LongRunning;
+
+/// <summary>
+/// Two nodes with TLS and the default lifetimes, whose clocks a test moves ahead together with those of their clients.
+/// Certificates are valid for an hour and are renewed as an operator would renew them.
+/// </summary>
+internal sealed class AgeingCluster : IAsyncDisposable
+{
+    public const string Password = "open sesame";
+    private static readonly TimeSpan CertificateLife = TimeSpan.FromHours(1);
+
+    private readonly SingleNode[] _homes = [new(), new()];
+    private readonly TestAuthority _authority = new();
+    private readonly AgeingClock _nodeClock = new();
+    private readonly ClientClock _clientClock = new();
+    private readonly List<KvStoreServer> _servers = [];
+    private readonly List<KvClient> _clients = [];
+    private readonly List<IDisposable> _opened = [];
+    private DateTimeOffset _renewalDue;
+    private string _certificate = "";
+
+    public async Task StartAsync()
+    {
+        FounderOptions[] founders = [.. _homes.Select((home, i) => new FounderOptions
+        {
+            NodeId = (ulong)i + 1, ClientAddress = home.Options.ClientAddress, PeerAddress = home.Options.PeerAddress,
+        })];
+        foreach (var (i, home) in _homes.Index())
+            home.Options = _authority.Secure(home.Options with
+            {
+                NodeId = (ulong)i + 1, Founders = founders, ReplicasPerGroup = 1, HeartbeatMilliseconds = 50,
+                ElectionTimeoutMinMilliseconds = 1000, ElectionTimeoutMaxMilliseconds = 1500,
+            }, TlsMode.Required);
+        RenewCertificates();
+        _servers.AddRange(
+            _homes.Select(home => new KvStoreServer(home.Options, NullLoggerFactory.Instance, _nodeClock, _nodeClock)));
+        await Task.WhenAll(_servers.Select(server => server.StartAsync(CancellationToken.None)));
+        await Patiently.UntilAsync(() => _servers.All(server => server.NotReadyReason is null), "the nodes are ready");
+        await using var root = await ConnectAsync(password: null);
+        await root.Cluster.UpgradeAsync();
+        await root.Users.InitializeAsync("root", Password);
+        _clients.Clear();
+    }
+
+    /// <summary>Connects as the administrator, with the certificate if there is no password.</summary>
+    public async Task<KvClient> ConnectAsync(string? password)
+    {
+        var options = _authority.ClientOptions(password is null ? _certificate : null);
+        if (password is not null) (options.User, options.Password) = ("root", password);
+        (options.TimeProvider, options.Timeout, options.ConnectTimeout) =
+            (_clientClock, Patiently.Limit, Patiently.Limit);
+        _clients.Add(await KvClient.ConnectAsync(_homes[0].Options.ClientAddress, options));
+        return _clients[^1];
+    }
+
+    /// <summary>Opens a channel with a certificate that is never renewed. It connects with its first call.</summary>
+    public GrpcChannel DialWithExpiringCertificate()
+    {
+        var file = _authority.Make($"expiring-{_opened.Count}", "kvstore://test/client/root",
+            until: _nodeClock.GetUtcNow() + CertificateLife);
+        var source = new CredentialSource(new(_authority.File, file, TestAuthority.KeyOf(file)), CredentialUse.Client,
+            _ => null, NullLogger.Instance);
+        var channel = NodeChannel.Open($"https://{_homes[0].Options.ClientAddress}", tls: new ClientTls(source));
+        _opened.AddRange([channel, source]);
+        return channel;
+    }
+
+    /// <param name="time">At most half an hour, so that certificates are renewed before they expire.</param>
+    public void Advance(TimeSpan time)
+    {
+        if (_nodeClock.GetUtcNow() >= _renewalDue) RenewCertificates();
+        _nodeClock.Advance(time);
+        _clientClock.Advance(time);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var client in _clients) await client.DisposeAsync();
+        foreach (var opened in _opened) opened.Dispose();
+        foreach (var server in _servers) await server.DisposeAsync();
+        foreach (var home in _homes) await home.DisposeAsync();
+        _authority.Dispose();
+    }
+
+    private void RenewCertificates()
+    {
+        var now = _nodeClock.GetUtcNow();
+        _renewalDue = now + CertificateLife / 2;
+        foreach (var node in (int[])[1, 2])
+            _authority.Make($"node-{node}", $"kvstore://test/node/{node}", until: now + CertificateLife);
+        _certificate = _authority.Make("root", "kvstore://test/client/root", until: now + CertificateLife);
+        // New files are accepted when two consecutive checks find the same content.
+        for (var check = 0; check < 2; check++)
+        {
+            foreach (var server in _servers) server.Tls!.Look();
+            foreach (var client in _clients) client.Credentials!.Look();
+        }
+    }
+}
