@@ -32,6 +32,19 @@ public sealed class CounterOverflowTests
         Assert.Equal((expected, expected), (state.Version, results[1].Response().Results[1].Get.Kvs[0].Version));
     }
 
+    [Theory]
+    [InlineData(0U, false)]
+    [InlineData(3U, true)]
+    public void A_key_with_a_wrapped_version_exists_from_cluster_version_3_on(uint clusterVersion, bool expected)
+    {
+        using var group = WithRange(out _);
+        group.Apply(new Command { Put = new Put { Key = Bytes("b"), Version = ulong.MaxValue } });
+        group.Apply(Put("b", "wraps"));
+        var exists = new Transaction { Compares = { new Compare { Key = Bytes("b"), Exists = true } } };
+        var entry = new EntryPayload { ClusterVersion = clusterVersion, Ranges = { Batch(Txn.Command(exists)) } };
+        Assert.Equal(expected, group.Apply(entry).Single().Flag);
+    }
+
     [Fact]
     public void A_group_without_lease_ids_refuses_a_grant_and_keeps_running()
     {
