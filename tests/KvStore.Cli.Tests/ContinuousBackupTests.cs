@@ -118,11 +118,11 @@ public sealed class ContinuousBackupTests(SingleNode node) : IClassFixture<Singl
     }
 
     [Theory]
-    [InlineData("restore b --at 2026-12-20T14:05:00", "is no moment")]
+    [InlineData("restore b --at 2026-12-20T14:05:00", "is not a valid RFC 3339 time")]
     [InlineData("restore b --prefix a --users only", "restores no users")]
     [InlineData("restore b --users some", "'without'")]
-    [InlineData("backup run b --every 0s", "--every: '0s' is no time")]
-    [InlineData("backup run b --keep-for 7", "--keep-for: '7' is no time")]
+    [InlineData("backup run b --every 0s", "--every: '0s' is not a valid duration")]
+    [InlineData("backup run b --keep-for 7", "--keep-for: '7' is not a valid duration")]
     [InlineData("backup run b --rate -1", "must not be negative")]
     [InlineData("backup create b --parallel 0", "must be between 1 and 64")]
     [InlineData("backup stop", "either DIR or --name")]

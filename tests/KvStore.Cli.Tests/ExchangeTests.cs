@@ -68,17 +68,17 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
 
     [Theory]
     [InlineData("""{"header":{},"kvs":[{"key":"Yg=="}],"more":true,"count":9}""", "the etcd dump is incomplete")]
-    [InlineData("""[{"key":"b","value":"text"}]""", "line 2: item 1 of the array: has no flags")]
-    [InlineData("""{"key":"b","value":"1\""", "line 2: is no JSON, or cut off")]
-    [InlineData("""["b"]""", "line 2: is no JSON object")]
-    [InlineData("""{"value":"1"}""", "line 2: has neither key nor key_base64")]
-    [InlineData("""{"key":"b","value":1}""", "line 2: value is no text")]
-    [InlineData("""{"key":"b","value_base64":"?"}""", "line 2: value_base64 is no base64")]
-    [InlineData("""{"key":"b","value":"\ud800"}""", "line 2: holds half of a surrogate pair")]
+    [InlineData("""[{"key":"b","value":"text"}]""", "line 2: item 1 of the array: flags is missing")]
+    [InlineData("""{"key":"b","value":"1\""", "line 2: the JSON is invalid or truncated")]
+    [InlineData("""["b"]""", "line 2: expected a JSON object")]
+    [InlineData("""{"value":"1"}""", "line 2: the object has neither key nor key_base64")]
+    [InlineData("""{"key":"b","value":1}""", "line 2: value is not a string")]
+    [InlineData("""{"key":"b","value_base64":"?"}""", "line 2: value_base64 is not base64")]
+    [InlineData("""{"key":"b","value":"\ud800"}""", "line 2: the text contains half of a surrogate pair")]
     [InlineData("""{"key":"","value":"1"}""", "line 2: ")]
     [InlineData("""{"keyspace":"none","key":"b","value":"1"}""", "line 2: ")]
-    [InlineData("""{"header":{},"kvs":[{"key":"Yg=="},{"key":"?"}]}""", "line 2: key 2 of etcd's answer: key is no")]
-    [InlineData("""{"header":{},"kvs":[{"key":"Yg==""", "line 2: key 1 of etcd's answer is no JSON, or cut off")]
+    [InlineData("""{"header":{},"kvs":[{"key":"Yg=="},{"key":"?"}]}""", "line 2: key 2 of the etcd dump: key is no")]
+    [InlineData("""{"header":{},"kvs":[{"key":"Yg==""", "line 2: key 1 of the etcd dump: the JSON is invalid")]
     public async Task A_bad_line_is_named_and_those_before_it_are_written(string line, string message)
     {
         await CliRun.OfAsync(["del", "--all"], node.Endpoint);

@@ -144,7 +144,8 @@ public sealed class TimelineTests
 
         Assert.InRange(Bars(page).Count, 200, 320);
         Assert.Equal("18 · put \"x\" 17", BarOfRole(page, "source").Value);
-        Assert.Contains($"{5001 - Bars(page).Count} farther ones are left out", page.Descendants("p").First().Value);
+        Assert.Contains($"{5001 - Bars(page).Count} more distant ones are omitted",
+            page.Descendants("p").First().Value);
     }
 
     [ExternalDataFact(ExternalData.Histories)]

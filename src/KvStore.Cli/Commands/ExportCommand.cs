@@ -17,9 +17,12 @@ internal static class ExportCommand
     {
         var prefix = new BytesArgument<string?>("PREFIX")
         {
-            Description = "Only keys that begin with it", Arity = ArgumentArity.ZeroOrOne,
+            Description = "Export only keys with this prefix", Arity = ArgumentArity.ZeroOrOne,
         };
-        var all = new Option<bool>("--all-keyspaces") { Description = "All keyspaces; each line names its own" };
+        var all = new Option<bool>("--all-keyspaces")
+        {
+            Description = "Export all keyspaces, and include the keyspace in each line",
+        };
         var file = new Option<string?>("--file")
         {
             Description = "Write to this new file, which only you can read (0600), instead of standard output",
@@ -27,8 +30,8 @@ internal static class ExportCommand
         };
         var command =
             CommandBuilder.New("export",
-                "Prints keys and values as JSON, one key a line, for kvctl import and for looking at them. Each range "
-                + "is read as it was at one moment.", "kvctl export user/");
+                "Prints keys and values as JSON Lines, one key per line, in the format that kvctl import reads. Each "
+                + "range is read from one snapshot.", "kvctl export user/");
         command.Add(prefix);
         command.Add(all);
         command.Add(file);

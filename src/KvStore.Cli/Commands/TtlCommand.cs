@@ -10,7 +10,7 @@ internal static class TtlCommand
 {
     public static Command Build(CommandBuilder builder)
     {
-        var key = new BytesArgument<string>("KEY") { Description = "The key" };
+        var key = new BytesArgument<string>("KEY") { Description = "The key to inspect or change" };
         var time = new Argument<string?>("TIME")
         {
             Description = "The new TTL, counted from now, such as 30s or 12h", Arity = ArgumentArity.ZeroOrOne,
@@ -68,7 +68,7 @@ internal static class TtlCommand
 
     private static ExitCode ReportMissing(KvBytes key, CommandContext context)
     {
-        context.Console.Error.WriteLine($"kvctl: no key '{context.Show(key)}'");
+        context.Console.Error.WriteLine($"kvctl: key '{context.Show(key)}' does not exist");
         return ExitCode.NotFound;
     }
 }

@@ -99,7 +99,7 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
     {
         JsonDocument? found = null;
         var isArray = answer.IsConsul || (answer.Count == 0 && Left.TrimStart(" \t\r\n"u8).StartsWith("["u8));
-        Parse(isArray ? "" : $"key {answer.Count + 1} of etcd's answer ", () =>
+        Parse(isArray ? "" : $"key {answer.Count + 1} of the etcd dump: ", () =>
         {
             Consume(answer.Read(Left, _hasEnded, out found));
             return default;
@@ -108,7 +108,7 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         using (found)
             return answer.IsConsul
                 ? Parse($"item {answer.Count} of the array: ", () => ConsulExport.Read(found.RootElement, _line))
-                : Parse($"key {answer.Count} of etcd's answer: ", () => EntryLine.OfEtcd(found.RootElement, _line));
+                : Parse($"key {answer.Count} of the etcd dump: ", () => EntryLine.OfEtcd(found.RootElement, _line));
     }
 
     private EntryLine Parse(string what, Func<EntryLine> parse)
@@ -119,7 +119,7 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         }
         catch (JsonException)
         {
-            throw Bad(what + "is no JSON, or cut off");
+            throw Bad(what + "the JSON is invalid or truncated");
         }
         catch (Exception e) when (e is FormatException or CommandException)
         {
@@ -128,7 +128,7 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         catch (InvalidOperationException)
         {
             // Of a text with an escape like \ud800 alone.
-            throw Bad(what + "holds half of a surrogate pair, or bytes that are not UTF-8");
+            throw Bad(what + "the text contains half of a surrogate pair, or bytes that are not UTF-8");
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         }
         if (_end == _buffer.Length)
         {
-            if (_end >= EntryBytesMax) throw Bad($"is longer than {EntryBytesMax >> 20} MiB");
+            if (_end >= EntryBytesMax) throw Bad($"the entry is longer than {EntryBytesMax >> 20} MiB");
             Array.Resize(ref _buffer, _end * 2);
         }
         try
