@@ -24,6 +24,7 @@ internal static class Peers
 
     private static readonly Lazy<string?> MissingPython = new(() =>
         Program("protoc") is null ? "protoc (protobuf-compiler) is not installed"
+        : Program("grpc_python_plugin") is null ? "grpc_python_plugin (protobuf-compiler-grpc) is not installed"
         : Succeeds(Python, "-c", "import grpc, google.protobuf") ? null
         : $"{Python} has no grpc and google.protobuf (python3-grpcio, python3-protobuf)");
 
