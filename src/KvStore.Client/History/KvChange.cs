@@ -2,9 +2,10 @@ using System.ComponentModel;
 
 namespace KvStore.Client.History;
 
-/// <summary>One write to one key.</summary>
-/// <param name="Entry">As the write left it; with version 0 when it was deleted.</param>
-/// <param name="Second">In which it was proposed: Unix time by the leader's clock, never going back in a range.</param>
+/// <summary>A write to one key.</summary>
+/// <param name="Entry">The entry after the write. Its version is 0 if the key was deleted.</param>
+/// <param name="Second">The time at which the write was proposed, in Unix seconds by the leader's clock. It never
+/// decreases within a range.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct KvChange(KvEntry Entry, long Second)
 {

@@ -2,9 +2,10 @@ using System.ComponentModel;
 
 namespace KvStore.Client.History;
 
-/// <summary>Who holds history.</summary>
-/// <param name="Name">The backup's: 1 to 64 letters, digits, - and _.</param>
-/// <param name="Log">Names one chain of saved writes.</param>
-/// <param name="Run">Who saves: once a greater one has asked, a lower one is refused.</param>
+/// <summary>Identifies a retention hold and its owner.</summary>
+/// <param name="Name">The backup's name: 1 to 64 letters, digits, <c>-</c> and <c>_</c>.</param>
+/// <param name="Log">The id of one unbroken chain of saved writes.</param>
+/// <param name="Run">The number of the backup process. After a greater number has used the hold, smaller numbers are
+/// rejected.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KvHistoryHold(string Name, ulong Log, ulong Run);
