@@ -374,7 +374,7 @@ public sealed class KvCluster : IKvCluster
             catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
             {
                 throw new KvPreconditionFailedException(
-                    $"{what}: the node that was asked runs an earlier release, which cannot do that: upgrade all nodes "
+                    $"{what}: the node runs an earlier release, which does not support this call; upgrade all nodes "
                     + "first", KvOutcome.NotApplied, e);
             }
         }, cancellationToken);

@@ -44,7 +44,7 @@ public sealed class CommandTests
         await using var cluster = await FakeCluster.StartAsync(nodes: 1);
         var run = await CliRun.OfAsync(["cluster", "upgrade"], cluster.Addresses[1]);
         Assert.Equal(
-            (1, "kvctl: upgrade: the node that was asked runs an earlier release, which cannot do that: upgrade all "
+            (1, "kvctl: upgrade: the node runs an earlier release, which does not support this call; upgrade all "
                 + "nodes first\n"), (run.ExitCode, run.Error));
     }
 

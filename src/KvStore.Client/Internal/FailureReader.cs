@@ -32,7 +32,7 @@ internal static class FailureReader
             catch (InvalidProtocolBufferException malformed)
             {
                 return new Failure(ErrorCode.Internal,
-                    $"{address}: the error of a call cannot be read: {malformed.Message}")
+                    $"{address}: the error details cannot be parsed: {malformed.Message}")
                 {
                     OutcomeUnknown = true, Cause = exception,
                 };
@@ -65,6 +65,7 @@ internal static class FailureReader
         if (innermost is System.Net.Sockets.SocketException or UntrustedNodeException) return innermost.Message;
         return call.Status.DebugException
             is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
-            ? $"it does not answer with TLS; is its setting Tls off? ({innermost!.Message})" : call.Status.Detail;
+            ? $"the TLS handshake failed; check whether the node's Tls setting is off ({innermost!.Message})"
+            : call.Status.Detail;
     }
 }

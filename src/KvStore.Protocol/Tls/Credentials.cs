@@ -69,8 +69,8 @@ internal sealed class Credentials
     private static void Check(X509Certificate2 certificate, string file, CredentialUse use, DateTimeOffset now)
     {
         DateTimeOffset begins = certificate.NotBefore, ends = certificate.NotAfter;
-        if (now < begins) throw new CredentialException($"{file} begins on {begins:u}");
-        if (now > ends) throw new CredentialException($"{file} ended on {ends:u}");
+        if (now < begins) throw new CredentialException($"{file} is not valid before {begins:u}");
+        if (now > ends) throw new CredentialException($"{file} expired on {ends:u}");
         if (use.HasFlag(CredentialUse.Server)) MustAllow(certificate, ServerUsage, "servers", file);
         if (use.HasFlag(CredentialUse.Client)) MustAllow(certificate, ClientUsage, "clients", file);
     }
@@ -84,7 +84,7 @@ internal sealed class Credentials
             ? CertificateCheck.RefusalByAuthorities(chain) : CertificateCheck.Describe(chain);
         if (refusal is not null)
             throw new CredentialException(
-                $"{files.Certificate} does not lead to an authority in {files.Authority}: {refusal}");
+                $"{files.Certificate} does not chain to a CA in {files.Authority}: {refusal}");
         return [.. chain.ChainElements.Select(link => link.Certificate)];
     }
 
@@ -93,7 +93,8 @@ internal sealed class Credentials
     {
         var usages = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().FirstOrDefault();
         if (usages is not null && usages.EnhancedKeyUsages.OfType<Oid>().All(each => each.Value != usage.Value))
-            throw new CredentialException($"{file} is not for {whose}: it lacks the extended key usage {usage.Value}");
+            throw new CredentialException(
+                $"{file} is not valid for {whose}: it lacks the extended key usage {usage.Value}");
     }
 
     private static X509Certificate2 WithKey(CredentialTexts texts, CredentialFiles files)
@@ -126,7 +127,7 @@ internal sealed class Credentials
         }
 
         return certificates.Count > 0
-            ? certificates : throw new CredentialException($"{file} holds no certificate in PEM");
+            ? certificates : throw new CredentialException($"{file} contains no certificate in PEM format");
     }
 }
 

@@ -142,7 +142,7 @@ public sealed class AccountTests(UserCluster cluster) : IClassFixture<UserCluste
     {
         var options = new KvClientOptions { User = "ann", Password = Password };
         var refused = Assert.Throws<KvInvalidArgumentException>(() => new KvClient(cluster.Homes[0].Endpoint, options));
-        Assert.Contains("has no TLS, but a password is given", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("does not use TLS, but a password is configured", refused.Message, StringComparison.Ordinal);
     }
 
     internal static async Task RefusedAsync<T>(Task call, string why) where T : KvException =>

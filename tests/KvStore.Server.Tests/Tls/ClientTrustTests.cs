@@ -22,7 +22,7 @@ public sealed class ClientTrustTests : IAsyncLifetime
         await _node.InitializeAsync();
         var refused = await Assert.ThrowsAsync<KvUnavailableException>(() =>
             KvClient.ConnectAsync(_node.Options.ClientAddress, _authority.ClientOptions(_authority.MakeClient())));
-        Assert.Contains("is its setting Tls off?", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("the node's Tls setting is off", refused.Message, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -17,12 +17,14 @@ public sealed class CredentialTests : IDisposable
         var other = _authority.MakeNode(2);
         Refused(good, "missing.key", "missing.key cannot be read: ");
         Refused(good, TestAuthority.KeyOf(other), $"{TestAuthority.KeyOf(other)} is not the key of {good}: ");
-        Refused(TestAuthority.KeyOf(good), TestAuthority.KeyOf(good), "holds no certificate in PEM");
-        Refused(_authority.Make("past", null, ends: 99), null, "past.crt ended on ");
-        Refused(_authority.Make("future", null, begins: 101), null, "future.crt begins on ");
-        Refused(_authority.Make("client", null, [TestAuthority.ClientUsage]), null, "client.crt is not for servers");
-        Refused(_authority.Make("server", null, [TestAuthority.ServerUsage]), null, "server.crt is not for clients");
-        Refused(stranger.MakeNode(1), null, $"does not lead to an authority in {_authority.File}: ");
+        Refused(TestAuthority.KeyOf(good), TestAuthority.KeyOf(good), "contains no certificate in PEM");
+        Refused(_authority.Make("past", null, ends: 99), null, "past.crt expired on ");
+        Refused(_authority.Make("future", null, begins: 101), null, "future.crt is not valid before ");
+        Refused(_authority.Make("client", null, [TestAuthority.ClientUsage]), null,
+            "client.crt is not valid for servers");
+        Refused(_authority.Make("server", null, [TestAuthority.ServerUsage]), null,
+            "server.crt is not valid for clients");
+        Refused(stranger.MakeNode(1), null, $"does not chain to a CA in {_authority.File}: ");
     }
 
     [Fact]

@@ -55,9 +55,10 @@ internal sealed class LeaseCalls(KvClient client)
         if (answer.Error is { } error && Failure.From(error).Denied)
             throw new KvPermissionDeniedException($"keep lease {lease} alive: {error.Message}");
         if (answer.Ended.Count > 0)
-            throw new KvLeaseNotFoundException($"keep lease {lease} alive: it is unknown or has ended");
+            throw new KvLeaseNotFoundException($"keep lease {lease} alive: the lease does not exist or has expired");
         if (answer.Renewed.Count == 0)
-            throw new RpcException(new Status(StatusCode.Unavailable, answer.Error?.Message ?? "not renewed"));
+            throw new RpcException(
+                new Status(StatusCode.Unavailable, answer.Error?.Message ?? "the lease was not renewed"));
         return answer;
     }, cancellationToken);
 
