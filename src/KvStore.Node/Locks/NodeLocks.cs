@@ -175,7 +175,7 @@ public sealed class NodeLocks
     private NodeError? Validate(string name, out GroupId home)
     {
         home = default;
-        if (LockLimits.Refuse(name) is { } reason) return new NodeError(NodeErrorCode.InvalidArgument, reason);
+        if (LockLimits.ValidateName(name) is { } reason) return new NodeError(NodeErrorCode.InvalidArgument, reason);
         if (HomeOf(name) is not { } found)
             return new NodeError(NodeErrorCode.Unavailable, "this node has no cluster map yet")
             {

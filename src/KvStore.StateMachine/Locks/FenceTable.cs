@@ -42,7 +42,7 @@ internal sealed class FenceTable(EffectHash hash)
     {
         if (Check(name, token) is var known and not CommandStatus.FenceUnregistered) return known;
         if (began < _forgotten) return CommandStatus.FenceUnregistered;
-        if (LockLimits.Refuse(name) is not null || token == 0) return CommandStatus.InvalidArgument;
+        if (LockLimits.ValidateName(name) is not null || token == 0) return CommandStatus.InvalidArgument;
         _admitted[name] = token;
         Mix(EffectKind.FenceAdmitted, name, token);
         Publish(_view.WithAdmitted(name, token));

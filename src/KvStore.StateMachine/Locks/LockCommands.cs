@@ -53,7 +53,7 @@ internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, Lea
 
     private CommandResult Apply(RemoveFence command)
     {
-        if (LockLimits.Refuse(command.Lock) is not null)
+        if (LockLimits.ValidateName(command.Lock) is not null)
             return new CommandResult(CommandStatus.InvalidArgument, default);
         fences.Remove(command.Lock, command.Token, _index);
         return new CommandResult(CommandStatus.Ok, default, Flag: true);

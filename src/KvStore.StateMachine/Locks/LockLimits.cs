@@ -13,7 +13,7 @@ public static class LockLimits
     public const long TableBytesMax = 64L << 20;
 
     /// <summary>Null when the name is one that a lock can have, else why not.</summary>
-    public static string? Refuse(string name)
+    public static string? ValidateName(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
         if (name.Length == 0) return "the lock's name is empty";

@@ -85,7 +85,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
     public CommandResult Acquire(string name, ulong lease, ReadOnlyMemory<byte> value, LockWaiting waiting,
         LogIndex index)
     {
-        if (LockLimits.Refuse(name) is not null || value.Length > LockLimits.ValueBytesMax)
+        if (LockLimits.ValidateName(name) is not null || value.Length > LockLimits.ValueBytesMax)
             return new CommandResult(CommandStatus.InvalidArgument, default);
         if (ResultFor(name, lease) is { } found) return found;
         var record = Find(name);
