@@ -62,7 +62,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         var (ranges, writes, isBehind) = (new List<LogRange>(), 0L, false);
         foreach (var (saved, mark) in _saved.Zip(marks))
         {
-            var copy = new RangeCopier(saved, file, _leases);
+            var copy = new RangeCopier(saved, file, _leases, time);
             if (mark is { Second: > 0 } end)
                 isBehind |= await CopyAsync(copy, end, cancellationToken).ConfigureAwait(false);
             ranges.Add(copy.Range);

@@ -8,7 +8,8 @@ namespace KvStore.Backup.Continuous;
 /// <param name="saved">The state of the range in the previous segment.</param>
 /// <param name="file">The data file of the segment.</param>
 /// <param name="leases">Collects the leases that the writes refer to.</param>
-internal sealed class RangeCopier(LogRange saved, BackupFileWriter file, HashSet<KvLeaseId> leases)
+/// <param name="time">The clock that dates the expiry of keys with a TTL.</param>
+internal sealed class RangeCopier(LogRange saved, BackupFileWriter file, HashSet<KvLeaseId> leases, TimeProvider time)
 {
     /// <summary>The writes of the current revision, which may still be incomplete.</summary>
     private readonly List<KvChange> _open = [];
@@ -39,9 +40,10 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file, HashSet
 
     private void Close()
     {
+        var now = time.GetUtcNow();
         foreach (var change in _open)
         {
-            SegmentLines.Write(file, Range.Range, change);
+            SegmentLines.Write(file, Range.Range, change, now);
             if (!change.Entry.Lease.IsNone) leases.Add(change.Entry.Lease);
             Bytes += change.Entry.Key.Length + change.Entry.Value.Length;
         }

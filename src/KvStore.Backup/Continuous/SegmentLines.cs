@@ -17,13 +17,13 @@ internal sealed class SegmentLines
     /// <summary>The users and roles, or null if they did not change.</summary>
     public byte[]? Users { get; private set; }
 
-    public static void Write(BackupFileWriter file, ulong range, KvChange change)
+    public static void Write(BackupFileWriter file, ulong range, KvChange change, DateTimeOffset now)
     {
         var json = file.BeginLine();
         json.WriteNumber("range", range);
         json.WriteNumber("revision", change.Entry.ModRevision);
         json.WriteNumber("second", change.Second);
-        BackupEntry.Write(json, change.Entry);
+        BackupEntry.Write(json, change.Entry, now - change.Overdue);
         file.EndLine();
     }
 

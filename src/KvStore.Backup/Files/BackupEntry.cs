@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Unicode;
 using KvStore.Client;
+using KvStore.Client.Leases;
 
 namespace KvStore.Backup.Files;
 
@@ -12,20 +13,40 @@ namespace KvStore.Backup.Files;
 /// <param name="Version">The key's version, or 0 if the line records a deletion.</param>
 internal readonly record struct BackupEntry(string Keyspace, KvBytes Key, KvBytes Value, string? Lease, ulong Version)
 {
+    /// <summary>When the key's TTL elapses, by the clock of the process that took the backup; null if never.</summary>
+    public DateTimeOffset? Expires { get; init; }
+
+    /// <summary>The TTL with which the key is restored. It is not part of the line.</summary>
+    public TimeSpan? TimeToLive { get; init; }
+
     /// <summary>Writes the fields of an entry into an open JSON object.</summary>
-    public static void Write(Utf8JsonWriter json, in KvEntry entry)
+    /// <param name="json">The writer.</param>
+    /// <param name="entry">The key and its value.</param>
+    /// <param name="ttlFrom">The time from which the entry's remaining TTL counts.</param>
+    public static void Write(Utf8JsonWriter json, in KvEntry entry, DateTimeOffset ttlFrom)
     {
         WriteBytes(json, "key"u8, "key_base64"u8, entry.Key.Span);
         WriteBytes(json, "value"u8, "value_base64"u8, entry.Value.Span);
         if (entry.Version != 0) json.WriteNumber("version"u8, entry.Version);
         if (!entry.Lease.IsNone) json.WriteString("lease"u8, entry.Lease.ToString());
+        if (entry.TimeToLive is { } ttl) json.WriteString("expires"u8, ttlFrom + ttl);
     }
 
     /// <summary>Reads the fields that <see cref="Write"/> wrote.</summary>
     public static BackupEntry Read(JsonElement json, string keyspace) => new(keyspace,
         ReadBytes(json, "key"u8, "key_base64"u8), ReadBytes(json, "value"u8, "value_base64"u8),
         json.TryGetProperty("lease"u8, out var lease) ? lease.GetString() : null,
-        json.TryGetProperty("version"u8, out var version) ? version.GetUInt64() : 0);
+        json.TryGetProperty("version"u8, out var version) ? version.GetUInt64() : 0)
+    {
+        Expires = json.TryGetProperty("expires"u8, out var expires) ? expires.GetDateTimeOffset() : null,
+    };
+
+    /// <summary>Returns the entry with the TTL that it had left at a given time, which is at least 1 ms.</summary>
+    public BackupEntry AsOf(DateTimeOffset time) => Expires is not { } expires ? this : this with
+    {
+        TimeToLive = TimeSpan.FromTicks(
+            Math.Clamp((expires - time).Ticks, TimeSpan.TicksPerMillisecond, KvLeases.TimeToLiveMax.Ticks)),
+    };
 
     private static void WriteBytes(Utf8JsonWriter json, ReadOnlySpan<byte> textName, ReadOnlySpan<byte> base64Name,
         ReadOnlySpan<byte> bytes)

@@ -39,7 +39,7 @@ internal sealed class RangeSnapshotWriter(IBackupCluster cluster, PendingBackup 
             .ConfigureAwait(false))
         {
             if (range.Revision == 0) range = range with { Revision = part.Revision, At = time.GetUtcNow() };
-            var length = Write(writer, part.Entries);
+            var length = Write(writer, part.Entries, time.GetUtcNow());
             (keys, bytes) = (keys + part.Entries.Count, bytes + length);
             await meter.AddAsync(length, cancellationToken).ConfigureAwait(false);
             if (bytes >= FileBytesMax) await StoreAsync(range).ConfigureAwait(false);
@@ -57,12 +57,12 @@ internal sealed class RangeSnapshotWriter(IBackupCluster cluster, PendingBackup 
     }
 
     /// <returns>The length of the keys and values.</returns>
-    private static long Write(BackupFileWriter writer, IReadOnlyList<KvEntry> entries)
+    private static long Write(BackupFileWriter writer, IReadOnlyList<KvEntry> entries, DateTimeOffset now)
     {
         var length = 0L;
         foreach (var entry in entries)
         {
-            BackupEntry.Write(writer.BeginLine(), entry);
+            BackupEntry.Write(writer.BeginLine(), entry, now);
             writer.EndLine();
             length += entry.Key.Length + entry.Value.Length;
         }

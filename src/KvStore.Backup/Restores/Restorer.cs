@@ -84,7 +84,7 @@ internal sealed class Restorer
             lines.Leases.ForEach(Remember);
             var writes = lines.Writes.Values.Where(write => _target.Includes(write.Keyspace)
                 && _target.Map(write.Key) is not null && _decided.Add((write.Keyspace, write.Key))
-                && write.Version > 0);
+                && write.Version > 0).Select(write => write.AsOf(_recoveryPoint ?? segment.Written));
             await WriteAsync(writes, source.Log!.Files.PathOf(segment.File.Name), cancellationToken)
                 .ConfigureAwait(false);
             await meter.AddAsync(segment.File.Bytes, cancellationToken).ConfigureAwait(false);
@@ -92,8 +92,9 @@ internal sealed class Restorer
         foreach (var file in files)
         {
             var keyspace = keyspaces[file.Range];
+            var restoredTime = _recoveryPoint ?? source.Full.Ranges.Single(range => range.Range == file.Range).At;
             var content = await source.Folder.ReadFileAsync(file, cancellationToken).ConfigureAwait(false);
-            var entries = content.ReadLines(source.Key, json => BackupEntry.Read(json, keyspace))
+            var entries = content.ReadLines(source.Key, json => BackupEntry.Read(json, keyspace).AsOf(restoredTime))
                 .Where(entry => !_decided.Contains((keyspace, entry.Key)))
                 // A lease that is not in the backup expired while the backup ran, and so did its keys. A log records
                 // such deletions itself.
@@ -144,8 +145,9 @@ internal sealed class Restorer
         var version = Math.Min(entry.Version, (ulong)long.MaxValue);
         try
         {
-            await _cluster.PutAsync(entry.Keyspace, entry.Key, entry.Value,
-                new KvWriteOptions { Version = version, Lease = lease }, cancellationToken).ConfigureAwait(false);
+            var options = new KvWriteOptions { Version = version, Lease = lease, TimeToLive = entry.TimeToLive };
+            await _cluster.PutAsync(entry.Keyspace, entry.Key, entry.Value, options, cancellationToken)
+                .ConfigureAwait(false);
         }
         catch (KvLeaseNotFoundException)
         {

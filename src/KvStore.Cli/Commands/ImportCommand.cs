@@ -27,7 +27,8 @@ internal static class ImportCommand
         var writer = new EntryWriter(async (entry, token) =>
         {
             IKvOperations keys = entry.Keyspace is { } name ? client.Keyspace(name) : client;
-            await keys.PutAsync(entry.Key, entry.Value, null, token).ConfigureAwait(false);
+            var options = entry.TimeToLive is { } ttl ? new KvWriteOptions { TimeToLive = ttl } : null;
+            await keys.PutAsync(entry.Key, entry.Value, options, token).ConfigureAwait(false);
         });
         try
         {

@@ -97,8 +97,15 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             await _backups.ReadChangesAsync(new RangeRoute(range.Id, range.Epoch), new Revision(request.After),
                 request.Skip, new Revision(request.Through), context.CancellationToken).ConfigureAwait(false);
         var response = new ReadChangesResponse { More = page.More };
+        var clock = new TtlClock(node, range.Group);
         foreach (var (write, second) in page.Changes)
-            response.Changes.Add(new Change { Kv = CommandResponses.ToProto(write), Second = second });
+        {
+            response.Changes.Add(
+                new Change
+                {
+                    OverdueMs = clock.OverdueMilliseconds(write), Kv = ToProto(write, clock), Second = second,
+                });
+        }
         return response;
     });
 
@@ -107,6 +114,13 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     {
         Released = await _backups.ReleaseAsync(request.Name, CallTime.Deadline(context, time)).ConfigureAwait(false),
     });
+
+    /// <summary>
+    /// Backups take version 0 for a deletion, so a key whose version wrapped to 0 under an earlier release is reported
+    /// with version 1.
+    /// </summary>
+    internal static V1.KeyValue ToProto(in Storage.Engine.KeyValue value, TtlClock clock) =>
+        CommandResponses.ToProto(value is { Version: 0, Deleted: false } ? value with { Version = 1 } : value, clock);
 
     private static async Task<T> AnswerAsync<T>(Func<Task<T>> answer)
     {
@@ -139,6 +153,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
                 Header = header, RangeKeys = (ulong)held.Keys, RangeBytes = (ulong)held.Bytes,
             }).ConfigureAwait(false);
         var start = request.Start.Memory;
+        var clock = new TtlClock(node, range.Group);
         for (var more = true; more;)
         {
             (var values, more) =
@@ -146,7 +161,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             if (values.Count == 0) return;
             start = (byte[])[.. values[^1].Key.Span, 0];
             var piece = new ReadRangeResponse { Header = header };
-            foreach (var value in values) piece.Kvs.Add(CommandResponses.ToProto(value));
+            foreach (var value in values) piece.Kvs.Add(ToProto(value, clock));
             await SendAsync(piece).ConfigureAwait(false);
         }
 

@@ -10,6 +10,7 @@ using KvStore.Node.Calls;
 using KvStore.Raft;
 using KvStore.Simulation.World;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -105,6 +106,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         {
             Key = ByteString.CopyFrom(key.Span), Value = ByteString.CopyFrom(value.Span),
             Version = options?.Version ?? 0, Lease = options?.Lease.Value ?? 0,
+            TtlMs = (ulong)Math.Ceiling(options?.TimeToLive?.TotalMilliseconds ?? 0),
         },
     });
 
@@ -134,7 +136,14 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         {
             var page = Ask(node => new NodeBackups(node)
                 .ReadChangesAsync(RouteOf(range), new Revision(after), skip, new Revision(through), default).AsTask());
-            foreach (var (write, second) in page.Changes) yield return new KvChange(EntryOf(write), (long)second);
+            foreach (var (write, second) in page.Changes)
+            {
+                var overdue = write.Deadline == 0 ? 0 : KeyTtl.OverdueMilliseconds(write.Deadline, GroupTimeOf(range));
+                yield return new KvChange(EntryOf(range, write), (long)second)
+                {
+                    Overdue = TimeSpan.FromMilliseconds(overdue),
+                };
+            }
             (skip, more) = (skip + (ulong)page.Changes.Count, page.More);
         }
         if (life.Bug == BackupBug.HoldAheadOfFiles) await AdvanceAsync(range, _hold!, new(through, 0), default);
@@ -147,8 +156,15 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
 
     private static RangeRoute RouteOf(KvRangePlace range) => new(new(range.Id), range.Epoch);
 
-    private static KvEntry EntryOf(Storage.Engine.KeyValue write) => new(write.Key.ToArray(), write.Value.ToArray(),
-        write.Create.Value, write.Modified.Value, write.Version, new KvLeaseId(write.Lease));
+    private KvEntry EntryOf(KvRangePlace range, Storage.Engine.KeyValue write) => new(write.Key.ToArray(),
+        write.Value.ToArray(), write.Create.Value, write.Modified.Value, write.Version, new KvLeaseId(write.Lease))
+    {
+        TimeToLive = write.Deadline == 0
+            ? null : TimeSpan.FromMilliseconds(KeyTtl.RemainingMilliseconds(write.Deadline, GroupTimeOf(range))),
+    };
+
+    private ulong GroupTimeOf(KvRangePlace range) =>
+        world.Up.Max(node => node.Node.GroupTimeOf(new GroupId(range.Group)) ?? 0);
 
     private KvRangePlace RangeOf(string keyspace, KvBytes key) =>
         Ranges.Last(range => range.Keyspace == keyspace && range.Keys.Start.Span.SequenceCompareTo(key.Span) <= 0);
@@ -157,7 +173,8 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     {
         using var held = await node.HoldAsync(RouteOf(range), revision == 0 ? null : new Revision(revision), default);
         var (values, _) = await held.ReadAsync(start.Memory, default, 10_000, long.MaxValue);
-        return new KvRangePart(held.Revision.Value, values.ConvertAll(EntryOf), held.Keys, held.Bytes);
+        var entries = values.ConvertAll(value => EntryOf(range, value));
+        return new KvRangePart(held.Revision.Value, entries, held.Keys, held.Bytes);
     });
 
     private async Task WriteAsync(KvRangePlace place, Command command)

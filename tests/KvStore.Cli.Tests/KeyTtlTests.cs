@@ -1,0 +1,65 @@
+using System.Text.Json;
+using KvStore.Server.Tests.EndToEnd;
+
+namespace KvStore.Cli.Tests;
+
+public sealed class KeyTtlTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
+{
+    private readonly string _home = Directory.CreateTempSubdirectory("kvstore-ttl-").FullName;
+
+    public void Dispose() => Directory.Delete(_home, recursive: true);
+
+    [Fact]
+    public async Task Writes_set_and_keep_a_ttl_and_the_ttl_command_changes_it()
+    {
+        Assert.Equal(3, (await RunAsync("ttl", "k")).ExitCode);
+        Assert.Equal(3, (await RunAsync("ttl", "k", "1h")).ExitCode);
+        await AssertHoursAfterAsync(1, "put", "k", "1", "--ttl", "1h");
+        await AssertHoursAfterAsync(1, "incr", "k", "--keep-ttl", "--ttl", "9h");
+        await AssertHoursAfterAsync(2, "cas", "k", "2", "3", "--ttl", "2h");
+        await AssertHoursAfterAsync(3, "txn", "--then", "put k 4 --ttl 3h");
+        await AssertHoursAfterAsync(3, "txn", "--then", "put k 5 --keep-ttl");
+        await AssertHoursAfterAsync(4, "ttl", "k", "4h");
+        Assert.Equal("5400s\n", (await RunAsync("ttl", "k", "90m")).Output);
+        Assert.Equal(0, (await RunAsync("ttl", "k", "--clear")).ExitCode);
+        Assert.Equal(("none\n", "5\n"), ((await RunAsync("ttl", "k")).Output, (await RunAsync("get", "k")).Output));
+        Assert.Equal(2, (await RunAsync("ttl", "k", "1h", "--clear")).ExitCode);
+        Assert.Equal(2, (await RunAsync("put", "k", "1", "--ttl", "0s")).ExitCode);
+    }
+
+    [Fact]
+    public async Task Export_and_import_carry_the_ttl()
+    {
+        await RunAsync("put", "exported", "1", "--ttl", "2h");
+        var lines = (await RunAsync("export", "exported")).Output;
+        await RunAsync("del", "exported");
+        Assert.Equal("1\n", (await CliRun.OfAsync(["import"], node.Endpoint, lines)).Output);
+        Assert.Equal(2, await HoursOfAsync("exported"));
+        var bad = await CliRun.OfAsync(["import"], node.Endpoint, """{"key":"a","value":"1","ttl_ms":0}""");
+        Assert.Contains("ttl_ms must be from 1", bad.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_restored_key_has_its_remaining_ttl()
+    {
+        await RunAsync("put", "saved/1", "1", "--ttl", "2h");
+        Assert.Equal(0, (await RunAsync("backup", "create", _home)).ExitCode);
+        Assert.Equal("1\n", (await RunAsync("restore", _home, "--prefix", "saved/", "--as", "restored/")).Output);
+        Assert.Equal(2, await HoursOfAsync("restored/1"));
+    }
+
+    private Task<CliRun> RunAsync(params string[] arguments) => CliRun.OfAsync(arguments, node.Endpoint);
+
+    private async Task AssertHoursAfterAsync(int hours, params string[] arguments)
+    {
+        var run = await RunAsync(arguments);
+        Assert.True(run.ExitCode == 0, run.Error);
+        Assert.Equal(hours, await HoursOfAsync("k"));
+    }
+
+    private async Task<int> HoursOfAsync(string key)
+    {
+        using var json = JsonDocument.Parse((await RunAsync("ttl", key, "-o", "json")).Output);
+        return (int)Math.Round(json.RootElement.GetProperty("ttl_ms").GetDouble() / 3_600_000);
+    }
+}
