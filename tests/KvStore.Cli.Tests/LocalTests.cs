@@ -70,7 +70,7 @@ public sealed class LocalTests : IDisposable
         store.Write(new LocalState(LocalState.CurrentVersion, "t", 1, [node]));
         Assert.Equal(ProcessState.Stopped, NodeProcess.StateOf(node));
         var run = await LocalAsync("kill 1");
-        Assert.Equal((1, $"kvctl: node 1 does not run; start it: kvctl local restart 1 --directory {_directory}\n"),
+        Assert.Equal((1, $"kvctl: node 1 is not running; start it: kvctl local restart 1 --directory {_directory}\n"),
             (run.ExitCode, run.Error));
         Assert.Equal(0, (await LocalAsync("down")).ExitCode);
         Assert.Equal(3, (await LocalAsync("kill 7")).ExitCode);

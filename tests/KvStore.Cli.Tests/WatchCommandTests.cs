@@ -40,7 +40,7 @@ public sealed class WatchCommandTests
     [InlineData("watch k --prefix p", "one of KEY")]
     [InlineData("watch k --count -1", "--count")]
     [InlineData("watch k --no-puts --no-deletes", "nothing to watch")]
-    [InlineData("watch k --from-revision 1 --resume t", "exclude")]
+    [InlineData("watch k --from-revision 1 --resume t", "cannot be combined")]
     [InlineData("watch k --resume rubbish", "token")]
     public async Task Wrong_usage_is_said_and_gives_2(string args, string mention)
     {

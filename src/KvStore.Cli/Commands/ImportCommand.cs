@@ -12,9 +12,8 @@ internal static class ImportCommand
     {
         var command =
             CommandBuilder.New("import",
-                "Writes the keys that standard input names, from kvctl export, etcdctl get -w json or consul kv "
-                + "export. "
-                + "Prints how many. Other keys stay as they are, and the same import again goes on after a failure. "
+                "Imports keys from standard input, as printed by kvctl export, etcdctl get -w json or consul kv "
+                + "export. Prints the number of keys. Other keys are not changed, and a failed import can be repeated. "
                 + "Lines without a keyspace go to --keyspace.", "kvctl export user/ | kvctl import --keyspace etcd");
         return builder.Runs(command, (_, context, token) => RunAsync(context, token));
     }
@@ -45,7 +44,7 @@ internal static class ImportCommand
         }
         catch (Exception e) when (e is CommandException or IOException or OperationCanceledException)
         {
-            context.Console.Error.WriteLine($"kvctl: {writer.Written} keys were written before it failed");
+            context.Console.Error.WriteLine($"kvctl: {writer.Written} keys were written before the import failed");
             throw;
         }
         context.Print(
@@ -56,7 +55,7 @@ internal static class ImportCommand
             });
         if (writer.HadLease > 0)
             context.Console.Error.WriteLine(
-                $"kvctl: {writer.HadLease} of them had a lease; now they have none and stay until they are deleted");
+                $"kvctl: {writer.HadLease} of the keys had a lease; they were imported without it and will not expire");
         return ExitCode.Ok;
     }
 }
