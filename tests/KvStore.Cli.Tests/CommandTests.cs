@@ -138,7 +138,8 @@ public sealed class CommandTests
         await Expect(2, "bench", "put", "--callers", "0");
         await Expect(3, "get", "a", "--keyspace", "nope");
         await Expect(5, "get", "a", "--endpoints", "127.0.0.1:1");
-        cluster.Node(1).Next(Fate.Silence, Fate.Silence, Fate.Silence);
-        await Expect(6, "put", "a", "1", "--timeout", "50ms");
+        // The timeout also limits connecting, which fails with code 5 if it takes too long on a busy machine.
+        cluster.Node(1).Next([.. Enumerable.Repeat(Fate.Silence, 100)]);
+        await Expect(6, "put", "a", "1", "--timeout", "3s");
     }
 }
