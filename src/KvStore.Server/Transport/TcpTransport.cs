@@ -190,15 +190,16 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         if (!hello.ClusterId.Span.SequenceEqual(_self!.ClusterId.Span))
             return $"node {hello.NodeId} belongs to another cluster ({Convert.ToHexStringLower(hello.ClusterId.Span)})";
         if (hello.FormatVersion != PeerFraming.FormatVersion)
-            return $"node {hello.NodeId} speaks peer format {hello.FormatVersion}, this node "
+            return $"node {hello.NodeId} uses peer protocol version {hello.FormatVersion}, but this node uses "
                 + $"{PeerFraming.FormatVersion}";
         if (IsTooOld(hello))
-            return $"node {hello.NodeId} knows cluster version {Math.Max(hello.ClusterVersion, ClusterVersions.First)} "
-                + $"only, and the cluster has version {ClusterVersion()}: start a newer release there";
+            return $"node {hello.NodeId} supports only cluster version "
+                + $"{Math.Max(hello.ClusterVersion, ClusterVersions.First)}, but the cluster has version "
+                + $"{ClusterVersion()}; upgrade that node";
         if (expected != NodeId.None && hello.NodeId != expected.Value)
             return $"expected node {expected} at that address, found node {hello.NodeId}";
         if (hello.ToNodeId != _self.Node.Value)
-            return $"node {hello.NodeId} looked for node {hello.ToNodeId}, this is node {_self.Node}";
+            return $"node {hello.NodeId} expected node {hello.ToNodeId} at this address, but this is node {_self.Node}";
         if (_refuseIncarnation!(new NodeId(hello.NodeId), hello) is { } refusal) return refusal;
         if (expected != NodeId.None && Copies?.FindDivergence(hello) is { } divergence) return divergence;
         // The handshake of an incoming connection is examined only after its process has been admitted.
@@ -300,7 +301,8 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             var frames = new FrameReader(socket);
             if (frames.BeginsWithTls())
             {
-                tls = PeerTls.Answer(socket, frames.Unread, Tls ?? throw new IOException("it has TLS, this node has not"));
+                tls = PeerTls.Answer(socket, frames.Unread,
+                    Tls ?? throw new IOException("the peer uses TLS, but this node has Tls = off"));
                 frames = new FrameReader(socket, tls.Stream);
             }
 
@@ -308,7 +310,7 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             if (tls is null && Tls is { Required: true })
             {
                 SendHello(socket, null, new Hello { Tls = TlsSupport.Needed });
-                throw new IOException("it has no TLS, which this node needs");
+                throw new IOException("the peer connected without TLS, but this node requires it");
             }
 
             var hello = Hello.Parser.ParseFrom(body);

@@ -62,7 +62,7 @@ public sealed class TcpTransportTests
         var greeting = PeerFraming.Encode(hello);
         dialled.GetStream().Write(greeting);
         Assert.True(new FrameReader(dialled.Client).TryRead(out var answer));
-        Assert.Equal("node 1 speaks peer format 2, this node 1",
+        Assert.Equal("node 1 uses peer protocol version 2, but this node uses 1",
             old.Transport.Refusal(Hello.Parser.ParseFrom(answer), new NodeId(1)));
     }
 
