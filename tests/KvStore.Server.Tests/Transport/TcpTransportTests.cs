@@ -54,7 +54,7 @@ public sealed class TcpTransportTests
         Assert.Null(a.Transport.Refusal(hello, new NodeId(2)));
         version = 2;
         Assert.Equal(
-            "node 2 knows cluster version 1 only, and the cluster has version 2: start a newer release there",
+            "node 2 supports only cluster version 1, but the cluster has version 2; upgrade that node",
             a.Transport.Refusal(hello, new NodeId(2)));
 
         using var dialled = new TcpClient();
