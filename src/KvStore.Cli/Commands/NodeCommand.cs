@@ -120,7 +120,9 @@ internal static class NodeCommand
             if (!await Refill.IsUnderWayAsync(client, node, cancellationToken).ConfigureAwait(false)) throw;
         }
 
-        if (waits) await Refill.WaitAsync(client, node, context.Console.Error, cancellationToken).ConfigureAwait(false);
+        if (waits)
+            await Refill.WaitAsync(client, node, context.Console.Error, TimeProvider.System, cancellationToken)
+                .ConfigureAwait(false);
         return ExitCode.Ok;
     }
 

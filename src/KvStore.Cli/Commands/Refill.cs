@@ -10,11 +10,10 @@ internal static class Refill
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan TellInterval = TimeSpan.FromSeconds(5);
 
-    public static async Task WaitAsync(KvClient client, ulong node, TextWriter progress,
+    public static async Task WaitAsync(KvClient client, ulong node, TextWriter progress, TimeProvider time,
         CancellationToken cancellationToken)
     {
         Waiting.Silenced = true;
-        var time = TimeProvider.System;
         var obstacles = new ObstacleWatch($"node replace {node}", time);
         for (long? toldAt = null; ; await Task.Delay(LookInterval, cancellationToken).ConfigureAwait(false))
         {

@@ -11,8 +11,11 @@ namespace KvStore.Server.Membership;
 internal sealed class ReplacementRequests(ITimeSource time)
 {
     private static readonly TimeSpan Kept = TimeSpan.FromSeconds(10);
-    /// <summary>How long to wait for a request, because a new leader has not received any yet.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    /// <summary>
+    /// How long to wait for a request, because a new leader has not received any yet. The SDK abandons an attempt after
+    /// 3 s, so the wait must end before that, or the caller never receives the answer.
+    /// </summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2.5);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _lock = new();

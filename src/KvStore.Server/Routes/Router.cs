@@ -8,6 +8,7 @@ using KvStore.Protocol;
 using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Grpc;
+using KvStore.Server.Requests;
 using KvStore.Server.Tls;
 using Microsoft.AspNetCore.Http;
 
@@ -54,6 +55,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         while (true)
         {
             if (routing.AtDeadline is { } text) DeadlineTrailer.Set(context, text);
+            var hadMap = node.Map is not null;
             NodeError refusal;
             try
             {
@@ -62,6 +64,11 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
                 return next != node.Id && ChannelTo(next) is { } channel
                     ? await there(channel, Options(context)).ConfigureAwait(false)
                     : await here(target).ConfigureAwait(false);
+            }
+            catch (NodeException e) when (e.Error.Code == NodeErrorCode.NotFound && !hadMap)
+            {
+                // A node that is joining or replacing another one cannot know what exists. Another node must answer.
+                throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, "this node has no cluster map yet"));
             }
             catch (NodeException e)
             {

@@ -24,6 +24,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     private Task<Failure?>? _refresh;
     private bool _refreshing;
     private int _rotation = Random.Shared.Next(1024);
+    /// <summary>A retry also refreshes the map. With one counter for both, it would skip every other node.</summary>
+    private int _refreshRotation = Random.Shared.Next(1024);
     private long _refreshedAt;
     private uint _clusterVersion;
     private Topology _current = Topology.Empty;
@@ -97,10 +99,12 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     /// Addresses to try for a call that any node answers, in an order that changes from call to call. Addresses that
     /// are failing come last.
     /// </summary>
-    public string[] Candidates()
+    public string[] Candidates() => Candidates(ref _rotation);
+
+    private string[] Candidates(ref int rotation)
     {
         var all = Current.Nodes.Values.Concat(seeds).Distinct().ToArray();
-        var first = (int)((uint)Interlocked.Increment(ref _rotation) % (uint)all.Length);
+        var first = (int)((uint)Interlocked.Increment(ref rotation) % (uint)all.Length);
         var rotated = all[first..].Concat(all[..first]).Select(connections.To).ToList();
         foreach (var failing in rotated.Where(each => each.Reachability.IsFailing)) Probe(failing);
         return [.. rotated.OrderBy(each => each.Reachability.IsFailing).Select(each => each.Address)];
@@ -145,7 +149,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     {
         if (pause > TimeSpan.Zero) await Task.Delay(pause, time).ConfigureAwait(false);
         Failure? failure = null;
-        var candidates = Candidates();
+        var candidates = Candidates(ref _refreshRotation);
         for (var asked = 0; asked < candidates.Length; asked += AskedAtOnce)
         {
             failure =

@@ -1,0 +1,142 @@
+using System.Diagnostics;
+using Grpc.Core;
+using Grpc.Net.Client;
+using KvStore.Cli.Commands;
+using KvStore.Cli.Local;
+using KvStore.Protocol.V1;
+using KvStore.Server;
+using KvStore.Server.Configuration;
+using KvStore.Server.Tests.EndToEnd;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace KvStore.Cli.Tests;
+
+/// <summary>Administrative commands that are run again after they were interrupted or have completed.</summary>
+public sealed class RepeatedCommandTests : IAsyncLifetime
+{
+    private readonly SingleNode[] _nodes = [new(), new()];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        foreach (var node in _nodes) await node.CrashAsync();
+        foreach (var node in _nodes) await node.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Cluster_recover_and_node_replace_can_be_repeated()
+    {
+        await StartBothAsync();
+        await _nodes[1].CrashAsync();
+        Directory.Delete(_nodes[1].Options.DataDirectory, recursive: true);
+
+        var recovery = await RunAsync("cluster recover --lost 2 --yes");
+        Assert.EndsWith("kvctl: group 0 is available again\nkvctl: group 1 is available again\n", recovery.Error,
+            StringComparison.Ordinal);
+        Assert.Contains("already been recovered", (await RunAsync("cluster recover --lost 2 --yes")).Error,
+            StringComparison.Ordinal);
+
+        await using var replacement = new KvStoreServer(_nodes[1].Options, NullLoggerFactory.Instance);
+        await replacement.StartAsync(CancellationToken.None);
+        await Patiently.UntilAsync(
+            () => replacement.NotReadyReason?.Contains("node replace", StringComparison.Ordinal) == true,
+            "the empty node asks to be admitted");
+        // kvctl may ask any node, including the empty one.
+        using var channel = GrpcChannel.ForAddress(_nodes[1].Endpoint);
+        var refusal = await Assert.ThrowsAsync<RpcException>(
+            () => new Members.MembersClient(channel).ReplaceNodeAsync(new() { NodeId = 2 }).ResponseAsync);
+        Assert.Equal(StatusCode.Unavailable, refusal.StatusCode);
+        await RunAsync("node replace 2 --no-wait");
+        await RunAsync("node replace 2");
+    }
+
+    [Fact]
+    public async Task Commands_stop_waiting_for_a_cluster_without_a_quorum()
+    {
+        await StartBothAsync();
+        await using var client = await _nodes[0].ConnectAsync();
+        await _nodes[1].CrashAsync();
+        await Patiently.UntilAsync(
+            async () => (await client.Cluster.StatusAsync(_nodes[0].Endpoint)).Replicas.All(each => each.Leader == 0),
+            "the groups have no leader");
+        using var limit = new CancellationTokenSource(Patiently.Limit);
+
+        var replace = await Assert.ThrowsAsync<CommandException>(
+            () => Refill.WaitAsync(client, 2, TextWriter.Null, new RacingClock(), limit.Token));
+        var recover = await Assert.ThrowsAsync<CommandException>(
+            () => new ReconciliationWait([2], new RacingClock()).RunAsync(client, TextWriter.Null, limit.Token));
+
+        Assert.All([replace, recover], end =>
+        {
+            Assert.Equal(ExitCode.Unavailable, end.Code);
+            Assert.Contains("group 0 has lost its quorum", end.Message, StringComparison.Ordinal);
+        });
+    }
+
+    [Fact]
+    public async Task Local_add_resumes_with_the_node_of_an_interrupted_run()
+    {
+        var running = _nodes[0];
+        await running.InitializeAsync();
+        var directory = Path.GetDirectoryName(running.Options.DataDirectory)!;
+        var store = new LocalStore(directory, directory);
+        // The node runs in this process. kvctl recognizes a node's process by the configuration file in its arguments.
+        using var process = Process.Start(
+            new ProcessStartInfo("/bin/sh", ["-c", "read never", store.ConfigFile(1)])
+            {
+                RedirectStandardInput = true,
+            })!;
+        try
+        {
+            var node = new LocalNode(1, process.Id, running.Options.ClientAddress, running.Options.PeerAddress,
+                running.SpareAddress, store.ConfigFile(1), "log");
+            store.Write(new LocalState(LocalState.CurrentVersion, "t", 20_000, [node]) { JoiningNode = 1 });
+
+            var run = await CliRun.OfAsync(["local", "add", "--directory", directory],
+                environment: new() { ["KVSTORE_SERVER"] = "/bin/false" });
+
+            Assert.True(run.ExitCode == 0, run.Error);
+            Assert.Equal((1, null), (store.Read()!.Nodes.Count, store.Read()!.JoiningNode));
+        }
+        finally
+        {
+            process.Kill();
+        }
+    }
+
+    private async Task StartBothAsync()
+    {
+        FounderOptions[] founders =
+        [
+            .. _nodes.Select((node, i) => new FounderOptions
+            {
+                NodeId = (ulong)i + 1, ClientAddress = node.Options.ClientAddress,
+                PeerAddress = node.Options.PeerAddress,
+            }),
+        ];
+        foreach (var (i, node) in _nodes.Index()) node.Options = node.Options with
+        {
+            NodeId = (ulong)i + 1, Founders = founders, DataGroups = 1,
+            HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 300, ElectionTimeoutMaxMilliseconds = 600,
+        };
+        await Task.WhenAll(_nodes.Select(node => node.InitializeAsync()));
+    }
+
+    private async Task<CliRun> RunAsync(string command)
+    {
+        var run = await CliRun.OfAsync([.. command.Split(' '), "--timeout", "60s"], _nodes[0].Endpoint);
+        Assert.True(run.ExitCode == 0, $"{command}: {run.Error}");
+        return run;
+    }
+
+    /// <summary>An hour passes between two readings.</summary>
+    private sealed class RacingClock : TimeProvider
+    {
+        private long _hours;
+
+        public override long TimestampFrequency => 1;
+
+        public override long GetTimestamp() => ++_hours * 3600;
+    }
+}
