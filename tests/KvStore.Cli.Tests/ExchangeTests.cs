@@ -49,7 +49,7 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
     {
         var import = await ImportAsync(EtcdAnswer + "\n" + EtcdAnswer);
         Assert.Equal((0, "2\n"), (import.ExitCode, import.Output));
-        Assert.Contains("1 of them had a lease", import.Error, StringComparison.Ordinal);
+        Assert.Contains("1 of the keys had a lease", import.Error, StringComparison.Ordinal);
         Assert.Equal("""{"key":"e/1","value":"one"}""" + "\n" + """{"key":"e/2","value":""}""" + "\n",
             await ExportAsync("e/"));
     }
