@@ -20,7 +20,7 @@ public sealed record KvBackupOptions
     /// </summary>
     public int Parallelism { get; init; } = Math.Clamp(Environment.ProcessorCount, 2, 4);
 
-    /// <summary>Receives progress reports, about one per MiB and never concurrently.</summary>
+    /// <summary>Receives progress reports, a few per MiB and never concurrently.</summary>
     public IProgress<KvBackupProgress>? Progress { get; init; }
 
     internal void Validate()

@@ -4,6 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using KvStore.Backup.Encryption;
 using ZstdSharp;
+using ZstdSharp.Unsafe;
 
 namespace KvStore.Backup.Files;
 
@@ -15,6 +16,9 @@ internal sealed class BackupFileWriter : IDisposable
 {
     /// <summary>The fastest regular level, because a backup competes with clients for CPU time.</summary>
     private const int CompressionLevel = 1;
+
+    /// <summary>A match table of 16 KiB stays in the L1 cache, unlike the default of this level.</summary>
+    private const int HashLog = 12;
 
     /// <summary>The block size of zstd.</summary>
     private const int BlockBytes = 128 << 10;
@@ -29,6 +33,7 @@ internal sealed class BackupFileWriter : IDisposable
     public BackupFileWriter(BackupFolder folder, BackupKey? key)
     {
         (_folder, _key) = (folder, key);
+        _compressor.SetParameter(ZSTD_cParameter.ZSTD_c_hashLog, HashLog);
         _json = new Utf8JsonWriter(_text,
             new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
     }

@@ -13,10 +13,10 @@ internal sealed class DirectoryStorage(string directory) : IBackupStorage
     public string PathOf(string name) => Path.Combine(_root, name);
 
     public Task CreateAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
-        Task.Run(() => Write(PathOf(name), content.Span, overwrite: false), cancellationToken);
+        WriteAsync(name, content, overwrite: false, cancellationToken);
 
     public Task ReplaceAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellationToken) =>
-        Task.Run(() => Write(PathOf(name), content.Span, overwrite: true), cancellationToken);
+        WriteAsync(name, content, overwrite: true, cancellationToken);
 
     public async Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken)
     {
@@ -83,6 +83,13 @@ internal sealed class DirectoryStorage(string directory) : IBackupStorage
     private static StoredFile? Describe(string path) =>
         new FileInfo(path) is { Exists: true } file ? new(file.Name, file.Length, file.LastWriteTimeUtc) : null;
 
+    /// <summary>Waits for the disk on its own thread, so that the thread pool keeps reading and compressing.</summary>
+    private Task WriteAsync(string name, ReadOnlyMemory<byte> content, bool overwrite,
+        CancellationToken cancellationToken) =>
+        Task.Factory.StartNew(() => Write(PathOf(name), content.Span, overwrite), cancellationToken,
+            TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
+            TaskScheduler.Default);
+
     private static void Write(string path, ReadOnlySpan<byte> content, bool overwrite)
     {
         var folder = Path.GetDirectoryName(path)!;
@@ -90,8 +97,7 @@ internal sealed class DirectoryStorage(string directory) : IBackupStorage
         using var file = DurableFiles.OpenPrivate(path + Unfinished, FileMode.Create);
         try
         {
-            file.Write(content);
-            DurableFiles.Sync(file);
+            DurableFiles.Write(file, content);
             // The exclusive lock would keep readers out.
             file.Close();
             File.Move(file.Name, path, overwrite);

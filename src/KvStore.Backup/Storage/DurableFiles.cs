@@ -6,6 +6,11 @@ namespace KvStore.Backup.Storage;
 internal static class DurableFiles
 {
     private const int ReadOnly = 0;
+    private const int WriteBackBytes = 512 << 10;
+
+    /// <summary>SYNC_FILE_RANGE_WAIT_BEFORE, SYNC_FILE_RANGE_WRITE and SYNC_FILE_RANGE_WAIT_AFTER.</summary>
+    private const uint WriteAndWait = 7;
+
     private const UnixFileMode OwnerReadWrite = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     /// <summary>Opens a file exclusively. A new file is readable only by its owner (0600).</summary>
@@ -19,11 +24,23 @@ internal static class DurableFiles
         return new FileStream(path, options);
     }
 
+    /// <summary>
+    /// Durably writes the content of a new, unbuffered file. The content reaches the disk in small pieces, because one
+    /// large fsync would delay every commit of a node that shares the disk.
+    /// </summary>
     /// <exception cref="IOException">The file is not durable.</exception>
-    public static void Sync(FileStream file)
+    public static void Write(FileStream file, ReadOnlySpan<byte> content)
     {
-        file.Flush();
-        Require(Fsync((int)file.SafeFileHandle.DangerousGetHandle()), file.Name);
+        var (descriptor, written) = ((int)file.SafeFileHandle.DangerousGetHandle(), 0);
+        for (; OperatingSystem.IsLinux() && content.Length - written > WriteBackBytes; written += WriteBackBytes)
+        {
+            file.Write(content.Slice(written, WriteBackBytes));
+            // The kernel reports a write error only once, so the final fsync would not repeat it.
+            var result = SyncFileRange(descriptor, written, WriteBackBytes, WriteAndWait);
+            if (result < 0 && !IsUnsupported(Marshal.GetLastPInvokeError())) Require(result, file.Name);
+        }
+        file.Write(content[written..]);
+        Require(Fsync(descriptor), file.Name);
     }
 
     /// <summary>Durably creates a directory and its missing parents, accessible only to their owner (0700).</summary>
@@ -54,6 +71,9 @@ internal static class DurableFiles
         }
     }
 
+    /// <summary>EPERM, EINVAL, ENOSYS and EOPNOTSUPP, as sandboxes and some file systems return them.</summary>
+    private static bool IsUnsupported(int error) => error is 1 or 22 or 38 or 95;
+
     private static void Require(int result, string path)
     {
         if (result < 0)
@@ -66,6 +86,9 @@ internal static class DurableFiles
 
     [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static extern int Fsync(int descriptor);
+
+    [DllImport("libc", EntryPoint = "sync_file_range", SetLastError = true)]
+    private static extern int SyncFileRange(int descriptor, long offset, long length, uint flags);
 
     [DllImport("libc", EntryPoint = "close", SetLastError = true)]
     private static extern int Close(int descriptor);

@@ -17,7 +17,8 @@ namespace KvStore.Server.Backups;
 internal sealed class BackupService(KvNode node, RangeResolver ranges, Router router, ITimeSource time)
     : V1.Backup.BackupBase
 {
-    private const int PieceBytesMax = 1 << 20;
+    /// <summary>Reading one response occupies a thread that client requests also need.</summary>
+    private const int PieceBytesMax = 256 << 10;
     private const int PieceKeysMax = 20_000;
 
     /// <summary>
