@@ -2,6 +2,7 @@ using System.Globalization;
 using KvStore.Server.Configuration;
 using KvStore.Server.Watches;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Transactions;
@@ -48,6 +49,7 @@ public sealed class LimitsPageTests
         yield return ("Time to live (TTL) of a lease or lock",
             $"{Count(LeaseLimits.TimeToLiveMin.TotalSeconds)} s to {Count(LeaseLimits.TimeToLiveMax.TotalSeconds)} s",
             Invalid);
+        yield return ("TTL of a key", $"1 ms to {Count(KeyTtl.MillisecondsMax / 1000)} s", Invalid);
         yield return ("Leases per keep-alive request", Count(LeaseLimits.LeasesPerCommandMax), Invalid);
         yield return ("Leases and their keys per group",
             $"{settings.LeaseMebibytesMax} MiB (`LeaseMebibytesMax`), "
