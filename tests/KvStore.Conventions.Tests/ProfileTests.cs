@@ -43,7 +43,7 @@ public sealed class ProfileTests
                         source => source.Key.EndsWith(method.File, StringComparison.Ordinal)
                             && source.Value.Contains(method.Name))).ToList();
         Assert.True(gone.Count <= methods.Count / 5,
-            $"{gone.Count} of the profile's {methods.Count} methods are gone; record it anew with tools/profile: "
+            $"{gone.Count} of the profile's {methods.Count} methods are gone; record it again with tools/dev/profile: "
             + $"{string.Join(", ", gone)}");
     }
 }

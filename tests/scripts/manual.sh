@@ -40,10 +40,10 @@ fail() { echo "$page: $1"; cat "$home/out" "$home/err"; exit 1; }
 elsewhere() {
   case $1 in
     tools/test*) ;;                                            # what runs this script
-    tools/bench*|*tools/kvbench*|tools/profile*) ;;            # minutes on a machine that does nothing else
+    tools/bench*|*tools/kvbench*|tools/dev/profile*) ;;            # minutes on a machine that does nothing else
     tools/pack*|"dotnet nuget "*|"dotnet add "*|"dotnet tool "*) ;;  # packages.sh
     docker*|*localhost:8301*) ;;                               # container.sh
-    *prometheus*|tools/dashboard*) ! { command -v prometheus && python3 --version; } >/dev/null 2>&1 ;; # where they are installed
+    *prometheus*|tools/dev/dashboard*) ! { command -v prometheus && python3 --version; } >/dev/null 2>&1 ;; # where they are installed
     grpcurl*) ! command -v grpcurl >/dev/null ;;               # where it is installed; what it asks for, KvStore.Grpc.Tests do
     *"--plant"*) ;;                                            # planted-bugs.sh, jepsen-plant.sh
     *) return 1 ;;
