@@ -29,7 +29,7 @@ public sealed class SurrogateTests
         foreach (var use in uses)
         {
             var refusal = await Assert.ThrowsAsync<KvInvalidArgumentException>(use);
-            Assert.Contains("character 8, U+D83D, is half", refusal.Message, StringComparison.Ordinal);
+            Assert.Contains("character 8, U+D83D, is an unpaired", refusal.Message, StringComparison.Ordinal);
         }
 
         Assert.Equal(0, cluster.State.Applied);
