@@ -215,7 +215,8 @@ internal sealed class GroupCalls : NodeWorker
 
     private static NodeError Leaderless(OutgoingCall call) =>
         new(NodeErrorCode.Unavailable,
-            $"group {call.Group} has no known leader{(call.MayBeProposed ? "" : "; nothing was proposed")}")
+            $"group {call.Group} has no leader known to this "
+            + $"node{(call.MayBeProposed ? "" : "; nothing was proposed")}")
         {
             OutcomeUnknown = call.MayBeProposed, RetryAfter = RetryAfterMax,
         };

@@ -107,7 +107,7 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
         if (state.Failed)
         {
             var error = replica.View.Leader == NodeId.None
-                ? new NodeError(NodeErrorCode.Unavailable, $"group {replica.Group} has no known leader")
+                ? new NodeError(NodeErrorCode.Unavailable, $"group {replica.Group} has no leader known to this node")
                 {
                     RetryAfter = TimeSpan.FromMilliseconds(50),
                 }

@@ -86,8 +86,9 @@ public sealed class WatchTests(SingleNode node) : IClassFixture<SingleNode>
         var newest = await talk.PutAsync("a", "1");
         await Refused(new WatchCreate { Keyspace = "nowhere", Key = Bytes("a") }, ErrorCode.NotFound, "nowhere");
         await Refused(new WatchCreate { Start = Bytes("b"), End = Bytes("a") }, ErrorCode.InvalidArgument, "end");
-        await Refused(new WatchCreate { Start = Bytes("a"), End = Bytes("z") }, ErrorCode.InvalidArgument, "border");
-        await Refused(new WatchCreate { Start = Bytes("a") }, ErrorCode.InvalidArgument, "border");
+        await Refused(new WatchCreate { Start = Bytes("a"), End = Bytes("z") }, ErrorCode.InvalidArgument,
+            "boundary");
+        await Refused(new WatchCreate { Start = Bytes("a") }, ErrorCode.InvalidArgument, "boundary");
         await Refused(new WatchCreate { Key = Bytes("a"), NoPuts = true, NoDeletes = true }, ErrorCode.InvalidArgument,
             "filter");
         await Refused(new WatchCreate { Key = Bytes("a"), Start = Bytes("a") }, ErrorCode.InvalidArgument, "key");
