@@ -62,6 +62,20 @@ for kind in lock elect; do
   done
 done
 
+# kvctl dies without stopping its command: the watchdog does that, and the lock stays until its lease expires.
+for signal in KILL SEGV; do
+  (
+    ulimit -c 0
+    start "SIG$signal" lock "crash-$signal" --ttl 60s
+    # The runtime can survive the first SIGSEGV that no fault caused.
+    while kill -$signal $pid; do sleep 0.1; done
+  ) 2>/dev/null
+  while read -r process; do
+    timeout 50 sh -c 'while grep -qs "^State:.[^Z]" "/proc/$0/status"; do sleep 0.05; done' "$process" || break
+  done <"$directory/pids"
+  nobody_left "SIG$signal"
+done
+
 # Nobody answers: the holder has to know by itself that its time is over.
 start "no renewal" lock silent-job --ttl 3s --timeout 1s
 kvctl local pause 1 --directory "$directory/c"

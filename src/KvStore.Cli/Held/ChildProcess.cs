@@ -17,7 +17,7 @@ internal enum ProcessGroup
 internal sealed class ChildProcess
 {
     /// <summary>More than the C libraries' structures for attributes, actions and sets of signals take.</summary>
-    private const int AttributesBytes = 1024, ActionsBytes = 256, SignalsBytes = 256;
+    public const int AttributesBytes = 1024, ActionsBytes = 256, SignalsBytes = 256;
     private const int BrokenPipe = 13, BackgroundWrite = 22;
 
     private readonly TaskCompletionSource<int> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -105,7 +105,7 @@ internal sealed class ChildProcess
     }
 
     /// <summary>The C library's own list of variables, with those just set.</summary>
-    private static nint Environment() =>
+    public static nint Environment() =>
         Marshal.ReadIntPtr(NativeLibrary.GetExport(NativeLibrary.GetMainProgramHandle(), "environ"));
 
     private static byte[] Terminated(string text) => [.. ByteText.Bytes(text), 0];

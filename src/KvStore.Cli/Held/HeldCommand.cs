@@ -29,27 +29,31 @@ internal sealed class HeldCommand(
     /// <summary>As shells have it.</summary>
     private const int CannotRun = 126, NotFound = 127;
 
-    private readonly Descendants _descendants = new();
     private int _group;
 
     public async Task<HeldOutcome> RunAsync(CancellationToken interrupted)
     {
+        using var watchdog = new CrashWatchdog(console.Error);
+        var descendants = new Descendants();
         using var terminal = Terminal.ToHandOver();
         // Without /proc a process group is all that tells what belongs to the command. Else it stays where whoever
         // signals kvctl's group finds it.
         var group = terminal is not null || !OperatingSystem.IsLinux() ? ProcessGroup.Own : ProcessGroup.Shared;
         var child = ChildProcess.Start(
-            command, variables, group, terminal,
+            command, variables.Append((watchdog.Variable, "1")), group, terminal,
             (process, signal) => terminal?.Stopped(process.Id, signal, () => tenure.SafeFor() > tenure.Last),
             out var error);
         if (child is null)
         {
+            watchdog.Dismiss();
             console.Error.WriteLine($"kvctl: {command[0]}: {Marshal.GetPInvokeErrorMessage(error)}");
             return new HeldOutcome(error == ProcessCalls.ErrorNoEntry ? NotFound : CannotRun, HeldEnd.ByItself);
         }
+        watchdog.Watch(child.Id, group);
         if (group == ProcessGroup.Own) _group = child.Id;
         var end = await WaitAsync(child, interrupted).ConfigureAwait(false);
-        if (!await TerminateAsync(end).ConfigureAwait(false)) end = HeldEnd.Lost;
+        if (!await TerminateAsync(descendants, end).ConfigureAwait(false)) end = HeldEnd.Lost;
+        watchdog.Dismiss();
         var code = await child.Ended.ConfigureAwait(false);
         terminal?.TakeBack(child.Id);
         return new HeldOutcome(code, end);
@@ -70,20 +74,20 @@ internal sealed class HeldCommand(
 
     /// <summary>Ends all that is left of the command.</summary>
     /// <returns>False when what is held was nearly lost meanwhile.</returns>
-    private async Task<bool> TerminateAsync(HeldEnd end)
+    private async Task<bool> TerminateAsync(Descendants descendants, HeldEnd end)
     {
-        if (_descendants.Signal(Signals.Terminate, _group))
+        if (descendants.Signal(Signals.Terminate, _group))
         {
             // A stopped process takes the signal when it goes on.
-            _descendants.Signal(Signals.Continue, _group);
+            descendants.Signal(Signals.Continue, _group);
             var told = tenure.Time.GetTimestamp();
             while (tenure.Time.GetElapsedTime(told) < TerminationTime && tenure.SafeFor() > tenure.Last
-                && _descendants.Signal(0, _group))
+                && descendants.Signal(0, _group))
                 await Task.Delay(LookEvery, tenure.Time, CancellationToken.None).ConfigureAwait(false);
-            while (_descendants.Signal(Signals.Kill, _group))
+            while (descendants.Signal(Signals.Kill, _group))
                 await Task.Delay(LookEvery, tenure.Time, CancellationToken.None).ConfigureAwait(false);
         }
-        foreach (var process in _descendants.OutOfReach)
+        foreach (var process in descendants.OutOfReach)
             console.Error.WriteLine($"kvctl: process {process} runs as another user and could not be terminated");
         return end == HeldEnd.Lost || !tenure.Lost.IsCancellationRequested;
     }

@@ -56,6 +56,9 @@ internal static class ProcessCalls
     [DllImport("libc", EntryPoint = "posix_spawn_file_actions_init")]
     public static extern int NewActions(nint actions);
 
+    [DllImport("libc", EntryPoint = "posix_spawn_file_actions_adddup2")]
+    public static extern int SpawnWithDescriptor(nint actions, int descriptor, int number);
+
     [DllImport("libc", EntryPoint = "posix_spawn_file_actions_destroy")]
     public static extern int EndActions(nint actions);
 
