@@ -67,7 +67,8 @@ refused 3 "there is no" backup verify "$first"
 until_so test -s first
 "$kvctl" put late 1 >out
 moment=$(date -u -d '+1 second' +%FT%TZ)
-covered() { [[ $("$kvctl" backup show s3://backups/running | awk 'END { print $2 }') > $moment ]]; }
+# The recovery window of an idle cluster advances only every two minutes, so the loop keeps writing.
+covered() { "$kvctl" put tick 1 >out && [[ $("$kvctl" backup show s3://backups/running | awk 'END { print $2 }') > $moment ]]; }
 until_so covered
 kill $backup
 wait $backup || fail "the continuous backup failed"
