@@ -349,11 +349,11 @@ public sealed class KvNode : IDisposable
     /// can: until then the node keeps in memory what is written over.
     /// </summary>
     /// <exception cref="NodeException">Why it cannot be read here and now.</exception>
-    public ValueTask<HeldRange> HoldAsync(RangeRoute route, Storage.Engine.Revision? at,
+    public ValueTask<PinnedRange> PinRangeAsync(RangeRoute route, Storage.Engine.Revision? at,
         CancellationToken cancellationToken)
     {
         ThrowIfFailed();
-        return _reads.HoldAsync(route, at, cancellationToken);
+        return _reads.PinRangeAsync(route, at, cancellationToken);
     }
 
     /// <summary>

@@ -12,7 +12,7 @@ namespace KvStore.Node;
 public sealed record NodeServices(IFileSystem FileSystem, IRecordStoreFactory RecordStores, ITimeSource Time,
     ITransport Transport, IWorkerHost Workers, ILoggerFactory Loggers, ulong Seed)
 {
-    /// <summary>The wall clock, which dates writes for a running backup and decides nothing else.</summary>
+    /// <summary>The wall clock, which dates writes for a continuous backup and decides nothing else.</summary>
     internal Func<DateTimeOffset> WallClock { get; init; } = TimeProvider.System.GetUtcNow;
 
     /// <summary>Sees what replicas log and apply; null: nobody looks.</summary>

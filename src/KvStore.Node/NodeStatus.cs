@@ -40,7 +40,7 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <summary>The group's other members, as its leader sees them; none from who does not lead.</summary>
     internal IReadOnlyList<FollowerStatus> Followers { get; init; } = [];
 
-    /// <summary>The running backups, range by range.</summary>
+    /// <summary>The continuous backups, range by range.</summary>
     internal IEnumerable<HoldStatus> Holds { get; init; } = [];
 
     internal static ReplicaStatus Of(GroupReplica replica)

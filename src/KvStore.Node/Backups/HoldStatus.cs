@@ -4,7 +4,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Backups;
 
-/// <summary>How a running backup stands with one range.</summary>
+/// <summary>How a continuous backup stands with one range.</summary>
 /// <param name="Name">The backup's.</param>
 /// <param name="Range">The range.</param>
 /// <param name="SavedSecond">The newest moment that it has saved, in Unix time.</param>

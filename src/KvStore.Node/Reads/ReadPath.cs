@@ -115,16 +115,17 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     /// <summary>
     /// A range as it is once all that was acknowledged before the call is applied here, or as it was at a revision.
     /// </summary>
-    public async ValueTask<HeldRange> HoldAsync(RangeRoute route, Revision? at, CancellationToken cancellationToken)
+    public async ValueTask<PinnedRange> PinRangeAsync(RangeRoute route, Revision? at,
+        CancellationToken cancellationToken)
     {
-        HeldRange? held = null;
+        PinnedRange? held = null;
         try
         {
             return await ReadAsync(Find(route), ReadConsistency.Follower, TimeSpan.Zero, (route, at),
                 (path, replica, asked) =>
                 {
                     held?.Dispose();
-                    held = new HeldRange(replica, path.Owned(replica, asked.route), asked.at);
+                    held = new PinnedRange(replica, path.Owned(replica, asked.route), asked.at);
                     return ValueTask.FromResult(held);
                 }, cancellationToken);
         }

@@ -143,22 +143,22 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         CancellationToken cancellationToken)
     {
         var range = Find(request.Route);
-        using var held =
-            await node.HoldAsync(new RangeRoute(range.Id, range.Epoch),
+        using var pinned =
+            await node.PinRangeAsync(new RangeRoute(range.Id, range.Epoch),
                 request.Revision == 0 ? null : new Revision(request.Revision), cancellationToken).ConfigureAwait(false);
         var header =
-            new ResponseHeader { RangeId = range.Id.Value, Epoch = range.Epoch, Revision = held.Revision.Value };
+            new ResponseHeader { RangeId = range.Id.Value, Epoch = range.Epoch, Revision = pinned.Revision.Value };
         await SendAsync(
             new ReadRangeResponse
             {
-                Header = header, RangeKeys = (ulong)held.Keys, RangeBytes = (ulong)held.Bytes,
+                Header = header, RangeKeys = (ulong)pinned.Keys, RangeBytes = (ulong)pinned.Bytes,
             }).ConfigureAwait(false);
         var start = request.Start.Memory;
         var clock = new TtlClock(node, range.Group);
         for (var more = true; more;)
         {
             (var values, more) =
-                await held.ReadAsync(start, request.End.Memory, PieceKeysMax, PieceBytesMax).ConfigureAwait(false);
+                await pinned.ReadAsync(start, request.End.Memory, PieceKeysMax, PieceBytesMax).ConfigureAwait(false);
             if (values.Count == 0) return;
             start = (byte[])[.. values[^1].Key.Span, 0];
             var piece = new ReadRangeResponse { Header = header };

@@ -4,7 +4,7 @@ using KvStore.Node.Backups;
 
 namespace KvStore.Server.Metrics;
 
-/// <summary>What a node tells of running backups. It is replicated state: a backup that has died is seen.</summary>
+/// <summary>What a node tells of continuous backups. It is replicated state: a backup that has died is seen.</summary>
 internal static class BackupMetrics
 {
     public static void Describe(Meter meter, KvNode node)

@@ -2,7 +2,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.History;
 
-/// <summary>How far a running backup has saved a range: history after that is not compacted.</summary>
+/// <summary>How far a continuous backup has saved a range: history after that is not compacted.</summary>
 /// <param name="Name">The backup's.</param>
 /// <param name="Log">Its chain of saved writes, which has been held since it was begun.</param>
 /// <param name="Run">Who saves. Only grows, so that one who was replaced moves nothing.</param>

@@ -5,7 +5,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.History;
 
-/// <summary>Applies what running backups say. Each command may come twice, and late.</summary>
+/// <summary>Applies what continuous backups say. Each command may come twice, and late.</summary>
 internal static class HoldCommands
 {
     public static CommandResult Hold(RangeTable ranges, HoldHistory command, EffectHash hash)

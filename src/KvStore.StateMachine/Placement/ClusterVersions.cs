@@ -18,7 +18,7 @@ public static class ClusterVersions
     /// <summary>There are users and roles, and leases and client sessions are theirs.</summary>
     public const uint Users = 2;
 
-    /// <summary>A running backup holds history, and entries name their second for it.</summary>
+    /// <summary>A continuous backup holds history, and entries name their second for it.</summary>
     public const uint HoldingHistory = 2;
 
     /// <summary>Groups reconcile their fences and leases after a recovery from quorum loss.</summary>

@@ -8,7 +8,7 @@ using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-/// <summary>Which moments a running backup covers, and that it says so when it does not.</summary>
+/// <summary>Which moments a continuous backup covers, and that it says so when it does not.</summary>
 public sealed class CoveredMomentsTests
 {
     [Fact]

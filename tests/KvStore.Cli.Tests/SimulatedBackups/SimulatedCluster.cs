@@ -171,10 +171,11 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
 
     private KvRangePart Read(KvRangePlace range, ulong revision, KvBytes start) => Ask(async node =>
     {
-        using var held = await node.HoldAsync(RouteOf(range), revision == 0 ? null : new Revision(revision), default);
-        var (values, _) = await held.ReadAsync(start.Memory, default, 10_000, long.MaxValue);
+        using var pinned =
+            await node.PinRangeAsync(RouteOf(range), revision == 0 ? null : new Revision(revision), default);
+        var (values, _) = await pinned.ReadAsync(start.Memory, default, 10_000, long.MaxValue);
         var entries = values.ConvertAll(value => EntryOf(range, value));
-        return new KvRangePart(held.Revision.Value, entries, held.Keys, held.Bytes);
+        return new KvRangePart(pinned.Revision.Value, entries, pinned.Keys, pinned.Bytes);
     });
 
     private async Task WriteAsync(KvRangePlace place, Command command)

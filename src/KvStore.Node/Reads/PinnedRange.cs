@@ -8,12 +8,12 @@ namespace KvStore.Node.Reads;
 /// The keys of one range as they were at one revision, for as long as its owner takes to read them: what is written
 /// meanwhile does not drop what they were. For one caller at a time.
 /// </summary>
-public sealed class HeldRange : IDisposable
+public sealed class PinnedRange : IDisposable
 {
     private readonly GroupReplica _replica;
     private readonly RangeSnapshot _snapshot;
 
-    internal HeldRange(GroupReplica replica, OwnedRange owned, Revision? at)
+    internal PinnedRange(GroupReplica replica, OwnedRange owned, Revision? at)
     {
         (_replica, _snapshot) = (replica, owned.Store.Snapshot(at));
         (Keys, Bytes) = (owned.Store.Keys, owned.Store.Bytes);
