@@ -45,20 +45,22 @@ internal sealed class AgeingCluster : IAsyncDisposable
             _homes.Select(home => new KvStoreServer(home.Options, NullLoggerFactory.Instance, _nodeClock, _nodeClock)));
         await Task.WhenAll(_servers.Select(server => server.StartAsync(CancellationToken.None)));
         await Patiently.UntilAsync(() => _servers.All(server => server.NotReadyReason is null), "the nodes are ready");
-        await using var root = await ConnectAsync(password: null);
+        await using var root = CreateClient(password: null);
         await root.Cluster.UpgradeAsync();
         await root.Users.InitializeAsync("root", Password);
         _clients.Clear();
     }
 
-    /// <summary>Connects as the administrator, with the certificate if there is no password.</summary>
-    public async Task<KvClient> ConnectAsync(string? password)
+    /// <summary>
+    /// Creates a client of the administrator, with the certificate if there is no password. It connects on first use.
+    /// </summary>
+    public KvClient CreateClient(string? password)
     {
         var options = _authority.ClientOptions(password is null ? _certificate : null);
         if (password is not null) (options.User, options.Password) = ("root", password);
         (options.TimeProvider, options.Timeout, options.ConnectTimeout) =
             (_clientClock, Patiently.Limit, Patiently.Limit);
-        _clients.Add(await KvClient.ConnectAsync(_homes[0].Options.ClientAddress, options));
+        _clients.Add(new KvClient(_homes[0].Options.ClientAddress, options));
         return _clients[^1];
     }
 
@@ -80,6 +82,7 @@ internal sealed class AgeingCluster : IAsyncDisposable
         if (_nodeClock.GetUtcNow() >= _renewalDue) RenewCertificates();
         _nodeClock.Advance(time);
         _clientClock.Advance(time);
+        Assert.All(_servers, server => Assert.True(server.Tls!.Ends > _nodeClock.GetUtcNow()));
     }
 
     public async ValueTask DisposeAsync()

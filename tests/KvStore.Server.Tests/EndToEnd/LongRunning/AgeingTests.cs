@@ -30,9 +30,9 @@ public sealed class AgeingTests : IAsyncLifetime
     {
         // A busy client writes before its session expires after ten minutes. An idle one only renews its lease.
         var step = TimeSpan.FromMinutes(isBusy ? 9 : 21);
-        await using var plain = await AgeingClient.StartAsync(await _cluster.ConnectAsync(password: null), "a");
-        await using var held = await AgeingClient.StartAsync(await _cluster.ConnectAsync(AgeingCluster.Password), "u");
-        var observer = await _cluster.ConnectAsync(password: null);
+        await using var plain = await AgeingClient.StartAsync(_cluster.CreateClient(password: null), "a");
+        await using var held = await AgeingClient.StartAsync(_cluster.CreateClient(AgeingCluster.Password), "u");
+        var observer = _cluster.CreateClient(password: null);
         var range = (await observer.Cluster.MapAsync()).Ranges.Last(each => each.Keyspace == "default");
         var history = held.Client.Cluster.History;
         var saved = await history.BeginAsync(range, Hold);
@@ -42,6 +42,7 @@ public sealed class AgeingTests : IAsyncLifetime
         for (var generation = 0; generation < Generations; generation++)
         {
             var expiring = _cluster.DialWithExpiringCertificate();
+            var unconnected = _cluster.CreateClient(password: null);
             var (token, lease) = await SignInAndGrantAsync(_cluster.DialWithExpiringCertificate());
             var newest = await WriteAsync();
             for (var passed = TimeSpan.Zero; passed < Generation; passed += step) await StepAsync();
@@ -54,6 +55,8 @@ public sealed class AgeingTests : IAsyncLifetime
             }, "the history has expired");
             oldest = newest;
             await AssertExpiredAsync(expiring, token, lease);
+            // Open connections outlive their certificate, so only a new one shows that the SDK has reloaded it.
+            Assert.NotNull(await unconnected.GetAsync("a"));
 
             await WriteAsync();
             var reached = await history.AdvanceAsync(range, Hold, saved);
