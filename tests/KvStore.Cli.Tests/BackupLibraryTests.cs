@@ -44,13 +44,17 @@ public sealed class BackupLibraryTests(SingleNode node) : IClassFixture<SingleNo
         using var store = new KvBackupStore(Backups);
         using var stop = new CancellationTokenSource(Patiently.Limit);
         var restorable = Channel.CreateUnbounded<DateTimeOffset>();
+        var gone = Path.Combine(_home, "gone");
         var run = store.RunContinuousBackupAsync(client, new()
         {
             Interval = TimeSpan.FromSeconds(0.1), FullBackup = new() { Keyspaces = ["system"] },
-            OnRestorable = from => restorable.Writer.TryWrite(from),
+            // The callback runs between two steps, so the directory is always moved at the same point.
+            OnRestorable = from =>
+            {
+                if (Directory.Exists(gone)) restorable.Writer.TryWrite(from);
+                else Directory.Move(Backups, gone);
+            },
         }, stop.Token);
-        await restorable.Reader.ReadAsync(stop.Token);
-        Directory.Move(Backups, Path.Combine(_home, "gone"));
         var from = await restorable.Reader.ReadAsync(stop.Token);
 
         var locked = await Assert.ThrowsAsync<KvBackupException>(() => store.RunContinuousBackupAsync(client));

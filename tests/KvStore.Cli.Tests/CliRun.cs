@@ -1,13 +1,11 @@
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace KvStore.Cli.Tests;
 
 /// <summary>One invocation of kvctl inside the test process.</summary>
-internal sealed record CliRun(int ExitCode, byte[] OutputBytes, string Error)
+internal sealed partial record CliRun(int ExitCode, byte[] OutputBytes, string Error)
 {
-    /// <summary>Said after a second: by a busy machine, too.</summary>
-    private const string Notice = "kvctl: still working …\n";
-
     public string Output => Encoding.UTF8.GetString(OutputBytes);
 
     public static Task<CliRun> OfAsync(string[] args, string? endpoints = null, string input = "",
@@ -20,9 +18,13 @@ internal sealed record CliRun(int ExitCode, byte[] OutputBytes, string Error)
         var output = new MemoryStream();
         var error = new StringWriter();
         using var console =
-            new CliConsole(output, error, new MemoryStream(input),
+            new CliConsole(output, TextWriter.Synchronized(error), new MemoryStream(input),
                 name => name == "KVCTL_ENDPOINTS" ? endpoints : environment?.GetValueOrDefault(name));
         var code = await Kvctl.RunAsync(args, console);
-        return new CliRun(code, output.ToArray(), error.ToString().Replace(Notice, "", StringComparison.Ordinal));
+        return new CliRun(code, output.ToArray(), ProgressLine().Replace(error.ToString(), ""));
     }
+
+    /// <summary>Matches the lines that kvctl prints only if a command is slow, as on a busy machine.</summary>
+    [GeneratedRegex(@"kvctl: (still working …|\d+ %, .* s left)\n")]
+    private static partial Regex ProgressLine();
 }

@@ -25,7 +25,7 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
         await before.PutAsync("zero", new byte[] { 0, 0xFF });
         await before.Keyspace("etcd").PutAsync("e", "1");
         var revision = (await before.PutAsync("w", "last")).Revision;
-        await using var held = await before.Locks.AcquireAsync("lock");
+        await using var held = await before.Locks.AcquireAsync("lock", new() { TimeToLive = TimeSpan.FromHours(1) });
         var lines = await ExportAsync(old);
         Assert.Equal(0, (await RunAsync(old, "backup", "create", Backups)).ExitCode);
 

@@ -6,7 +6,12 @@ public sealed class VerifyReplicasTests : IAsyncLifetime
 {
     private readonly SingleNode _node = new();
 
-    public Task InitializeAsync() => _node.InitializeAsync();
+    public Task InitializeAsync()
+    {
+        // A background pass could repair the file before the command finds it.
+        _node.Options = _node.Options with { ScrubIntervalSeconds = 0 };
+        return _node.InitializeAsync();
+    }
 
     public Task DisposeAsync() => _node.DisposeAsync();
 

@@ -125,9 +125,13 @@ public sealed class FirstLinesTests
         await using var cluster = await FakeCluster.StartAsync(nodes: 1);
         await using var client = await cluster.ConnectAsync(KvTransport.Session);
         await client.PutAsync("a", "1");
+        using var mayAnswer = new ManualResetEventSlim();
+        cluster.Node(1).OnBatch = () => mayAnswer.Wait(TimeSpan.FromMinutes(1));
         var call = client.GetAsync("a");
-        var both = new[] { AwaitAsync(call), AwaitAsync(call) };
-        Assert.Equal(["1", "awaited"], (await Task.WhenAll(both)).Order());
+        var first = AwaitAsync(call);
+        Assert.Equal("awaited", await AwaitAsync(call));
+        mayAnswer.Set();
+        Assert.Equal("1", await first);
     }
 
     private static async Task<string?> AwaitAsync(ValueTask<KvEntry?> call)

@@ -12,7 +12,8 @@ public sealed class LostTests : IAsyncLifetime
 {
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(9), Safe = TimeSpan.FromSeconds(8.55),
         RenewedAfter = TimeSpan.FromSeconds(3);
-    private readonly ManualTimeProvider _time = new();
+    // If its first request for the cluster map times out, the client pauses for 20 ms before the next one.
+    private readonly ManualTimeProvider _time = new() { RealTimerMax = TimeSpan.FromMilliseconds(20) };
     private FakeCluster? _cluster;
     private KvClient? _client;
 

@@ -51,10 +51,19 @@ public sealed class OperationTests
     public async Task Concurrent_calls_travel_together()
     {
         await using var cluster = await FakeCluster.StartAsync(nodes: 1, splits: [], groups: 1);
-        await using var client = await cluster.ConnectAsync(KvTransport.Session);
+        var writes = new GatedStreamWrites();
+        var options = new KvClientOptions { Transport = KvTransport.Session, Timeout = TimeSpan.FromMinutes(1) };
+        await using var client =
+            new KvClient(cluster.Addresses.Values, options, address => new InterceptedChannel(address, writes));
         await client.PutAsync("warm", "up");
         var before = cluster.Node(1).Batches;
-        await Task.WhenAll(Enumerable.Range(0, 2000).Select(i => client.PutAsync($"k{i}", "v").AsTask()));
+
+        // Calls are batched only while an earlier request is being written.
+        var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        writes.Gate = gate.Task;
+        var puts = Enumerable.Range(0, 2000).Select(i => client.PutAsync($"k{i}", "v").AsTask()).ToList();
+        gate.SetResult();
+        await Task.WhenAll(puts);
         Assert.Equal(2001, cluster.State.Applied);
         Assert.InRange(cluster.Node(1).Batches - before, 1, 1000);
         Assert.All(cluster.Node(1).Seen, b => Assert.Single(b.Operations.Select(o => o.Sequence == 0).Distinct()));

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Grpc.Net.Client;
 using KvStore.Client.Tests.Fakes;
 
 namespace KvStore.Client.Tests;
@@ -17,15 +16,7 @@ public sealed class RepeatedCallTests
         Assert.False((await client.Leases.GrantUnattendedAsync(TimeSpan.FromSeconds(10))).IsNone);
         Assert.True(broken.HasCancelled);
 
-        ChannelBase Open(string address) => new Intercepted(GrpcChannel.ForAddress(address), broken);
-    }
-
-    private sealed class Intercepted(GrpcChannel channel, Interceptor interceptor)
-        : ChannelBase(channel.Target), IDisposable
-    {
-        public override CallInvoker CreateCallInvoker() => channel.Intercept(interceptor);
-
-        public void Dispose() => channel.Dispose();
+        ChannelBase Open(string address) => new InterceptedChannel(address, broken);
     }
 
     private sealed class FirstCancelled(string method) : Interceptor

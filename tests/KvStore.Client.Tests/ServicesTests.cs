@@ -45,7 +45,8 @@ public sealed class ServicesTests
         services.AddKeyedKvStoreClient("orders", options => options.Endpoints.Add(cluster.Addresses[1]))
             .Configure<KvClientOptions>("orders", options => options.DefaultKeyspace = "nowhere");
         services.AddKeyedKvStoreClient("users", Settings(("Endpoints:0", cluster.Addresses[1])));
-        services.AddHealthChecks().AddKvStore().AddKvStoreClient("of orders", client: "orders");
+        services.AddHealthChecks().AddKvStoreClient(timeout: TimeSpan.FromMinutes(1))
+            .AddKvStoreClient("of orders", client: "orders");
         services.AddLogging();
         await using var provider = services.BuildServiceProvider();
         await provider.GetRequiredService<KvClient>().PutAsync("a", "1");

@@ -22,6 +22,9 @@ internal sealed class ManualTimeProvider : TimeProvider
         }
     }
 
+    /// <summary>Timers that are created with at most this delay run in real time. By default, none does.</summary>
+    public TimeSpan RealTimerMax { get; init; }
+
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
     public override long GetTimestamp() => Now.Ticks;
@@ -30,6 +33,8 @@ internal sealed class ManualTimeProvider : TimeProvider
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
+        if (dueTime > TimeSpan.Zero && dueTime <= RealTimerMax)
+            return System.CreateTimer(callback, state, dueTime, period);
         var timer = new ManualTimer(this, callback, state);
         timer.Change(dueTime, period);
         return timer;

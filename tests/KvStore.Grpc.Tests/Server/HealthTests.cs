@@ -27,9 +27,14 @@ public sealed class HealthTests
                 NodeId = 2, PeerAddress = second.Options.PeerAddress, ClientAddress = second.Options.ClientAddress,
             },
         ];
-        await using var one = new KvStoreServer(first.Options with { Founders = founders }, NullLoggerFactory.Instance);
-        await using var two =
-            new KvStoreServer(second.Options with { Founders = founders, NodeId = 2 }, NullLoggerFactory.Instance);
+        // A stalled thread must not cost a group its leader between the watch event and the check.
+        foreach (var home in (SingleNode[])[first, second])
+            home.Options = home.Options with
+            {
+                Founders = founders, ElectionTimeoutMinMilliseconds = 4000, ElectionTimeoutMaxMilliseconds = 5000,
+            };
+        await using var one = new KvStoreServer(first.Options, NullLoggerFactory.Instance);
+        await using var two = new KvStoreServer(second.Options with { NodeId = 2 }, NullLoggerFactory.Instance);
         await one.StartAsync(CancellationToken.None);
         using var channel = GrpcChannel.ForAddress(first.Endpoint);
         var health = new Health.HealthClient(channel);

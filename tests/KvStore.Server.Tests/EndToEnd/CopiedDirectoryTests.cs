@@ -56,6 +56,9 @@ public sealed class CopiedDirectoryTests : IAsyncLifetime
         // The node continues at another address, and the copy is started at a third one.
         Move(node, _copies[0]);
         await _copies[0].InitializeAsync();
+        // A node admits the process that connects first, so both nodes must have seen the moved one.
+        await AwaitRunAsync(_nodes[0], of: 3, run: 2);
+        await AwaitRunAsync(_nodes[1], of: 3, run: 2);
         await PutAsync(_nodes[..2], "second");
         Move(node, copy);
 

@@ -106,7 +106,7 @@ public sealed class AdvertisedAddressTests : IAsyncLifetime
 
     internal static async Task UseEveryFeatureAsync(KvClient client)
     {
-        await using var held = await client.Locks.AcquireAsync("job");
+        await using var held = await client.Locks.AcquireAsync("job", new() { TimeToLive = TimeSpan.FromMinutes(5) });
         foreach (var key in KeysOfAllRanges)
         {
             await using var watch = client
