@@ -62,7 +62,7 @@ public sealed class ServicesTests
     [InlineData("Timeout", "5", "a:1", "KvStore:Timeout is '5'")]
     [InlineData("Transport", "pigeon", "a:1", "Session, Unary")]
     [InlineData("BackoffMax", "1ms", "a:1", "BackoffMax")]
-    [InlineData("Timeout", "5s", "a", "endpoint 'a'")]
+    [InlineData("Timeout", "5s", "a", "'a' is not a valid endpoint")]
     [InlineData("Timeout", "5s", "", "No endpoint")]
     public async Task A_host_with_wrong_options_does_not_start(string name, string value, string endpoint,
         string expected)
