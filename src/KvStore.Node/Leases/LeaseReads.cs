@@ -1,5 +1,4 @@
 using KvStore.Node.Reads;
-using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine.Leases;
