@@ -42,12 +42,16 @@ public sealed class RepeatedCommandTests : IAsyncLifetime
         await Patiently.UntilAsync(
             () => replacement.NotReadyReason?.Contains("node replace", StringComparison.Ordinal) == true,
             "the empty node asks to be admitted");
-        // kvctl may ask any node, including the empty one.
-        using var channel = GrpcChannel.ForAddress(_nodes[1].Endpoint);
-        var refusal = await Assert.ThrowsAsync<RpcException>(
-            () => new Members.MembersClient(channel).ReplaceNodeAsync(new() { NodeId = 2 }).ResponseAsync);
-        Assert.Equal(StatusCode.Unavailable, refusal.StatusCode);
         await RunAsync("node replace 2 --no-wait");
+        // kvctl may ask any node, including the new one before it has received the cluster map.
+        using var channel = GrpcChannel.ForAddress(_nodes[1].Endpoint);
+        await Patiently.UntilAsync(async () =>
+        {
+            var failure = await Record.ExceptionAsync(
+                () => new Members.MembersClient(channel).ReplaceNodeAsync(new() { NodeId = 2 }).ResponseAsync);
+            Assert.False(failure is RpcException { StatusCode: StatusCode.NotFound }, failure?.Message);
+            return failure is null;
+        }, "the new node answers");
         await RunAsync("node replace 2");
     }
 

@@ -62,17 +62,17 @@ public sealed class CopyTests
     {
         using var cluster = StartedWithoutCheckpoints();
         var added = new NodeRecord { ClientAddress = "10.0.0.4:7100", PeerAddress = "10.0.0.4:7200", Expected = true };
-        var node = cluster.Nodes[0];
         var map = ChangeAndCrash(cluster, new ChangeClusterMap { AddNode = added });
 
-        node.Configure = options => options with
+        cluster.Configure = options => options with
         {
             Token = "trial", SeparateFromCluster = Convert.ToHexStringLower(map.ClusterId.Span),
             Founders = [.. map.Nodes.Select(each => new Founder(each.Id, $"copy:710{each.Id}", $"copy:720{each.Id}"))],
         };
-        node.Start();
+        foreach (var node in cluster.Nodes) node.Start();
+        cluster.WaitUntilReady();
 
-        Assert.Equal("copy:7204", node.Node.WithAddresses(map.Find(new NodeId(4))!).PeerAddress);
+        Assert.Equal("copy:7204", cluster.Nodes[0].Node.WithAddresses(map.Find(new NodeId(4))!).PeerAddress);
     }
 
     [Fact]
