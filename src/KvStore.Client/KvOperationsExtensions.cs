@@ -111,6 +111,11 @@ public static class KvOperationsExtensions
     /// <returns>False if the key does not exist.</returns>
     /// <exception cref="KvInvalidArgumentException">The TTL is not positive or is too long.</exception>
     /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
+    /// <remarks>
+    /// Clearing the TTL does not detach the key from a lease, so a leased key still expires with its lease. This
+    /// includes a key that was written with <c>PutAsync(key, value, timeToLive)</c>. To keep such a key, put it again
+    /// without a lease.
+    /// </remarks>
     public static async Task<bool> SetTimeToLiveAsync(this IKvOperations keys, KvBytes key, TimeSpan? timeToLive,
         CancellationToken cancellationToken = default) =>
         (await keys.Transaction().When(KvCompare.Exists(key)).Then(KvOperation.SetTimeToLive(key, timeToLive))

@@ -52,7 +52,7 @@ public sealed class GroupStateMachine
         _hash = new EffectHash(state.Hash.IsEmpty ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(state.Hash.Span));
         _sessions = new SessionTable(_hash);
         _sessions.Restore(state.Sessions, state.SessionBytesMax);
-        _leases = new LeaseTable(group, _hash);
+        _leases = new LeaseTable(group, _hash, HasLockClaim);
         _ranges = new RangeTable(group, store, state.Ranges);
         // Without leases no record names one: the scan is spared.
         _leases.Restore(state, state.Leases.Count == 0 ? [] : _ranges.Attached());
@@ -190,6 +190,8 @@ public sealed class GroupStateMachine
         _locks.Publish();
         if (_groupCommands.TakeHashComparison()) _compared = new HashPoint(entry.Index, _hash.Value);
     }
+
+    private bool HasLockClaim(LeaseId lease) => _locks.HasClaim(lease.Value);
 
     private void ApplyGroupCommands(scoped in EntryPayloadView payload, LogIndex index, List<CommandResult>? results)
     {

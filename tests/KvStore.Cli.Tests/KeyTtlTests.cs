@@ -1,4 +1,5 @@
 using System.Text.Json;
+using KvStore.Client;
 using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
@@ -46,6 +47,37 @@ public sealed class KeyTtlTests(SingleNode node) : IClassFixture<SingleNode>, ID
         Assert.Equal(0, (await RunAsync("backup", "create", _home)).ExitCode);
         Assert.Equal("1\n", (await RunAsync("restore", _home, "--prefix", "saved/", "--as", "restored/")).Output);
         Assert.Equal(2, await HoursOfAsync("restored/1"));
+    }
+
+    [Fact]
+    public async Task Only_backups_see_the_ttl_of_a_lease_that_ends_with_its_key()
+    {
+        await using var client = await KvClient.ConnectAsync([node.Endpoint]);
+        await client.PutAsync("own-lease", "1", TimeSpan.FromHours(2));
+        var read = Assert.NotNull(await client.GetAsync("own-lease"));
+        Assert.Equal(("1", null), (read.ValueText, read.TimeToLive));
+        var range = (await client.Cluster.MapAsync()).Ranges
+            .Last(place => place.Keyspace == "default" && place.Keys.Start.Span.SequenceCompareTo(read.Key.Span) <= 0);
+        var saved = await client.Cluster.ReadRangeAsync(range).SelectMany(part => part.Entries)
+            .SingleAsync(entry => entry.Key == read.Key);
+        Assert.Equal(2, Math.Round(Assert.NotNull(saved.TimeToLive).TotalHours));
+
+        await client.PutAsync("own-lease", "2", new KvWriteOptions { KeepTimeToLive = true });
+        Assert.Null(Assert.NotNull(await client.GetAsync("own-lease")).TimeToLive);
+    }
+
+    [Fact]
+    public async Task The_ttl_command_says_that_a_leased_key_expires_with_its_lease()
+    {
+        await using var client = await KvClient.ConnectAsync([node.Endpoint]);
+        await client.PutAsync("leased", "1", TimeSpan.FromHours(2));
+        foreach (var run in new[] { await RunAsync("ttl", "leased"), await RunAsync("ttl", "leased", "--clear") })
+        {
+            Assert.Equal((0, "none\n"), (run.ExitCode, run.Output));
+            Assert.Contains("expires with its lease", run.Error, StringComparison.Ordinal);
+        }
+        Assert.Empty((await RunAsync("ttl", "leased", "1h")).Error);
+        Assert.Empty((await RunAsync("ttl", "leased", "--clear")).Error);
     }
 
     private Task<CliRun> RunAsync(params string[] arguments) => CliRun.OfAsync(arguments, node.Endpoint);

@@ -13,7 +13,10 @@ namespace KvStore.Backup.Files;
 /// <param name="Version">The key's version, or 0 if the line records a deletion.</param>
 internal readonly record struct BackupEntry(string Keyspace, KvBytes Key, KvBytes Value, string? Lease, ulong Version)
 {
-    /// <summary>When the key's TTL elapses, by the clock of the process that took the backup; null if never.</summary>
+    /// <summary>
+    /// When the key's TTL elapses, by the clock of the process that took the backup, or null if it has none. With a
+    /// <see cref="Lease"/>, it is the deadline of that lease, and is present only if the lease ends with its keys.
+    /// </summary>
     public DateTimeOffset? Expires { get; init; }
 
     /// <summary>The TTL with which the key is restored. It is not part of the line.</summary>

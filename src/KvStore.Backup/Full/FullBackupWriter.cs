@@ -107,7 +107,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         }
     }
 
-    /// <summary>Runs after the ranges, so that the lease of every key is stored unless it has expired.</summary>
+    /// <summary>Runs after the ranges, so that the lease of every key is stored unless it has ended.</summary>
     private async Task<BackupFile?> WriteLeasesAsync(PendingBackup backup, CancellationToken cancellationToken)
     {
         using var writer = new BackupFileWriter(backup.Folder, backup.Key);

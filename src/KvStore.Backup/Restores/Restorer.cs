@@ -96,13 +96,19 @@ internal sealed class Restorer
             var content = await source.Folder.ReadFileAsync(file, cancellationToken).ConfigureAwait(false);
             var entries = content.ReadLines(source.Key, json => BackupEntry.Read(json, keyspace).AsOf(restoredTime))
                 .Where(entry => !_decided.Contains((keyspace, entry.Key)))
-                // A lease that is not in the backup expired while the backup ran, and so did its keys. A log records
-                // such deletions itself.
-                .Where(entry => entry.Lease is null || _recoveryPoint is not null || _leases.ContainsKey(entry.Lease));
+                // A log records the deletions of expired keys itself.
+                .Where(entry => _recoveryPoint is not null || !ExpiredDuringBackup(entry));
             await WriteAsync(entries, source.Folder.PathOf(file.Name), cancellationToken).ConfigureAwait(false);
             await meter.AddAsync(file.Bytes, cancellationToken).ConfigureAwait(false);
         }
     }
+
+    /// <summary>
+    /// A lease that is not in the backup expired while the backup ran, and so did its keys. The exception is a lease
+    /// that ends with its keys, which is also missing if the key was rewritten. Such a key has its own expiry time.
+    /// </summary>
+    private bool ExpiredDuringBackup(BackupEntry entry) =>
+        entry is { Lease: { } lease, Expires: null } && !_leases.ContainsKey(lease);
 
     private void Remember(BackupLease lease)
     {
@@ -118,7 +124,8 @@ internal sealed class Restorer
                 var keyspace = _target.Into ?? entry.Keyspace;
                 if (_target.Map(entry.Key) is not { } key || _marker.Is(keyspace, key)) continue;
                 if (entry.Lease is { } lease && !_granted.ContainsKey(lease))
-                    _granted[lease] = await _cluster.GrantAsync(RemainingTtl(lease), keyspace, key, cancellationToken)
+                    _granted[lease] = await _cluster
+                        .GrantAsync(RemainingTtl(lease, entry.TimeToLive), keyspace, key, cancellationToken)
                         .ConfigureAwait(false);
                 await _batcher.AddAsync(entry with { Keyspace = keyspace, Key = key }, cancellationToken)
                     .ConfigureAwait(false);
@@ -131,10 +138,10 @@ internal sealed class Restorer
         }
     }
 
-    private TimeSpan RemainingTtl(string lease)
+    private TimeSpan RemainingTtl(string lease, TimeSpan? savedWithKey)
     {
-        var remaining =
-            _leases.TryGetValue(lease, out var known) ? known.RemainingAt(_recoveryPoint ?? known.At) : UnknownLeaseTtl;
+        var remaining = _leases.TryGetValue(lease, out var known)
+            ? known.RemainingAt(_recoveryPoint ?? known.At) : savedWithKey ?? UnknownLeaseTtl;
         return remaining > KvLeases.TimeToLiveMin ? remaining : KvLeases.TimeToLiveMin;
     }
 
@@ -145,7 +152,8 @@ internal sealed class Restorer
         var version = Math.Min(entry.Version, (ulong)long.MaxValue);
         try
         {
-            var options = new KvWriteOptions { Version = version, Lease = lease, TimeToLive = entry.TimeToLive };
+            var timeToLive = lease.IsNone ? entry.TimeToLive : null;
+            var options = new KvWriteOptions { Version = version, Lease = lease, TimeToLive = timeToLive };
             await _cluster.PutAsync(entry.Keyspace, entry.Key, entry.Value, options, cancellationToken)
                 .ConfigureAwait(false);
         }

@@ -41,16 +41,30 @@ internal static class TtlCommand
         CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        return await client.GetAsync(key, cancellationToken).ConfigureAwait(false) is { } entry
-            ? Print(key, entry.TimeToLive, context) : ReportMissing(key, context);
+        if (await client.GetAsync(key, cancellationToken).ConfigureAwait(false) is not { } entry)
+            return ReportMissing(key, context);
+        ReportLease(entry, context);
+        return Print(key, entry.TimeToLive, context);
     }
 
     private static async Task<ExitCode> SetAsync(KvBytes key, TimeSpan? timeToLive, CommandContext context,
         CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        return await client.SetTimeToLiveAsync(key, timeToLive, cancellationToken).ConfigureAwait(false)
-            ? Print(key, timeToLive, context) : ReportMissing(key, context);
+        if (!await client.SetTimeToLiveAsync(key, timeToLive, cancellationToken).ConfigureAwait(false))
+            return ReportMissing(key, context);
+        // A new TTL replaces the key's lease, but clearing the TTL keeps it.
+        if (timeToLive is null && await client.GetAsync(key, cancellationToken).ConfigureAwait(false) is { } entry)
+            ReportLease(entry, context);
+        return Print(key, timeToLive, context);
+    }
+
+    private static void ReportLease(KvEntry entry, CommandContext context)
+    {
+        if (entry.Lease.IsNone) return;
+        context.Console.Error.WriteLine(
+            $"kvctl: key '{context.Show(entry.Key)}' has no TTL of its own, but expires with its lease {entry.Lease}. "
+            + "To keep the key, put it again without a lease.");
     }
 
     private static ExitCode Print(KvBytes key, TimeSpan? timeToLive, CommandContext context)

@@ -158,6 +158,9 @@ internal sealed class Dispatcher
                 _ = Topology.RefreshAsync();
                 Retry(operation, Pause(operation.Attempts));
                 break;
+            // No write needs a higher version than a TTL does, and the version never falls, so the node's map is stale.
+            case ErrorCode.FailedPrecondition
+                when failure.IsVersionRefusal && Topology.ClusterVersion >= KeyTtl.ClusterVersion:
             case ErrorCode.ResourceExhausted:
                 var pause = Pause(operation.Attempts);
                 Retry(operation, failure.RetryAfter > pause ? failure.RetryAfter : pause);

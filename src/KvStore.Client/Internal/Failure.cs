@@ -20,6 +20,8 @@ internal sealed record Failure(ErrorCode Code, string Message)
     public bool IsOtherCluster { get; init; }
     /// <summary>All of the client's endpoints lead to another cluster, and no node of its own answers.</summary>
     public bool IsClusterReplaced { get; init; }
+    /// <summary>The node did not propose the batch, because its map has too low a cluster version.</summary>
+    public bool IsVersionRefusal => Code == ErrorCode.FailedPrecondition && RetryAfter > TimeSpan.Zero;
     /// <summary>It is the same at the next attempt.</summary>
     public bool IsFinal => Denied || IsClusterReplaced || Code == ErrorCode.InvalidArgument;
 

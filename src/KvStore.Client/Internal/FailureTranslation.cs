@@ -13,8 +13,8 @@ internal static class FailureTranslation
     public static KvException ToException(Operation operation, Failure failure)
     {
         // An answer that apply gave is exact even for a repeated write, because the repetition has the same id.
-        var fromApply =
-            failure.Code is ErrorCode.FailedPrecondition or ErrorCode.Fenced or ErrorCode.LockNotFound
+        var fromApply = !failure.IsVersionRefusal
+            && failure.Code is ErrorCode.FailedPrecondition or ErrorCode.Fenced or ErrorCode.LockNotFound
                 or ErrorCode.NotColocated or ErrorCode.LeaseNotFound;
         var unknown = operation.IsWrite
             && (failure.OutcomeUnknown || (operation.MayBeApplied && !fromApply) || failure.Code == ErrorCode.Internal);

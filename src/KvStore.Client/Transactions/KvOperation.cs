@@ -90,9 +90,9 @@ public sealed class KvOperation
     }
 
     /// <summary>
-    /// Sets, extends or clears the TTL of an existing key, and keeps its value. A new TTL replaces the key's lease. If
-    /// the key does not exist, the transaction fails with <see cref="KvPreconditionFailedException"/>. The result is a
-    /// <see cref="KvPutResult"/>.
+    /// Sets, extends or clears the TTL of an existing key, and keeps its value. A new TTL replaces the key's lease, but
+    /// after the TTL is cleared, a leased key still expires with its lease. If the key does not exist, the transaction
+    /// fails with <see cref="KvPreconditionFailedException"/>. The result is a <see cref="KvPutResult"/>.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="timeToLive">The new TTL, counted from this write, or null to clear the TTL.</param>

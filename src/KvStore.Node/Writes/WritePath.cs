@@ -102,11 +102,11 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
         if (map.Find(route.Range) is not { } range)
             return new NodeError(NodeErrorCode.EpochNotMatch, $"range {route.Range} is not in this node's cluster map");
         if (batch.Commands.GivesVersions && map.ClusterVersion < ClusterVersions.Restoring)
-            return new NodeError(NodeErrorCode.FailedPrecondition,
+            return VersionTooLow(
                 $"the cluster version is {map.ClusterVersion}, but a put with an explicit version requires cluster "
                 + $"version {ClusterVersions.Restoring}: run kvctl cluster upgrade");
         if (batch.Commands.UsesTtl && map.ClusterVersion < ClusterVersions.KeyTtl)
-            return new NodeError(NodeErrorCode.FailedPrecondition,
+            return VersionTooLow(
                 $"a key TTL requires cluster version {ClusterVersions.KeyTtl}, but the cluster has version "
                 + $"{map.ClusterVersion}. Run kvctl cluster upgrade");
         if (ValidateLeader(range.Group, out replica) is { } refusal) return refusal;
@@ -126,6 +126,13 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
                 RetryAfter = TimeSpan.FromMilliseconds(100),
             };
     }
+
+    /// <summary>
+    /// This node's map may lag behind an upgrade. The retry delay distinguishes this refusal from a failed precondition
+    /// in apply, which is final and never has one.
+    /// </summary>
+    private static NodeError VersionTooLow(string message) =>
+        new(NodeErrorCode.FailedPrecondition, message) { RetryAfter = TimeSpan.FromMilliseconds(100) };
 
     /// <summary>Returns why this node cannot propose to the group now, or null if it can.</summary>
     public NodeError? ValidateLeader(GroupId group, out GroupReplica? replica)

@@ -101,11 +101,8 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         var clock = new TtlClock(node, range.Group);
         foreach (var (write, second) in page.Changes)
         {
-            response.Changes.Add(
-                new Change
-                {
-                    OverdueMs = clock.OverdueMilliseconds(write), Kv = ToProto(write, clock), Second = second,
-                });
+            var overdue = clock.OverdueMilliseconds(write.WithLeaseDeadline());
+            response.Changes.Add(new Change { OverdueMs = overdue, Kv = ToProto(write, clock), Second = second });
         }
         return response;
     });
@@ -118,10 +115,14 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
 
     /// <summary>
     /// Backups take version 0 for a deletion, so a key whose version wrapped to 0 under an earlier release is reported
-    /// with version 1.
+    /// with version 1. A key whose lease ends with its keys is reported with the remaining TTL of that lease.
     /// </summary>
-    internal static V1.KeyValue ToProto(in Storage.Engine.KeyValue value, TtlClock clock) =>
-        CommandResponses.ToProto(value is { Version: 0, Deleted: false } ? value with { Version = 1 } : value, clock);
+    internal static V1.KeyValue ToProto(in Storage.Engine.KeyValue value, TtlClock clock)
+    {
+        var saved = value.WithLeaseDeadline();
+        if (saved is { Version: 0, Deleted: false }) saved = saved with { Version = 1 };
+        return CommandResponses.ToProto(saved, clock);
+    }
 
     private static async Task<T> AnswerAsync<T>(Func<Task<T>> answer)
     {

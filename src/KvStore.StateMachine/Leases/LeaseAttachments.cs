@@ -22,6 +22,10 @@ internal sealed class LeaseAttachments(LeaseTable leases)
         return hasRoom ? CommandStatus.Ok : CommandStatus.ResourceExhausted;
     }
 
+    /// <summary>The deadline of a lease that ends with its keys, or 0 for any other lease and for none.</summary>
+    public ulong DeadlineToRecord(ulong lease) =>
+        lease != None && leases.Find(new LeaseId(lease)) is { EndsWithKeys: true } found ? found.Deadline : 0;
+
     /// <summary>What an attached key counts for.</summary>
     public static long BytesOf(ReadOnlySpan<byte> key) => LeaseLimits.KeyBytes + key.Length;
 

@@ -9,7 +9,8 @@ namespace KvStore.StateMachine.Leases;
 /// carry, so that every replica ends a lease at the same entry and a change of leaders neither resets nor shortens a
 /// deadline. A lease counts as ended from its deadline on, though the entry that deletes its keys comes a little later.
 /// </summary>
-internal sealed class LeaseTable(GroupId group, EffectHash hash)
+/// <param name="hasClaim">Whether a lease holds a lock or waits for one. Such a lease outlives its keys.</param>
+internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, bool> hasClaim)
 {
     private readonly Dictionary<LeaseId, Lease> _leases = [];
     /// <summary>
@@ -67,7 +68,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash)
     public void EndEntry()
     {
         foreach (var lease in _emptied)
-            if (lease.Keys.Count == 0 && lease.Users.Count == 0) End(lease);
+            if (lease.Keys.Count == 0 && lease.Users.Count == 0 && !hasClaim(lease.Id)) End(lease);
         _emptied.Clear();
         if (_agendaIsOld) Volatile.Write(ref _agenda, BuildAgenda());
     }

@@ -22,7 +22,8 @@ internal sealed class RecordWriter(EffectHash hash, LeaseAttachments leases, Exp
     public void Put(HostedRange range, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, Revision revision, uint sub,
         ulong lease, ulong version = 0, ulong deadline = 0)
     {
-        range.Store.Put(key, value, revision, sub, lease, out var before, version, deadline, entry.VersionOverflow);
+        range.Store.Put(key, value, revision, sub, lease, out var before, version, deadline, entry.VersionOverflow,
+            leases.DeadlineToRecord(lease));
         hash.Record(range.Store.Stay, revision, sub, key, value, lease);
         if (version != 0) hash.Change(EffectKind.VersionGiven, version, 0, 0);
         if (deadline != 0) hash.Change(EffectKind.KeyDeadline, deadline, 0, 0);

@@ -17,4 +17,10 @@ public readonly record struct KeyValue(ReadOnlyMemory<byte> Key, ReadOnlyMemory<
 {
     /// <inheritdoc cref="StoredRecord.Deadline"/>
     public ulong Deadline { get; init; }
+
+    /// <inheritdoc cref="StoredRecord.LeaseDeadline"/>
+    public ulong LeaseDeadline { get; init; }
+
+    /// <summary>Returns the value as backups see it, with <see cref="LeaseDeadline"/> as the key's deadline.</summary>
+    public KeyValue WithLeaseDeadline() => LeaseDeadline == 0 ? this : this with { Deadline = LeaseDeadline };
 }

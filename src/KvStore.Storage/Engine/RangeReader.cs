@@ -271,8 +271,11 @@ public abstract class RangeReader
                 $"record (range incarnation {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) belongs to another "
                 + "key; the replica must be rebuilt");
         var memory = bytes.AsMemory(StoredRecord.HeaderBytes);
-        return new KeyValue(memory[..key.Length], memory[key.Length..], record.Create, record.Modified, record.Version,
-            record.Lease, record.IsTombstone) { Deadline = record.Deadline };
+        return new KeyValue(memory[..key.Length], memory.Slice(key.Length, record.Value.Length), record.Create,
+            record.Modified, record.Version, record.Lease, record.IsTombstone)
+        {
+            Deadline = record.Deadline, LeaseDeadline = record.LeaseDeadline,
+        };
     }
 
     internal static RecordDamagedException Missing(in RecordId id) =>

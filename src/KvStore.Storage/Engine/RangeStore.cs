@@ -82,10 +82,13 @@ public sealed class RangeStore : RangeReader
     /// <param name="version">The key's version after the write; 0 for the next version.</param>
     /// <param name="deadline">See <see cref="StoredRecord.Deadline"/>. Must be 0 if the key has a lease.</param>
     /// <param name="overflow">What follows the greatest version.</param>
+    /// <param name="leaseDeadline">See <see cref="StoredRecord.LeaseDeadline"/>. Must be 0 without a lease.</param>
     /// <inheritdoc cref="Put(ReadOnlySpan{byte}, ReadOnlySpan{byte}, Revision, uint, ulong)"/>
     public KeyState Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, Revision revision, uint sub, ulong lease,
-        out KeyState before, ulong version = 0, ulong deadline = 0, VersionOverflow overflow = VersionOverflow.Wrap)
+        out KeyState before, ulong version = 0, ulong deadline = 0, VersionOverflow overflow = VersionOverflow.Wrap,
+        ulong leaseDeadline = 0)
     {
+        Invariant.That(lease != 0 || leaseDeadline == 0, "only a key with a lease has a lease deadline");
         Invariant.That(lease == 0 || deadline == 0, "a key has a lease or a deadline, never both");
         var place = _index.Find(key);
         var create = TryGetNewest(place, out before) ? before.Create : revision;
@@ -93,7 +96,7 @@ public sealed class RangeStore : RangeReader
         {
             Deadline = deadline,
         };
-        Write(key, place, value, new RecordId(Stay, revision, sub), state, RecordKind.Value);
+        Write(key, place, value, new RecordId(Stay, revision, sub), state, RecordKind.Value, leaseDeadline);
         return state;
     }
 
@@ -190,20 +193,21 @@ public sealed class RangeStore : RangeReader
     }
 
     private void Write(ReadOnlySpan<byte> key, in KeyPlace place, ReadOnlySpan<byte> value, in RecordId id,
-        in KeyState state, RecordKind kind)
+        in KeyState state, RecordKind kind, ulong leaseDeadline = 0)
     {
         Invariant.That(id.Revision > Revision && id.Revision >= _written, "a write's revision is not yet published");
         Invariant.That(_description.Holds(key), "a write lies in its range");
-        int length = StoredRecord.BytesOf(key.Length, value.Length);
+        int valueLength = value.Length + StoredRecord.TrailerBytesOf(leaseDeadline);
+        int length = StoredRecord.BytesOf(key.Length, valueLength);
         if (_buffer.Length < length) _buffer = new byte[Math.Max(length, _buffer.Length * 2)];
         var record = _buffer.AsSpan(0, length);
-        StoredRecord.Write(record, id, state, kind, key, value);
+        StoredRecord.Write(record, id, state, kind, key, value, leaseDeadline);
         _records.Append(id, record);
         _index.Add(key, place, new VersionSlot
         {
             Modified = id.Revision.Value, Create = state.Create.Value, Version = state.Version,
             LeaseOrDeadline = state.Lease | state.Deadline, HasDeadline = state.Deadline != 0, Sub = id.Sub,
-            LengthAndFlag = (uint)value.Length | (kind == RecordKind.Tombstone ? 0x8000_0000 : 0),
+            LengthAndFlag = (uint)valueLength | (kind == RecordKind.Tombstone ? 0x8000_0000 : 0),
         });
         _written = id.Revision;
     }

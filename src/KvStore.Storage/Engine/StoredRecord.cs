@@ -13,6 +13,8 @@ public readonly ref struct StoredRecord
     private const byte TombstoneFlag = 1;
     /// <summary>The lease field holds a deadline. A key never has both.</summary>
     private const byte DeadlineFlag = 2;
+    /// <summary>The value is followed by <see cref="LeaseDeadline"/>.</summary>
+    private const byte LeaseDeadlineFlag = 4;
 
     /// <summary>The longest key that the engine takes (the API's limit is lower).</summary>
     public const int KeyBytesMax = 8 << 10;
@@ -28,14 +30,25 @@ public readonly ref struct StoredRecord
     public ulong Lease => HasDeadline ? 0 : LeaseOrDeadline;
     /// <summary>The group time, in microseconds, at which the key's TTL elapses; 0 if the key has no TTL.</summary>
     public ulong Deadline => HasDeadline ? LeaseOrDeadline : 0;
+    /// <summary>
+    /// If the key's lease ends with its keys, the deadline that the lease had when the record was written; otherwise 0.
+    /// Only backups use it, because such a lease can end while they still read the record. It never expires the key.
+    /// </summary>
+    public ulong LeaseDeadline =>
+        TrailerLength == 0 ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(_bytes[^TrailerLength..]);
     public uint Sub => BinaryPrimitives.ReadUInt32LittleEndian(_bytes[40..]);
     public bool IsTombstone => (_bytes[5] & TombstoneFlag) != 0;
     public ReadOnlySpan<byte> Key => _bytes.Slice(HeaderBytes, KeyLength);
-    public ReadOnlySpan<byte> Value => _bytes[(HeaderBytes + KeyLength)..];
+    public ReadOnlySpan<byte> Value => _bytes[(HeaderBytes + KeyLength)..^TrailerLength];
     internal bool HasDeadline => (_bytes[5] & DeadlineFlag) != 0;
     internal ulong LeaseOrDeadline => BinaryPrimitives.ReadUInt64LittleEndian(_bytes[32..]);
     internal int KeyLength => BinaryPrimitives.ReadUInt16LittleEndian(_bytes[6..]);
+    /// <summary>The length of the value and its trailer, which the index counts together.</summary>
     internal int ValueLength => _bytes.Length - HeaderBytes - KeyLength;
+    private int TrailerLength => (_bytes[5] & LeaseDeadlineFlag) != 0 ? sizeof(ulong) : 0;
+
+    /// <summary>The number of bytes that follow the value in a record with this lease deadline.</summary>
+    internal static int TrailerBytesOf(ulong leaseDeadline) => leaseDeadline != 0 ? sizeof(ulong) : 0;
 
     /// <summary>The bytes that a record with this key and value takes.</summary>
     public static int BytesOf(int keyLength, int valueLength) => HeaderBytes + keyLength + valueLength;
@@ -47,10 +60,11 @@ public readonly ref struct StoredRecord
         if (bytes.Length < HeaderBytes) throw Damaged(id, $"it is only {bytes.Length} bytes long");
         uint stored = BinaryPrimitives.ReadUInt32LittleEndian(bytes), computed = Crc32C.Of(bytes[4..]);
         if (stored != computed) throw Damaged(id, $"checksum {computed:x8} instead of {stored:x8}");
-        if (bytes[4] != Format || bytes[5] is not (0 or TombstoneFlag or DeadlineFlag))
+        if (bytes[4] != Format || bytes[5] is not (0 or TombstoneFlag or DeadlineFlag or LeaseDeadlineFlag))
             throw Damaged(id, $"unknown format {bytes[4]}, flags {bytes[5]}");
         var record = new StoredRecord(bytes);
-        long length = HeaderBytes + (long)record.KeyLength + BinaryPrimitives.ReadUInt32LittleEndian(bytes[44..]);
+        long length = HeaderBytes + (long)record.KeyLength + BinaryPrimitives.ReadUInt32LittleEndian(bytes[44..])
+            + record.TrailerLength;
         if (length != bytes.Length) throw Damaged(id, $"{bytes.Length} bytes instead of {length}");
         if (record.Modified != id.Revision || record.Sub != id.Sub)
             throw Damaged(id, $"found the record of revision {record.Modified}, sub {record.Sub} in its place");
@@ -58,13 +72,16 @@ public readonly ref struct StoredRecord
     }
 
     /// <summary>
-    /// Writes a record into <paramref name="target"/>, which has exactly <see cref="BytesOf"/> bytes.
+    /// Writes a record into <paramref name="target"/>, which has exactly <see cref="BytesOf"/> plus
+    /// <see cref="TrailerBytesOf"/> bytes.
     /// </summary>
     internal static void Write(Span<byte> target, in RecordId id, in KeyState state, RecordKind kind,
-        ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+        ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ulong leaseDeadline)
     {
         target[4] = Format;
-        target[5] = kind == RecordKind.Tombstone ? TombstoneFlag : state.Deadline != 0 ? DeadlineFlag : (byte)0;
+        target[5] = kind == RecordKind.Tombstone ? TombstoneFlag
+            : state.Deadline != 0 ? DeadlineFlag
+            : leaseDeadline != 0 ? LeaseDeadlineFlag : (byte)0;
         BinaryPrimitives.WriteUInt16LittleEndian(target[6..], checked((ushort)key.Length));
         BinaryPrimitives.WriteUInt64LittleEndian(target[8..], id.Revision.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(target[16..], state.Create.Value);
@@ -74,6 +91,7 @@ public readonly ref struct StoredRecord
         BinaryPrimitives.WriteUInt32LittleEndian(target[44..], (uint)value.Length);
         key.CopyTo(target[HeaderBytes..]);
         value.CopyTo(target[(HeaderBytes + key.Length)..]);
+        if (leaseDeadline != 0) BinaryPrimitives.WriteUInt64LittleEndian(target[^sizeof(ulong)..], leaseDeadline);
         BinaryPrimitives.WriteUInt32LittleEndian(target, Crc32C.Of(target[4..]));
     }
 

@@ -1,4 +1,5 @@
 using KvStore.Client;
+using KvStore.StateMachine.Protos.Commands;
 using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
@@ -35,5 +36,46 @@ public sealed class RestoredTtlTests
             Done(scene.Cluster.PutAsync("default", key, "1", new KvWriteOptions { TimeToLive = ttl }, default));
             expiries[key] = scene.World.WallClock + ttl;
         }
+    }
+
+    [Fact]
+    public void A_full_backup_keeps_a_key_whose_lease_ended_because_the_key_was_rewritten_during_the_backup()
+    {
+        using var scene = new BackupScene(1);
+        PutWithOwnLease(scene, "first");
+        scene.Cluster.BeforeListingLeases = () => PutWithOwnLease(scene, "second");
+        Done(scene.CreateAsync(scene.Cluster));
+        AssertRestoredWithLease(scene, at: null, "first");
+    }
+
+    [Fact]
+    public void A_point_in_time_restore_keeps_the_ttl_of_a_lease_that_ended_before_the_log_could_query_it()
+    {
+        using var scene = new BackupScene(1);
+        scene.Save(3);
+        PutWithOwnLease(scene, "first");
+        var point = scene.Second + 2;
+        scene.Pass(4);
+        PutWithOwnLease(scene, "second");
+        scene.Save(3);
+        AssertRestoredWithLease(scene, point, "first");
+    }
+
+    /// <summary>Writes as the SDK's <c>PutAsync(key, value, timeToLive)</c> does, with a TTL of one hour.</summary>
+    private static void PutWithOwnLease(BackupScene scene, string value)
+    {
+        var grant = new GrantLease { TimeToLiveUs = 3_600_000_000, EndsWithKeys = true };
+        var lease = Done(scene.Cluster.GrantAsync(grant, "default", "leased"));
+        Done(scene.Cluster.PutAsync("default", "leased", value, new KvWriteOptions { Lease = lease }, default));
+    }
+
+    private static void AssertRestoredWithLease(BackupScene scene, long? at, string value)
+    {
+        using var world = scene.NewCluster();
+        var target = new SimulatedCluster(world, scene.Life);
+        Done(scene.RestoreAsync(target, at));
+        var restored = Assert.Single(target.Entries("default"), entry => entry.KeyText == "leased");
+        Assert.Equal(value, restored.ValueText);
+        Assert.InRange(Done(target.FindLeaseAsync(restored.Lease, default))!.TtlMs, 3_597_000, 3_600_100);
     }
 }

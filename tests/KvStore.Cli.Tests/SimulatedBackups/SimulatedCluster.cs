@@ -38,6 +38,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     /// <summary>A range whose holds get no answer.</summary>
     public ulong Unreachable { get; set; }
 
+    /// <summary>Runs after a full backup has read all ranges and before it lists the leases.</summary>
+    public Action? BeforeListingLeases { get; set; }
+
     public List<KvRangePlace> Ranges { get; } = [.. world.Map.Ranges.Select(range =>
         new KvRangePlace(range.Id.Value, range.Epoch, range.Group.Value,
             world.Map.Keyspaces.Single(keyspace => keyspace.Id == range.Keyspace).Name,
@@ -53,10 +56,13 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     public IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision, KvBytes start,
         CancellationToken cancellationToken) => AsyncEnumerable.Repeat(Read(range, revision, start), 1);
 
-    public IAsyncEnumerable<KvLeaseId> ListLeasesAsync(CancellationToken cancellationToken) =>
-        Ranges.Select(range => new GroupId(range.Group)).Distinct()
+    public IAsyncEnumerable<KvLeaseId> ListLeasesAsync(CancellationToken cancellationToken)
+    {
+        BeforeListingLeases?.Invoke();
+        return Ranges.Select(range => new GroupId(range.Group)).Distinct()
             .SelectMany(group => Ask(node => node.ListLeasesAsync(group, default, int.MaxValue, null, default)))
             .Select(lease => new KvLeaseId(lease.Value)).ToAsyncEnumerable();
+    }
 
     public Task<BackupLease?> FindLeaseAsync(KvLeaseId lease, CancellationToken cancellationToken)
     {
@@ -68,10 +74,13 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     }
 
     public Task<KvLeaseId> GrantAsync(TimeSpan timeToLive, string keyspace, KvBytes near,
-        CancellationToken cancellationToken) => Step(node =>
+        CancellationToken cancellationToken) =>
+        GrantAsync(new GrantLease { TimeToLiveUs = (ulong)timeToLive.TotalMicroseconds }, keyspace, near);
+
+    public Task<KvLeaseId> GrantAsync(GrantLease lease, string keyspace, KvBytes near) => Step(node =>
     {
         var done = new TaskCompletionSource<KvLeaseId>();
-        var grant = new GroupCommand { GrantLease = new() { TimeToLiveUs = (ulong)timeToLive.TotalMicroseconds } };
+        var grant = new GroupCommand { GrantLease = lease };
         node.Propose(new GroupId(RangeOf(keyspace, near).Group), grant, Deadline, CallRetry.UntilAnswered,
             (_, result, error) =>
         {
@@ -136,8 +145,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         {
             var page = Ask(node => new NodeBackups(node)
                 .ReadChangesAsync(RouteOf(range), new Revision(after), skip, new Revision(through), default).AsTask());
-            foreach (var (write, second) in page.Changes)
+            foreach (var (stored, second) in page.Changes)
             {
+                var write = stored.WithLeaseDeadline();
                 var overdue = write.Deadline == 0 ? 0 : KeyTtl.OverdueMilliseconds(write.Deadline, GroupTimeOf(range));
                 yield return new KvChange(EntryOf(range, write), (long)second)
                 {
@@ -174,7 +184,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         using var pinned =
             await node.PinRangeAsync(RouteOf(range), revision == 0 ? null : new Revision(revision), default);
         var (values, _) = await pinned.ReadAsync(start.Memory, default, 10_000, long.MaxValue);
-        var entries = values.ConvertAll(value => EntryOf(range, value));
+        var entries = values.ConvertAll(value => EntryOf(range, value.WithLeaseDeadline()));
         return new KvRangePart(pinned.Revision.Value, entries, pinned.Keys, pinned.Bytes);
     });
 

@@ -9,7 +9,10 @@ internal sealed class FakeClusterService(ulong id, FakeCluster cluster) : Protoc
     {
         cluster.OnMap?.Invoke();
         var state = cluster.State;
-        var map = new ClusterMap { ClusterId = "c1", Revision = state.MapRevision, ClusterVersion = 1 };
+        var map = new ClusterMap
+        {
+            ClusterId = "c1", Revision = state.MapRevision, ClusterVersion = cluster.ClusterVersion,
+        };
         foreach (var (node, address) in cluster.Addresses)
             map.Nodes.Add(new NodeDescriptor { NodeId = node, ClientAddress = address });
         foreach (var group in state.Ranges.Select(r => r.Group).Distinct().Order())

@@ -19,6 +19,8 @@ public enum Fate
     /// <summary>Applied; the answer says that the outcome is unknown.</summary>
     UnknownAfterApply,
     Exhausted,
+    /// <summary>Refused before it is proposed, because the node's map has too low a cluster version.</summary>
+    VersionTooLow,
 }
 
 /// <summary>The services of one node over a shared <see cref="FakeState"/>.</summary>
@@ -168,6 +170,12 @@ internal sealed class FakeNode(ulong id, FakeCluster cluster) : Kv.KvBase
             var full = FakeState.Error(operation.Id, ErrorCode.ResourceExhausted, "the queue is full");
             full.Error.RetryAfterMs = RetryAfterMilliseconds;
             return full;
+        }
+        if (fate == Fate.VersionTooLow)
+        {
+            var refusal = FakeState.Error(operation.Id, ErrorCode.FailedPrecondition, "run kvctl cluster upgrade");
+            refusal.Error.RetryAfterMs = RetryAfterMilliseconds;
+            return refusal;
         }
         var isWrite = operation.OperationCase != Operation.OperationOneofCase.Get;
         var leaderOnly = isWrite || operation.Get.Consistency is Consistency.Linearizable or Consistency.Quorum;

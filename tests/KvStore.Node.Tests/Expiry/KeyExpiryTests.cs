@@ -117,6 +117,7 @@ public sealed class KeyExpiryTests
         cluster.WaitUntilReady();
         var error = Assert.Throws<NodeException>(() => Put(cluster, seconds: 1)).Error;
         Assert.Equal(NodeErrorCode.FailedPrecondition, error.Code);
+        Assert.NotEqual(TimeSpan.Zero, error.RetryAfter);
         Assert.Contains("kvctl cluster upgrade", error.Message, StringComparison.Ordinal);
     }
 

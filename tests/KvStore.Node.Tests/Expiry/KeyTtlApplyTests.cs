@@ -72,6 +72,20 @@ public sealed class KeyTtlApplyTests : IDisposable
         Assert.Equal((0, 0L), (_group.Machine.Leases.Count, _group.Machine.Leases.Bytes));
     }
 
+    [Fact]
+    public void The_recorded_deadline_of_a_lease_is_not_a_ttl_even_after_a_restart()
+    {
+        var grant = new GrantLease { TimeToLiveUs = 1_000_000, EndsWithKeys = true };
+        var lease = (ulong)_group.Apply(new GroupCommand { GrantLease = grant }).Single().Number;
+        _group.Apply(new Command { Put = new Put { Key = Bytes("b"), Value = Bytes("1"), Lease = lease } });
+        _group.Apply(PutWithTtl("c", 5000));
+        var bytes = _group.Store.Bytes;
+        _group.Checkpoint();
+        _group.CrashAndRecover();
+        Assert.Equal(("1", bytes), (_group.Get("b"), _group.Store.Bytes));
+        Assert.Equal(_group.Time + 5_000_000, _group.Machine.Expiries.NextDeadline);
+    }
+
     private static Command PutWithTtl(string key, ulong milliseconds) =>
         new() { Put = new Put { Key = Bytes(key), Value = Bytes("1"), TtlMs = milliseconds } };
 

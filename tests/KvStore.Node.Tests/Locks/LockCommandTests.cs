@@ -56,6 +56,18 @@ public sealed class LockCommandTests : IDisposable
     private static string Reason(CommandResult result) => Encoding.UTF8.GetString(result.Response!);
 
     [Fact]
+    public void A_lease_that_ends_with_its_keys_keeps_its_lock_when_its_key_is_overwritten()
+    {
+        MakeHome();
+        var grant = new GrantLease { TimeToLiveUs = 10 * Second, EndsWithKeys = true };
+        var lease = (ulong)_group.Apply(new GroupCommand { GrantLease = grant }).Single().Number;
+        _group.Apply(new Command { Put = new Put { Key = GroupHarness.Bytes("b"), Lease = lease } });
+        var token = (ulong)Acquire("lock", lease).Number;
+        _group.Apply(GroupHarness.Put("b", "2"));
+        Assert.Equal(CommandStatus.Ok, _group.Apply(Fenced("lock", token)).Status);
+    }
+
+    [Fact]
     public void A_lock_is_taken_under_a_live_lease_of_its_group()
     {
         Assert.Equal(CommandStatus.EpochNotMatch, Acquire("a", Grant()).Status);

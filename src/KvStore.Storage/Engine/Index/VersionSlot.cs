@@ -11,7 +11,7 @@ internal struct VersionSlot
     public ulong Version;
     public ulong LeaseOrDeadline;
     public uint Sub;
-    /// <summary>Value length in the lower 31 bits, the tombstone flag in the highest.</summary>
+    /// <summary>The length of the value and its trailer in the lower 31 bits, and the tombstone flag.</summary>
     public uint LengthAndFlag;
     /// <summary>Which stay of the range's lineage wrote the record; 0 is the range's own.</summary>
     public int Lineage;
