@@ -35,6 +35,8 @@ internal sealed class NamedNodeCalls(ServerServiceDefinition.Builder builder, No
         if (context.RequestHeaders.GetValue(CallHeaders.Node) is not { } text) return null;
         if (!ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var node))
             throw Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument, $"{CallHeaders.Node}: expected a node id"));
+        // The trailer tells the client that an error comes from the named node. Earlier releases do not send it.
+        context.ResponseTrailers.Add(CallHeaders.Node, node.ToString(CultureInfo.InvariantCulture));
         return node == self.Value ? null : router.ChannelTo(new NodeId(node)) ?? throw Errors.ToRpc(
             new NodeError(NodeErrorCode.Unavailable, $"this node knows no client address of node {node}"));
     }

@@ -47,8 +47,20 @@ internal sealed class NodeCalls(ConnectionTable connections, TopologySource topo
         {
             // The direct call decides, because its error names the node's address.
         }
+        catch (RpcException e) when (MayConcernEndpoint(e))
+        {
+            await directEnded.ConfigureAwait(false);
+            if (!IsReachable(target)) throw;
+        }
         return await direct.ResponseAsync.ConfigureAwait(false);
     }
+
+    /// <summary>
+    /// An endpoint that honors the node header repeats it as a trailer. Without the trailer, the error is the
+    /// endpoint's own answer. Access errors are exempt, because all nodes have the same users.
+    /// </summary>
+    private static bool MayConcernEndpoint(RpcException error) => error.Trailers.Get(CallHeaders.Node) is null
+        && error.StatusCode is not (StatusCode.Unauthenticated or StatusCode.PermissionDenied);
 
     private static bool IsReachable(NodeConnection connection) =>
         connection.Reachability is { HasAnswered: true, IsOtherCluster: false };

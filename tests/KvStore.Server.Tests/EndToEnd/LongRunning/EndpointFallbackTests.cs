@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Grpc.Core;
 using KvStore.Client;
 using KvStore.Server.Tests.Access;
 
@@ -32,6 +33,17 @@ public sealed class EndpointFallbackTests(UserCluster cluster) : IClassFixture<U
         await using var client = await ConnectAsync($"{silent.LocalEndPoint}", password: null);
         await AskEveryNodeAsync(client);
         await AdvertisedAddressTests.UseEveryFeatureAsync(client);
+    }
+
+    [Fact]
+    public async Task A_forwarded_error_names_the_node_that_gave_it()
+    {
+        var endpoint = new Protocol.V1.Cluster.ClusterClient(cluster.Dial(cluster.Authority.MakeClient("root")));
+        using var call = endpoint.TransferLeadershipAsync(
+            new() { GroupId = 99, TargetNode = 1 }, new Metadata { { "kvstore-node", "2" } });
+
+        var error = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync);
+        Assert.Equal("2", error.Trailers.GetValue("kvstore-node"));
     }
 
     /// <summary>The kernel completes each connection, and nothing ever reads from it.</summary>
