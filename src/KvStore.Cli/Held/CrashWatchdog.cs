@@ -77,8 +77,9 @@ internal sealed class CrashWatchdog : IDisposable
 
     private int Spawn()
     {
+        // No argument may contain "kvctl", or `pkill -f kvctl` would kill the watchdog too.
         nint[] words =
-            [.. ((string[])["sh", "-c", Script, "kvctl-watchdog", Variable]).Select(Marshal.StringToHGlobalAnsi), 0];
+            [.. ((string[])["sh", "-c", Script, "kv-watchdog", Variable]).Select(Marshal.StringToHGlobalAnsi), 0];
         var attributes = Marshal.AllocHGlobal(ChildProcess.AttributesBytes);
         var actions = Marshal.AllocHGlobal(ChildProcess.ActionsBytes);
         try
