@@ -302,7 +302,8 @@ public sealed class KvCluster : IKvCluster
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvPreconditionFailedException">The group has a leader or can still elect one. Nothing was
     /// changed.</exception>
-    /// <exception cref="KvUnavailableException">The node does not respond.</exception>
+    /// <exception cref="KvUnavailableException">The node does not respond, or cannot read the current cluster map
+    /// yet.</exception>
     public async Task TakeOverAsync(string endpoint, ulong group, IEnumerable<ulong> lostNodes,
         CancellationToken cancellationToken = default)
     {

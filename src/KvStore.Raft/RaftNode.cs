@@ -146,7 +146,7 @@ public sealed class RaftNode
     /// Refused while it hears a leader. Whoever asks for it answers for it that the others never come back: they may
     /// have committed something else.
     /// </summary>
-    /// <param name="survivors">The members that are left.</param>
+    /// <param name="survivors">The members that are left. A learner may be listed as a voter.</param>
     /// <param name="first">An entry that is applied before anything that is proposed afterwards; empty: none.</param>
     /// <param name="now">The time.</param>
     public bool TakeOver(Configuration survivors, ReadOnlyMemory<byte> first, MonotonicTime now)

@@ -174,8 +174,9 @@ internal sealed class Replica
     /// <summary>See <see cref="RaftNode.TakeOver"/>.</summary>
     public bool TakeOver(Configuration survivors, ReadOnlyMemory<byte> first)
     {
-        if (Leader != ReplicaId.None || IsRemoved || !survivors.IsVoter(Self)
-            || !survivors.Voters.All(Configuration.IsVoter))
+        // A learner never campaigns, so it still names its last leader after the election timeout.
+        var hearsLeader = Leader != ReplicaId.None && (MayCampaign || Now < Voter.NotBefore);
+        if (hearsLeader || IsRemoved || !survivors.IsVoter(Self) || !survivors.Voters.All(Configuration.Contains))
             return false;
         // Above every term that the lost voters may have reached: a message of theirs that is still on its way is old.
         BecomeFollower(new Term(Term.Value + TakeOverTerms), ReplicaId.None);

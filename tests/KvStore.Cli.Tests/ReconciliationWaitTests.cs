@@ -33,6 +33,21 @@ public sealed class ReconciliationWaitTests
         EndOf([Node(1, Leader(11, Waits), Follower(21)), Node(2, Leader(22, ""))], seconds: 300).Message,
         StringComparison.Ordinal);
 
+    [Fact]
+    public void A_step_may_take_an_hour_while_its_leader_applies_entries()
+    {
+        var wait = new ReconciliationWait([3], _clock);
+        for (var minute = 0UL; minute < 60; minute++) Assert.NotEmpty(ObserveAt(minute));
+        Assert.Throws<CommandException>(() => ObserveAt(60));
+
+        IReadOnlyList<string> ObserveAt(ulong minute)
+        {
+            _clock.Now = TimeSpan.FromMinutes((long)minute);
+            var leader = Leader(11, "is deleting the keys of expired leases") with { AppliedIndex = minute };
+            return wait.Observe(Map, [Node(1, leader, Follower(21)), Node(2, Leader(22, ""))]);
+        }
+    }
+
     private CommandException EndOf(NodeState[] states, int seconds)
     {
         var wait = new ReconciliationWait([3], _clock);

@@ -20,8 +20,13 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan StepPatience = TimeSpan.FromMinutes(5);
+    /// <summary>Client writes also advance a log, so they must not keep a stuck step waiting for ever.</summary>
+    private static readonly TimeSpan BusyStepPatience = TimeSpan.FromHours(1);
 
     private readonly ObstacleWatch _obstacles = new($"cluster recover --lost {string.Join(',', lost)}", time);
+    /// <summary>Starts again whenever the leader of a group with work left applies an entry.</summary>
+    private readonly ObstacleWatch _idleSteps = new($"cluster recover --lost {string.Join(',', lost)}", time);
+    private readonly Dictionary<ulong, ulong> _applied = [];
 
     /// <summary>A new leader reports nothing to reconcile until it has applied the log it was elected with.</summary>
     private readonly Dictionary<ulong, ulong> _logEnds = [];
@@ -57,11 +62,27 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
         var lines = pending.ConvertAll(
             group => string.Create(CultureInfo.InvariantCulture, $"group {group.Id} {group.Work}"));
         var leaderless = pending.FindIndex(group => group.Work == NoLeader);
+        var hasAdvanced = NoteApplied(pending.SelectMany(group => leaders[group.Id]));
         _obstacles.Observe(lines.Count == 0 ? null
             : new Obstacles(map, states).ToRecover()
             ?? (leaderless >= 0 ? Stalled(lines[leaderless], LeaderPatience)
-                : Stalled(string.Join("; ", lines), StepPatience)));
+                : Stalled(string.Join("; ", lines), BusyStepPatience)));
+        _idleSteps.Observe(lines.Count == 0 || hasAdvanced ? null : Stalled(string.Join("; ", lines), StepPatience));
         return lines;
+    }
+
+    /// <summary>Records the applied indexes, and returns whether any has advanced since it was last recorded.</summary>
+    private bool NoteApplied(IEnumerable<KvReplicaStatus> leaders)
+    {
+        var hasAdvanced = false;
+        foreach (var leader in leaders)
+        {
+            if (_applied.TryAdd(leader.Group, leader.AppliedIndex) || leader.AppliedIndex <= _applied[leader.Group])
+                continue;
+            _applied[leader.Group] = leader.AppliedIndex;
+            hasAdvanced = true;
+        }
+        return hasAdvanced;
     }
 
     private static Obstacle Stalled(string work, TimeSpan patience) => new(

@@ -10,6 +10,7 @@ internal static class RecoverCommand
     private const ulong MetaGroup = 0;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ElectionPatience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     internal sealed record Options(IReadOnlyCollection<ulong> Lost, bool Yes);
@@ -88,7 +89,8 @@ internal static class RecoverCommand
         foreach (var step in plan.TakeOvers)
         {
             var address = map.Nodes.Single(node => node.Id == step.Node).ClientAddress;
-            await TakeOverAsync(client, address, step.Group, options.Lost, cancellationToken).ConfigureAwait(false);
+            await TakeOverAsync(client, address, step.Group, options.Lost, error, cancellationToken)
+                .ConfigureAwait(false);
             error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} has a leader"));
         }
         if (plan.Obstacle is { } obstacle)
@@ -106,14 +108,14 @@ internal static class RecoverCommand
         map.Nodes.Where(node => lost.Contains(node.Id)).All(node => node.State == KvNodeState.Lost);
 
     private static async Task TakeOverAsync(KvClient client, string address, ulong group,
-        IReadOnlyCollection<ulong> lost, CancellationToken cancellationToken)
+        IReadOnlyCollection<ulong> lost, TextWriter progress, CancellationToken cancellationToken)
     {
         // A replica follows a lost leader, or keeps leading without a quorum, until its election timeout expires.
         await UntilAsync(client, address, group, replica => replica.Leader == 0, Patience, cancellationToken)
             .ConfigureAwait(false);
         try
         {
-            await client.Cluster.TakeOverAsync(address, group, lost, cancellationToken).ConfigureAwait(false);
+            await RequestAsync().ConfigureAwait(false);
         }
         catch (KvPreconditionFailedException)
         {
@@ -131,6 +133,28 @@ internal static class RecoverCommand
                 + "reach each other, then repeat this command");
 
         bool IsLedBySurvivor(KvReplicaStatus replica) => replica.Leader != 0 && !lost.Contains(replica.Leader);
+
+        // The node refuses while its replica of the meta group is catching up.
+        async Task RequestAsync()
+        {
+            var began = TimeProvider.System.GetTimestamp();
+            while (true)
+            {
+                try
+                {
+                    await client.Cluster.TakeOverAsync(address, group, lost, cancellationToken).ConfigureAwait(false);
+                    return;
+                }
+                catch (KvUnavailableException e) when (TimeProvider.System.GetElapsedTime(began) < ElectionPatience)
+                {
+                    // If the group has a leader now, the takeover succeeded and a later step has failed.
+                    if (await UntilAsync(client, address, group, IsLedBySurvivor, RetryPause, cancellationToken)
+                        .ConfigureAwait(false))
+                        throw;
+                    progress.WriteLine($"kvctl: retrying: {e.Message}");
+                }
+            }
+        }
     }
 
     /// <summary>All nodes but the lost ones have to answer, and those must not.</summary>

@@ -24,10 +24,11 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
         new() { ChangeClusterMap = new() { GiveUpNodes = ClusterMapRecords.ToRecord(recovery) } };
 
     /// <summary>Asks this node's replica to take its group over. Returns why nothing has changed, or null.</summary>
+    /// <exception cref="NodeException">The current map cannot be read yet. Nothing has changed.</exception>
     public static async Task<string?> RequestAsync(
         ReplicaRegistry replicas, ReadPath reads, GroupId group, RecoveryMark recovery)
     {
-        var map = group == GroupId.Meta ? null : await ReadCurrentMapAsync(reads);
+        var map = group == GroupId.Meta ? null : await ReadCurrentMapAsync(replicas, reads, recovery);
         if (replicas.View.Find(group) is not { } replica) return "this node has no replica of the group";
         var order = new TakeOver(group, recovery, map);
         replica.Loop.Post(LoopInput.TakeOver(replica, order));
@@ -49,14 +50,16 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
             Refuse("the group still has a quorum of voters");
             return;
         }
-        List<ReplicaId> voters = [.. current.Voters.Union(current.Outgoing).Where(Survives)];
+        var survivors = current.Members().Where(Survives).ToList();
+        var voters = survivors.FindAll(member => current.IsVoter(member) || WasPromoted(member));
         var isTaken = voters.Count > 0 && raft.TakeOver(
-            new Configuration(voters, learners: [.. current.Learners.Where(Survives)]), FirstEntry(map, groupTime),
-            now);
+            new Configuration(voters, learners: [.. survivors.Except(voters)]), FirstEntry(map, groupTime), now);
         _refusal.SetResult(isTaken ? null : "the group has a leader, or this replica is not a voter");
 
         bool Survives(ReplicaId member) => newer is null ? !recovery.LostNodes.Contains(nodeOf(member))
             : newer.Any(replica => replica.Id == member && !recovery.LostNodes.Contains(replica.Node));
+        bool WasPromoted(ReplicaId member) =>
+            newer is not null && newer.Any(replica => replica.Id == member && replica.Kind == ReplicaKind.Voter);
         bool HasQuorum(IReadOnlyList<ReplicaId> all) => all.Count(Survives) > all.Count / 2;
         bool KeepsQuorum(IReadOnlyList<ReplicaDescriptor> replicas) =>
             HasQuorum([.. replicas.Where(replica => replica.Kind == ReplicaKind.Voter).Select(replica => replica.Id)]);
@@ -64,18 +67,23 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
 
     /// <summary>
     /// A survivor that was behind may have an old map, with an old cluster version and old members. The result is null
-    /// if the meta group is unavailable, because an operator must be able to recover a group in that case too.
+    /// if the meta group has no known leader, because an operator must be able to recover a group in that case too.
     /// </summary>
-    private static async Task<ClusterMap?> ReadCurrentMapAsync(ReadPath reads)
+    private static async Task<ClusterMap?> ReadCurrentMapAsync(
+        ReplicaRegistry replicas, ReadPath reads, RecoveryMark recovery)
     {
         try
         {
             return await reads.InspectAsync(
                 GroupId.Meta, ReadConsistency.Follower, static (machine, _) => machine.Map, CancellationToken.None);
         }
-        catch (NodeException)
+        catch (NodeException e)
         {
-            return null;
+            // A learner has no election timeout, so it can still name a leader that is lost.
+            var leader = replicas.View.Find(GroupId.Meta)?.View.Leader ?? NodeId.None;
+            if (leader == NodeId.None || recovery.LostNodes.Contains(leader)) return null;
+            throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
+                $"the current cluster map cannot be read yet ({e.Error.Message}). Nothing has changed; try again"));
         }
     }
 

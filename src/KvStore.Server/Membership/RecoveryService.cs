@@ -22,7 +22,7 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
             throw Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument,
                 $"lost_nodes: node {node.Id} is the node that received this request, so it is not lost"));
         var recovery = new RecoveryMark(lost, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        if (await node.TakeOverAsync(group, recovery).ConfigureAwait(false) is { } reason)
+        if (await TakeOverAsync(group, recovery).ConfigureAwait(false) is { } reason)
             throw Errors.ToRpc(
                 new NodeError(NodeErrorCode.FailedPrecondition, $"recovery of group {group} was refused: {reason}"));
         if (group != GroupId.Meta && node.Map?.ClusterVersion >= ClusterVersions.ChangingMap
@@ -31,6 +31,18 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
                 error with { Message =
                     $"group {group} was recovered, but the cluster map could not be updated: {error.Message}" });
         return new TakeOverResponse();
+    }
+
+    private async Task<string?> TakeOverAsync(GroupId group, RecoveryMark recovery)
+    {
+        try
+        {
+            return await node.TakeOverAsync(group, recovery).ConfigureAwait(false);
+        }
+        catch (NodeException e)
+        {
+            throw Errors.ToRpc(e.Error with { Message = $"recovery of group {group} was refused: {e.Error.Message}" });
+        }
     }
 
     /// <summary>

@@ -30,6 +30,8 @@ public sealed class StaleSurvivorTests
         var recovery = LoseOtherReplicas(cluster, cluster.Map, survivor);
         Assert.Equal(ClusterVersions.ChangingMap, survivor.Node.Map!.ClusterVersion);
 
+        var behind = Assert.Throws<NodeException>(() => cluster.Run(survivor.Node.TakeOverAsync(Group, recovery)));
+        Assert.Equal(NodeErrorCode.Unavailable, behind.Error.Code);
         cluster.Network.Filter = null;
         Assert.Null(cluster.Run(survivor.Node.TakeOverAsync(Group, recovery)));
 
@@ -58,6 +60,37 @@ public sealed class StaleSurvivorTests
             () => survivor.Node.Map!.Find(Group) is { Replicas.Count: 3, Wanted.Count: 0 } group
                 && group.Replicas.All(replica => !recovery.LostNodes.Contains(replica.Node)),
             Limit, () => string.Join(", ", survivor.Node.Map!.Find(Group)!.Replicas));
+    }
+
+    [Fact]
+    public void A_survivor_that_missed_its_own_promotion_takes_over_and_its_group_gets_new_replicas()
+    {
+        using var cluster = VirtualCluster.Started(seed: 3, nodes: 5, OneGroup);
+        cluster.Put("k", "kept");
+        var replicas = cluster.Map.Find(Group)!.Replicas;
+        var moving = replicas.First(replica => !cluster.MachineOf(replica.Node).Node.Leads(Group));
+        var survivor = cluster.Nodes.First(node => replicas.All(replica => replica.Node != node.Id));
+        cluster.Network.Filter = (_, to, frame) => to != survivor.Id || !frame.Messages.Any(
+            message => message.Entries.Any(entry => entry.Kind == (uint)EntryKind.ConfigurationChange
+                && Configuration.Decode(entry.Payload.Span).IsJoint));
+        MemberTests.Change(cluster, MemberTests.MoveTo(moving.Id, survivor.Id));
+        cluster.RunUntil(() => survivor.Node.Map!.Find(Group)!.Replicas.All(replica => replica.Id != moving.Id), Limit);
+        List<NodeId> lost = [.. replicas.Where(replica => replica != moving).Select(replica => replica.Node)];
+        var recovery = new RecoveryMark(lost, cluster.WallClock.ToUnixTimeMilliseconds());
+        Assert.Equal("the group has a leader, or this replica is not a voter",
+            cluster.Run(survivor.Node.TakeOverAsync(Group, recovery)));
+        foreach (var node in lost) cluster.MachineOf(node).Crash();
+        cluster.RunFor(TimeSpan.FromSeconds(5));
+
+        cluster.Network.Filter = null;
+        Assert.Null(cluster.Run(survivor.Node.TakeOverAsync(Group, recovery)));
+        MemberTests.Change(cluster, TakeOver.MarkOf(recovery).ChangeClusterMap);
+
+        cluster.RunUntil(
+            () => survivor.Node.Map!.Find(Group) is { Replicas.Count: 3, Wanted.Count: 0 } group
+                && group.Replicas.All(replica => !lost.Contains(replica.Node)),
+            Limit, () => string.Join(", ", survivor.Node.Map!.Find(Group)!.Replicas));
+        Assert.Equal("kept", cluster.Get("k"));
     }
 
     private static NodeOptions OneGroup(NodeOptions options) => options with { DataGroups = 1 };

@@ -116,7 +116,14 @@ internal sealed class QuorumLossRun : IDisposable
             var newest = _cluster.Up.Where(node => group.Replicas.Any(replica => replica.Node == node.Id))
                 .MaxBy(node => LogEndOf(_cluster.StatusOf(node, group.Id)))!;
             var mark = new RecoveryMark(lost, _cluster.WallClock.ToUnixTimeMilliseconds());
-            _cluster.Run(newest.Node.TakeOverAsync(group.Id, mark));
+            try
+            {
+                _cluster.Run(newest.Node.TakeOverAsync(group.Id, mark));
+            }
+            catch (NodeException e) when (e.Error.Code == NodeErrorCode.Unavailable)
+            {
+                // The node cannot read the current map yet, so the takeover is repeated.
+            }
             RunFor(0, 0.15);
             if (!_random.Chance(30)) continue;
             var victim = _random.Pick([.. _cluster.Up]);
