@@ -53,7 +53,7 @@ internal sealed class OutdatedReplicas
     /// <summary>The number of rollbacks that were detected since the node started.</summary>
     public long Rollbacks => Volatile.Read(ref _rollbacks);
 
-    /// <summary>The replicas up to this id are outdated. It is none if the directory was never found to be.</summary>
+    /// <summary>The highest outdated replica id, or <c>None</c> if no rollback was ever detected.</summary>
     public ReplicaId Last => _finding.Last;
 
     /// <summary>Whether the cluster has given this node a replica that is not outdated.</summary>
