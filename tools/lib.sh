@@ -99,6 +99,7 @@ build_jepsen() {
   if stale "$jepsen_dll" "$root/src" "$root/jepsen/KvStore.Jepsen" "$root/jepsen/KvStore.Linearizability"; then build jepsen/KvStore.Jepsen; touch "$jepsen_dll"; fi
 }
 
+simulation_dll=$root/tests/KvStore.Simulation/bin/$configuration/net10.0/KvStore.Simulation.dll
 planted=$root/artifacts/planted
 planted_simulation=$planted/tests/KvStore.Simulation/bin/Release/net10.0/KvStore.Simulation.dll
 
