@@ -48,6 +48,7 @@ internal enum EffectKind : byte
     StartedAbove = 50,
     VersionGiven = 51,
     HistoryHeld = 52,
+    SnapshotHeld = 53,
     KeyDeadline = 60,
     LeaseEndsWithKeys = 61,
     Reconciled = 90,

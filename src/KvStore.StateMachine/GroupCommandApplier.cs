@@ -86,6 +86,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
                 return HoldCommands.Hold(ranges, command.HoldHistory, hash);
             case GroupCommand.CommandOneofCase.ReleaseHistory:
                 return HoldCommands.Release(ranges, command.ReleaseHistory);
+            case GroupCommand.CommandOneofCase.HoldSnapshot:
+                return SnapshotHoldCommand.Apply(ranges, command.HoldSnapshot, _groupTime, hash);
             case GroupCommand.CommandOneofCase.ExpireKeys:
                 return expiry.Expire(command.ExpireKeys, _groupTime);
             case GroupCommand.CommandOneofCase.Reconcile:
@@ -166,9 +168,12 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         var revision = new Revision(command.Revision);
         if (revision > range.Revision) return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
         if (!command.BeyondHolds && range.Held.Floor is { } floor && floor < revision) revision = floor;
+        if (!command.BeyondHolds && range.SnapshotHolds.FloorAt(_groupTime) is { } read && read < revision)
+            revision = read;
         if (revision <= range.Store.CompactRevision) return new CommandResult(CommandStatus.Ok, range.Revision);
         range.Store.Compact(revision);
         ranges.Hold(range, range.Held.CompactedTo(revision));
+        ranges.Hold(range, range.SnapshotHolds.CompactedTo(revision));
         hash.Change(EffectKind.RangeCompacted, range.Store.Stay.Value, revision.Value, 0);
         return new CommandResult(CommandStatus.Ok, range.Revision, Flag: true);
     }

@@ -11,7 +11,7 @@ namespace KvStore.Node.Consensus;
 /// Decides, on a leader, up to which revision a range's history is compacted: revisions that are older than
 /// <see cref="NodeOptions.HistoryKept"/> or more than <see cref="NodeOptions.HistoryRevisionsKept"/> behind the newest.
 /// Ages come from this leader's own samples, so a leader change can only lengthen the retention. History that a backup
-/// has not saved is retained up to <see cref="NodeOptions.BackupHistoryBytesMax"/>.
+/// or an export still needs is retained up to <see cref="NodeOptions.BackupHistoryBytesMax"/>.
 /// </summary>
 internal sealed class HistoryCompaction(NodeOptions options)
 {
@@ -28,7 +28,7 @@ internal sealed class HistoryCompaction(NodeOptions options)
     private TimeSpan SampleInterval => options.HistoryKept / SamplesMax;
 
     /// <summary>Returns the next compaction, or null if none is worth a log entry.</summary>
-    public CompactRange? Next(OwnedRange owned, MonotonicTime now)
+    public CompactRange? Next(OwnedRange owned, MonotonicTime now, ulong groupTime)
     {
         if (OldEnough(owned, now) is not { } revision) return null;
         var command =
@@ -36,12 +36,15 @@ internal sealed class HistoryCompaction(NodeOptions options)
             {
                 RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch, Revision = revision.Value,
             };
-        if (owned.Held.Floor is not { } floor || revision <= floor) return command;
+        if (FloorOf(owned, groupTime) is not { } floor || revision <= floor) return command;
         // Compact only far enough to drop the hold of the slowest backup, because others may be within the limit.
         command.BeyondHolds = HoldStatus.BytesAfter(owned.Store, floor) > options.BackupHistoryBytesMax;
         command.Revision = command.BeyondHolds ? floor.Next.Value : floor.Value;
         return command.Revision > owned.Store.CompactRevision.Value ? command : null;
     }
+
+    private static Revision? FloorOf(OwnedRange owned, ulong groupTime) =>
+        owned.SnapshotHolds.FloorAt(groupTime) is { } read && !(owned.Held.Floor < read) ? read : owned.Held.Floor;
 
     private Revision? OldEnough(OwnedRange owned, MonotonicTime now)
     {

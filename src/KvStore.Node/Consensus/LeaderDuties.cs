@@ -36,7 +36,7 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
             ProposeFirstMap(proposals, now);
         if (services.Map() is { } map) CreateRanges(map, machine.Owned, proposals, now);
         foreach (var owned in machine.Owned.All)
-            if (_history.Next(owned, now) is { } compaction)
+            if (_history.Next(owned, now, replica.GroupTimeAt(now)) is { } compaction)
                 Propose(proposals, new GroupCommand { CompactRange = compaction }, now);
     }
 

@@ -30,6 +30,9 @@ public static class ClusterVersions
     /// <summary>Entries name the cluster version, and a key's version stops at its maximum.</summary>
     public const uint SaturatingVersions = 3;
 
+    /// <summary>Snapshots span ranges and can hold their history, and conditions can test for changes.</summary>
+    public const uint Snapshots = 3;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 3;
 

@@ -22,6 +22,9 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
     /// <summary>Set by <see cref="RangeTable"/> alone, which shows it to readers.</summary>
     public HeldHistory Held { get; set; } = HeldHistory.None;
 
+    /// <inheritdoc cref="Held"/>
+    public SnapshotHolds SnapshotHolds { get; set; } = SnapshotHolds.None;
+
     /// <summary>The range's keys that have a TTL.</summary>
     public ExpiryIndex Expiries { get; init; } = new([]);
 

@@ -17,4 +17,5 @@ public sealed class OwnedRanges(IReadOnlyDictionary<RangeId, OwnedRange> ranges)
 public sealed record OwnedRange(RangeDescriptor Descriptor, RangeReader Store)
 {
     internal HeldHistory Held { get; init; } = HeldHistory.None;
+    internal SnapshotHolds SnapshotHolds { get; init; } = SnapshotHolds.None;
 }

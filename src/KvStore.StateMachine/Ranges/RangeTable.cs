@@ -81,6 +81,7 @@ internal sealed class RangeTable
         {
             range.StartAbove(revision);
             Hold(range, range.Held.CompactedTo(range.Store.CompactRevision));
+            Hold(range, range.SnapshotHolds.CompactedTo(range.Store.CompactRevision));
         }
     }
 
@@ -88,6 +89,13 @@ internal sealed class RangeTable
     {
         if (ReferenceEquals(range.Held, held)) return;
         range.Held = held;
+        PublishOwned();
+    }
+
+    public void Hold(HostedRange range, SnapshotHolds holds)
+    {
+        if (ReferenceEquals(range.SnapshotHolds, holds)) return;
+        range.SnapshotHolds = holds;
         PublishOwned();
     }
 
@@ -103,7 +111,7 @@ internal sealed class RangeTable
         {
             Range = r.Descriptor.ToRecord(), Stay = r.Store.Stay.Value, Revision = r.Revision.Value,
             CompactRevision = r.Store.CompactRevision.Value, Held = r.Held.Capture(),
-            ExpiringKeys = (ulong)r.Expiries.Count,
+            ExpiringKeys = (ulong)r.Expiries.Count, SnapshotHolds = { r.SnapshotHolds.Capture() },
         });
 
     private void Restore(RangeState state)
@@ -119,6 +127,7 @@ internal sealed class RangeTable
         _ranges.Add(range.Id, new HostedRange(range, data, revision)
         {
             Held = HeldHistory.From(state.Held), Expiries = RestoreExpiries(data, state.ExpiringKeys),
+            SnapshotHolds = SnapshotHolds.From(state.SnapshotHolds),
         });
     }
 
@@ -135,7 +144,10 @@ internal sealed class RangeTable
     private void PublishOwned() =>
         Volatile.Write(ref _owned,
             new OwnedRanges(_ranges.ToDictionary(r => r.Key,
-                r => new OwnedRange(r.Value.Descriptor, r.Value.Store) { Held = r.Value.Held })));
+                r => new OwnedRange(r.Value.Descriptor, r.Value.Store)
+                {
+                    Held = r.Value.Held, SnapshotHolds = r.Value.SnapshotHolds,
+                })));
 
     private static bool Overlap(RangeDescriptor a, RangeDescriptor b) =>
         a.Keyspace == b.Keyspace

@@ -16,6 +16,10 @@ internal sealed class CompareEvaluation(TransactionReads reads, VersionOverflow 
 
     private bool Holds(Compare compare)
     {
+        if (compare.HasUnchangedSince)
+            return compare.HasEnd
+                ? reads.IsUnchanged(compare.Key.Memory, compare.End.Memory, new Revision(compare.UnchangedSince))
+                : reads.IsUnchanged(compare.Key.Span, new Revision(compare.UnchangedSince));
         if (compare.HasEnd) return HoldsForAll(compare);
         if (IsOnValue(compare)) return reads.TryRead(compare.Key.Memory, out var found) && Holds(compare, found);
         reads.TryGet(compare.Key.Memory, out var state);

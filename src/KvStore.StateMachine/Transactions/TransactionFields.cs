@@ -45,7 +45,7 @@ internal static class TransactionFields
 
     private static bool IsKnown(Message message, uint tag) => (message, tag >> 3, tag & 7) switch
     {
-        (Message.Compare, 1 or 2 or 4, B) or (Message.Compare, 3 or (>= 5 and <= 9), V) => true,
+        (Message.Compare, 1 or 2 or 4, B) or (Message.Compare, 3 or (>= 5 and <= 10), V) => true,
         (Message.Get or Message.Put or Message.Delete, 1 or 2, B) => true,
         (Message.Get or Message.Put, >= 3 and <= 6, V) => true,
         (Message.Put, 7 or 8, V) => true,

@@ -44,6 +44,20 @@ internal sealed class TransactionReads(RangeStore store, StagedWrites staged,
         }
     }
 
+    /// <summary>Whether the key has had no put or delete after a revision. Staged writes do not count.</summary>
+    public bool IsUnchanged(ReadOnlySpan<byte> key, Revision since)
+    {
+        Visit();
+        return store.IsUnchanged(key, since, store.Written);
+    }
+
+    /// <summary>The same for all keys of [start, end). An empty end is that of the range.</summary>
+    public bool IsUnchanged(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, Revision since)
+    {
+        Visit();
+        return store.IsUnchanged(start, end, since, store.Written, Visit);
+    }
+
     /// <summary>Before the transaction's records are written.</summary>
     public void Dispose() => _snapshot?.Dispose();
 

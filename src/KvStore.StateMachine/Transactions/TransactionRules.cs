@@ -68,6 +68,8 @@ internal sealed class TransactionRules
             throw TransactionRefusedException.Invalid($"target: none is given");
         if (compare.TargetCase == Compare.TargetOneofCase.Exists && compare.Relation != CompareRelation.Equal)
             throw TransactionRefusedException.Invalid($"relation: exists takes EQUAL only");
+        if (compare.HasUnchangedSince && compare.Relation != CompareRelation.Equal)
+            throw TransactionRefusedException.Invalid($"relation: unchanged_since can be used only with EQUAL");
         if (compare.TargetCase == Compare.TargetOneofCase.Value) CheckValue(compare.Value);
     }
 

@@ -133,21 +133,23 @@ public abstract class RangeReader
     }
 
     /// <summary>
-    /// The newest published values of many keys, each for itself. Those that are not in memory are read from the disk
-    /// together, and no thread is held meanwhile.
+    /// The values of many keys. Those that are not in memory are read from the disk together, and no thread is held
+    /// meanwhile.
     /// </summary>
     /// <param name="keys">At most 64 are best.</param>
     /// <param name="values">Null: the key does not exist. As long as <paramref name="keys"/>.</param>
     /// <param name="bytesMax">So many bytes of values are read, but for the last one.</param>
+    /// <param name="at">A published revision, or null for the newest value of each key.</param>
     /// <returns>
     /// How many of the keys were read: all, or as many as <paramref name="bytesMax"/> allowed, at least one.
     /// </returns>
+    /// <exception cref="CompactedException">at &lt; CompactRevision.</exception>
     /// <exception cref="SnapshotEndedException">The range was dropped and its records are reclaimed.</exception>
     /// <exception cref="RecordDamagedException">A record is not what was written.</exception>
     public ValueTask<int> GetManyAsync(ReadOnlyMemory<ReadOnlyMemory<byte>> keys, Memory<KeyValue?> values,
-        int bytesMax)
+        int bytesMax, Revision? at = null)
     {
-        var (asked, found) = FindMany(keys.Span, values.Span, bytesMax);
+        var (asked, found) = FindMany(keys.Span, values.Span, bytesMax, at);
         var read = _records.ReadManyAsync(found.Ids.AsMemory(0, found.Count), found.Records);
         if (!read.IsCompletedSuccessfully) return GetManyAsync(keys, values, asked, found, read);
         TakeMany(keys.Span, values.Span, found);
@@ -165,15 +167,17 @@ public abstract class RangeReader
     /// <param name="Ids">Of the keys that exist.</param>
     /// <param name="Places">Which keys these are.</param>
     /// <param name="Records">Their records, once they were read.</param>
-    private readonly record struct FoundRecords(int Count, RecordId[] Ids, int[] Places, byte[]?[] Records);
+    /// <param name="At">The revision that the caller asked for, if any.</param>
+    private readonly record struct FoundRecords(int Count, RecordId[] Ids, int[] Places, byte[]?[] Records,
+        Revision? At);
 
     private (int Asked, FoundRecords Found) FindMany(ReadOnlySpan<ReadOnlyMemory<byte>> keys, Span<KeyValue?> values,
-        int bytesMax)
+        int bytesMax, Revision? at)
     {
         var (ids, places) = (new RecordId[keys.Length], new int[keys.Length]);
         while (true)
         {
-            var (index, published) = (Index, Revision);
+            var (index, published) = (Index, at ?? Revision);
             var (asked, found, bytes) = (0, 0, 0L);
             for (; asked < keys.Length && (asked == 0 || bytes < bytesMax); asked++)
             {
@@ -183,7 +187,9 @@ public abstract class RangeReader
                 places[found++] = asked;
                 bytes += version.ValueLength;
             }
-            if (published >= CompactRevision) return (asked, new FoundRecords(found, ids, places, new byte[]?[found]));
+            if (published >= CompactRevision)
+                return (asked, new FoundRecords(found, ids, places, new byte[]?[found], at));
+            if (at is not null) throw new CompactedException(published, CompactRevision);
         }
     }
 
@@ -195,7 +201,7 @@ public abstract class RangeReader
             var key = keys[place].Span;
             // Reclaimed meanwhile: there is a newer version, or the range has ended.
             values[place] = found.Records[i] is { } record ? Read(record, found.Ids[i], key)
-                : TryGet(key, null, out var newer) ? newer : null;
+                : TryGet(key, found.At, out var newer) ? newer : null;
         }
     }
 
@@ -258,6 +264,39 @@ public abstract class RangeReader
             return after;
         });
         return new WriteCursor(_records, index!, description!, pin, index!.JournalStart);
+    }
+
+    /// <summary>
+    /// Whether a key had no put or delete after <paramref name="since"/> and up to <paramref name="through"/>. False if
+    /// <paramref name="since"/> is compacted or is greater than <paramref name="through"/>.
+    /// </summary>
+    public bool IsUnchanged(ReadOnlySpan<byte> key, Revision since, Revision through)
+    {
+        var isChanged = since != through
+            && Index.TryFind(key, through, out var version) && version.Modified > since.Value;
+        // The compaction revision is read last, because a compaction may have dropped the key's tombstone meanwhile.
+        return !isChanged && since <= through && since >= CompactRevision;
+    }
+
+    /// <summary>The same for all keys of [start, end). An empty end is that of the range.</summary>
+    /// <param name="visit">Called once for each key that is examined, equally often on every replica.</param>
+    public bool IsUnchanged(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, Revision since, Revision through,
+        Action? visit = null)
+    {
+        if (since > through || since < CompactRevision) return false;
+        if (since == through) return true;
+        var pin = _pins.Take(() => since);
+        try
+        {
+            // A compaction that preceded the pin is visible now, and a later one drops nothing after the pin.
+            var compacted = CompactRevision;
+            return since >= compacted
+                && !new ChangeSearch(Index, start, end, since, through).FindsChange(compacted, visit) && !pin.HasEnded;
+        }
+        finally
+        {
+            pin.Release();
+        }
     }
 
     internal RecordId IdOf(in VersionSlot version) =>

@@ -17,7 +17,8 @@ public sealed class RangeStore : RangeReader
     internal RangeStore(IRecordStore records, RangeDescription description, KeyIndex index)
         : base(records, description, index) => _written = description.Revision;
 
-    internal Revision Written => _written;
+    /// <summary>The newest revision, including writes of this apply that are not yet published.</summary>
+    public Revision Written => _written;
 
     /// <summary>
     /// Keys that are about to be looked up: brings what the index has of them near, all at once. At most

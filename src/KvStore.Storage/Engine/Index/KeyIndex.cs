@@ -201,8 +201,8 @@ internal sealed class KeyIndex
     }
 
     /// <summary>
-    /// The versions visible at a revision (tombstones left out) in the next leaf's worth of keys from
-    /// <paramref name="from"/> on, ascending.
+    /// The versions visible at a revision (tombstones only if the page takes them) in the next leaf's worth of keys
+    /// from <paramref name="from"/> on, ascending.
     /// </summary>
     /// <param name="page">Cleared and filled.</param>
     /// <returns>Where to go on; null at the end.</returns>
@@ -293,7 +293,8 @@ internal sealed class KeyIndex
     private void AddVisible(int entry, ulong at, IndexPage page)
     {
         int slot = _tables.FindVersion(entry, at, out _);
-        if (slot != 0 && !_tables.Versions[slot].IsTombstone) page.Add(_tables.Versions[slot], _tables.KeyOf(entry));
+        if (slot != 0 && (page.TakesTombstones || !_tables.Versions[slot].IsTombstone))
+            page.Add(_tables.Versions[slot], _tables.KeyOf(entry));
     }
 
     private bool StillAt(int reuses)

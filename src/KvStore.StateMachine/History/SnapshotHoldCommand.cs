@@ -1,0 +1,23 @@
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+
+namespace KvStore.StateMachine.History;
+
+/// <summary>Places, renews or releases a snapshot hold. A repeated or late command only delays the expiry.</summary>
+internal static class SnapshotHoldCommand
+{
+    public static CommandResult Apply(RangeTable ranges, HoldSnapshot command, ulong now, EffectHash hash)
+    {
+        if (command.Route is not { } route
+            || ranges.Find(new RangeRoute(new RangeId(route.RangeId), route.Epoch)) is not { } range)
+            return new CommandResult(CommandStatus.EpochNotMatch, default);
+        var deadline = now + Math.Min(command.TimeToLiveUs, ulong.MaxValue - now);
+        var holds = command.TimeToLiveUs == 0 ? range.SnapshotHolds.Without(command.Id)
+            : range.SnapshotHolds.With(command.Id, range.Revision, deadline, now, command.HoldsMax);
+        if (holds is null) return new CommandResult(CommandStatus.FailedPrecondition, range.Revision);
+        ranges.Hold(range, holds);
+        hash.Change(EffectKind.SnapshotHeld, range.Store.Stay.Value, command.Id, deadline);
+        return new CommandResult(CommandStatus.Ok, range.Revision);
+    }
+}
