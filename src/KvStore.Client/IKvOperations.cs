@@ -46,4 +46,14 @@ public interface IKvOperations
 
     /// <inheritdoc cref="KvKeyspace.Transaction"/>
     KvTransaction Transaction();
+
+    /// <inheritdoc cref="KvKeyspace.RunAsync"/>
+    Task<T> RunAsync<T>(Func<IKvTransactionContext, Task<T>> body, KvRunOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(RunAsync)}.");
+
+    /// <inheritdoc cref="KvKeyspace.SnapshotAsync"/>
+    Task<IKvSnapshot> SnapshotAsync(IEnumerable<KvRange>? ranges = null, KvSnapshotOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(SnapshotAsync)}.");
 }

@@ -1,6 +1,8 @@
 using Google.Protobuf;
 using KvStore.Client.Internal;
+using KvStore.Client.Internal.Snapshots;
 using KvStore.Client.Internal.Telemetry;
+using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Internal.Watching;
 using KvStore.Client.Transactions;
 using KvStore.Protocol.Wire;
@@ -22,8 +24,9 @@ namespace KvStore.Client;
 /// </remarks>
 public sealed class KvKeyspace : IKvKeyspace
 {
+    internal const int ValueBytesMax = 3 << 20;
+
     private const int KeyBytesMax = 4096;
-    private const int ValueBytesMax = 3 << 20;
 
     private readonly KvClient _client;
 
@@ -123,6 +126,7 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <summary>
     /// Reads an interval of keys in key order, and fetches pages as the caller enumerates. The keys of each range come
     /// from one snapshot. Ranges are read one after another, so a scan over several ranges is not a single snapshot.
+    /// Use <see cref="SnapshotAsync"/> for that.
     /// </summary>
     public IAsyncEnumerable<KvEntry> ScanAsync(KvRange range, KvScanOptions? options = null,
         CancellationToken cancellationToken = default)
@@ -174,10 +178,68 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>
-    /// Creates a transaction, which evaluates conditions and atomically runs one of two lists of operations within one
-    /// colocation unit.
+    /// Creates a transaction, which evaluates conditions and atomically runs one of two lists of operations. Its keys
+    /// must be in one colocation unit, unless <see cref="KvTransaction.AcrossRanges"/> is called.
     /// </summary>
     public KvTransaction Transaction() => new(this);
+
+    /// <summary>
+    /// Runs a function as a strictly serializable transaction over any keys of the keyspace. The writes are buffered
+    /// and commit atomically after the body returns. If another caller has changed anything that the body read, the
+    /// body runs again. The writes of at most one attempt are applied, even if the answer to a commit is lost.
+    /// </summary>
+    /// <remarks>
+    /// <para>
+    /// The body may run several times, so it must have no effects outside the transaction. An attempt that will be
+    /// repeated may read values that never existed together, but its result or exception is discarded. The caller sees
+    /// a result or an exception only from an attempt whose reads were validated. If the body throws, nothing is
+    /// written.
+    /// </para>
+    /// <para>
+    /// After three conflicts, the client reserves the keys for up to 1 s before each further attempt, so that a short
+    /// body finishes under any contention. The reads and writes together have the limits of
+    /// <see cref="KvTransaction"/>.
+    /// </para>
+    /// </remarks>
+    /// <param name="body">The transaction's code.</param>
+    /// <param name="options">The options, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the call. A commit that was already sent may still take effect.</param>
+    /// <exception cref="KvConflictException">All attempts conflicted.</exception>
+    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
+    /// <exception cref="KvException">The commit failed as described for <see cref="KvTransaction.CommitAsync"/>. If
+    /// <see cref="KvException.OutcomeUnknown"/> is true, the transaction may have been applied.</exception>
+    public Task<T> RunAsync<T>(Func<IKvTransactionContext, Task<T>> body, KvRunOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        ObjectDisposedException.ThrowIf(_client.IsDisposed, _client);
+        ArgumentNullException.ThrowIfNull(body);
+        options ??= new KvRunOptions();
+        if (options.MaxAttempts < 1)
+            throw new KvInvalidArgumentException(
+                $"{nameof(KvRunOptions.MaxAttempts)} is {options.MaxAttempts}; it must be at least 1.");
+        if (options.Fence is { } fence) Checked(fence);
+        return new TransactionRunner(_client, this, options, _client.TimeoutOf(options.Timeout))
+            .RunAsync(body, cancellationToken);
+    }
+
+    /// <summary>
+    /// Takes a consistent, read-only view of keys in any number of ranges. Reading from it does not delay writers.
+    /// </summary>
+    /// <param name="ranges">The intervals that the snapshot covers, or null for the whole keyspace. The caller needs
+    /// permission to read them. Fewer and narrower intervals make the call cheaper while the cluster is busy.</param>
+    /// <param name="options">The options, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvInvalidArgumentException">The intervals contain no possible key.</exception>
+    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
+    public Task<IKvSnapshot> SnapshotAsync(IEnumerable<KvRange>? ranges = null, KvSnapshotOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        ObjectDisposedException.ThrowIf(_client.IsDisposed, _client);
+        return KeyspaceSnapshot.TakeAsync(_client, this, ranges ?? [KvRange.All], _client.TimeoutOf(options?.Timeout),
+            cancellationToken);
+    }
+
+    internal KvClient Client => _client;
 
     internal ValueTask<KvTransactionResult> CommitAsync(ByteString key, byte[] transaction, bool usesTtl,
         KvWriteOptions? options, CancellationToken cancellationToken)
@@ -195,10 +257,22 @@ public sealed class KvKeyspace : IKvKeyspace
     private static bool IsEmpty(KvRange range) =>
         range.End.Length > 0 && range.Start.Memory.Span.SequenceCompareTo(range.End.Memory.Span) >= 0;
 
-    private ScanPager Pager(KvScanOptions? options)
+    /// <summary>Creates the pager of a scan. A revision other than 0 requires an interval within one range.</summary>
+    internal ScanPager Pager(KvScanOptions? options, ulong revision = 0)
     {
         ObjectDisposedException.ThrowIf(_client.IsDisposed, _client);
-        options ??= new KvScanOptions();
+        options = Checked(options ?? new KvScanOptions());
+        return new ScanPager(_client.Dispatcher, Name, options, _client.TimeoutOf(options.Timeout), revision);
+    }
+
+    internal static void CheckKey(KvBytes key)
+    {
+        if (key.Length is 0 or > KeyBytesMax)
+            throw new KvInvalidArgumentException($"key has {key.Length} bytes; it must have 1 to {KeyBytesMax}.");
+    }
+
+    internal static KvScanOptions Checked(KvScanOptions options)
+    {
         if (options.PageSize < 0)
             throw new KvInvalidArgumentException(
                 $"{nameof(KvScanOptions.PageSize)} is {options.PageSize}; it must not be negative.");
@@ -206,7 +280,7 @@ public sealed class KvKeyspace : IKvKeyspace
             throw new KvInvalidArgumentException(
                 $"{nameof(KvScanOptions.Limit)} is {options.Limit}; it must not be negative.");
         if (options.Consistency == KvConsistency.Bounded) StalenessOf(options.MaxStaleness);
-        return new ScanPager(_client.Dispatcher, Name, options, _client.TimeoutOf(options.Timeout));
+        return options;
     }
 
     private Operation BeginWrite(OperationKind kind, KvBytes key, KvWriteOptions? options,
@@ -256,8 +330,7 @@ public sealed class KvKeyspace : IKvKeyspace
     private Operation Begin(OperationKind kind, KvBytes key, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_client.IsDisposed, _client);
-        if (key.Length is 0 or > KeyBytesMax)
-            throw new KvInvalidArgumentException($"key has {key.Length} bytes; it must have 1 to {KeyBytesMax}.");
+        CheckKey(key);
         var limit = _client.TimeoutOf(timeout);
         cancellationToken.ThrowIfCancellationRequested();
         var operation = _client.Pool.Rent();

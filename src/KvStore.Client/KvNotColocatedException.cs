@@ -2,7 +2,7 @@ namespace KvStore.Client;
 
 /// <summary>
 /// The transaction's keys are not in one colocation unit, because they do not share the prefix up to the first
-/// <c>/</c>. Nothing was applied.
+/// <c>/</c>. Nothing was applied. <see cref="Transactions.KvTransaction.AcrossRanges"/> allows any keys.
 /// </summary>
 public sealed class KvNotColocatedException : KvException
 {

@@ -29,6 +29,10 @@ internal static partial class Log
     [LoggerMessage(7, LogLevel.Debug, "A call was cancelled by its caller: {Operation} in keyspace {Keyspace}")]
     public static partial void Cancelled(ILogger logger, OperationKind operation, string keyspace);
 
+    [LoggerMessage(30, LogLevel.Information,
+        "A transaction could not reserve its keys after {Conflicts} conflicts and is retried anyway: {Reason}")]
+    public static partial void NotReserved(ILogger logger, int conflicts, string reason);
+
     [LoggerMessage(21, LogLevel.Warning,
         "The lease of lock {Name} could not be revoked and will expire after its TTL: {Reason}")]
     public static partial void LeaseLeft(ILogger logger, string name, string reason);

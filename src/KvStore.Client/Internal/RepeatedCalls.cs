@@ -27,12 +27,22 @@ internal sealed class RepeatedCalls(KvClient client)
         CallTelemetry.TellAsync(operation, "",
             telemetry => RepeatAsync(telemetry, what, group, limit, send, cancellationToken, unknown));
 
+    /// <summary>Makes a call that changes no data, and asks the leader of a key's group first.</summary>
+    public Task<T> CallForKeyAsync<T>(string operation, string keyspace, KvBytes key, TimeSpan limit,
+        Func<CallInvoker, CallOptions, Task<T>> send, CancellationToken cancellationToken, TimeSpan? attemptMax = null)
+    {
+        var group = _dispatcher.Topology.Current.Find(keyspace, key.Span)?.Group.GroupId ?? 0;
+        return CallTelemetry.TellAsync(operation, keyspace,
+            telemetry => RepeatAsync(telemetry, operation, group, limit, send, cancellationToken, null, attemptMax,
+                outcomeOfLostAnswer: KvOutcome.NotApplied));
+    }
+
     /// <summary>
     /// The same as a part of a larger call. One attempt takes at most 3 s, unless it is said otherwise.
     /// </summary>
     public async Task<T> RepeatAsync<T>(CallTelemetry? telemetry, string what, ulong group, TimeSpan limit,
         Func<CallInvoker, CallOptions, Task<T>> send, CancellationToken cancellationToken, Action? unknown = null,
-        TimeSpan? attemptMax = null)
+        TimeSpan? attemptMax = null, KvOutcome outcomeOfLostAnswer = KvOutcome.Unknown)
     {
         var started = _time.GetTimestamp();
         var outcome = KvOutcome.NotApplied;
@@ -60,7 +70,7 @@ internal sealed class RepeatedCalls(KvClient client)
             }
             if (failure.OutcomeUnknown)
             {
-                outcome = KvOutcome.Unknown;
+                outcome = outcomeOfLostAnswer;
                 unknown?.Invoke();
             }
             var pause = failure.RetryAfter > _dispatcher.Pause(attempt)
@@ -89,8 +99,13 @@ internal sealed class RepeatedCalls(KvClient client)
 
     public CallInvoker InvokerTo(string address) => _dispatcher.Connections.To(address).Invoker;
 
-    private static bool MayTryAgain(Failure failure) =>
-        !failure.Denied
-            && failure.Code is ErrorCode.Unavailable or ErrorCode.NotLeader or ErrorCode.ResourceExhausted
-                or ErrorCode.DeadlineExceeded;
+    private bool MayTryAgain(Failure failure) =>
+        IsFromOutdatedMap(failure)
+            || (!failure.Denied
+                && failure.Code is ErrorCode.Unavailable or ErrorCode.NotLeader or ErrorCode.ResourceExhausted
+                    or ErrorCode.DeadlineExceeded);
+
+    /// <summary>The node has not yet seen the upgrade that another node has reported.</summary>
+    private bool IsFromOutdatedMap(Failure failure) =>
+        failure.IsVersionRefusal && _dispatcher.Topology.ClusterVersion >= ClusterVersionCheck.Required;
 }

@@ -10,9 +10,10 @@ namespace KvStore.Client.Internal;
 
 /// <summary>
 /// Walks an interval range by range and page by page. All pages of a range come from one snapshot, unless the range
-/// moves in between.
+/// moves in between. With a revision other than 0, all pages are read at that revision.
 /// </summary>
-internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOptions options, TimeSpan timeout)
+internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOptions options, TimeSpan timeout,
+    ulong revision = 0)
 {
     public async IAsyncEnumerable<KvEntry> ReadAsync(KvRange range,
         [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -20,7 +21,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         var left = options.Limit > 0 ? options.Limit : long.MaxValue;
         await foreach (var page in PagesAsync(range, left, CountOnly.No, cancellationToken).ConfigureAwait(false))
         {
-            foreach (var kv in page.Kvs)
+            foreach (var kv in page.Response.Kvs)
             {
                 yield return KvEntry.From(kv);
                 if (--left == 0) yield break;
@@ -31,20 +32,34 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
     public async Task<long> CountAsync(KvRange range, CancellationToken cancellationToken)
     {
         long count = 0;
-        await foreach (var page in PagesAsync(range, long.MaxValue, CountOnly.Yes, cancellationToken)
-            .ConfigureAwait(false))
-            count += (long)page.Count;
+        await foreach (var page in CountPagesAsync(range, cancellationToken).ConfigureAwait(false))
+            count += (long)page.Response.Count;
         return count;
     }
 
-    private async IAsyncEnumerable<ScanResponse> PagesAsync(KvRange range, long limit, CountOnly countOnly,
+    /// <summary>Reads the pages of an interval. <see cref="KvScanOptions.Limit"/> is ignored.</summary>
+    public IAsyncEnumerable<ScanPage> ReadPagesAsync(KvRange range, CancellationToken cancellationToken) =>
+        PagesAsync(range, long.MaxValue, CountOnly.No, cancellationToken);
+
+    public IAsyncEnumerable<ScanPage> CountPagesAsync(KvRange range, CancellationToken cancellationToken) =>
+        PagesAsync(range, long.MaxValue, CountOnly.Yes, cancellationToken);
+
+    /// <summary>Returns the part of an interval that a scan has passed when it has returned a key.</summary>
+    public static KvRange Through(KvRange interval, KvBytes key, KvScanOrder order) =>
+        order == KvScanOrder.Ascending
+            ? interval with { End = KvRange.Single(key).End } : interval with { Start = key };
+
+    private async IAsyncEnumerable<ScanPage> PagesAsync(KvRange range, long limit, CountOnly countOnly,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var cursor = new Cursor { Left = range, Behind = range };
         while (true)
         {
             var page = await PageAsync(cursor, limit, countOnly, cancellationToken).ConfigureAwait(false);
-            yield return page;
+            var covered = Clip(cursor.Behind, cursor.Route!);
+            if (!page.Next.IsEmpty && page.Kvs.Count > 0)
+                covered = Through(covered, page.Kvs[^1].Key.Memory, options.Order);
+            yield return new ScanPage(page, covered);
             limit -= page.Kvs.Count;
             if (limit <= 0) yield break;
             cursor.Resume = page.Next;
@@ -169,6 +184,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         MaxStalenessMs = options.Consistency == KvConsistency.Bounded
             ? (uint)options.MaxStaleness.TotalMilliseconds : 0,
         Resume = cursor.Resume,
+        Revision = revision,
         Route = new Route { RangeId = cursor.Route!.RangeId, Epoch = cursor.Route.Epoch },
     };
 

@@ -1,3 +1,4 @@
+using KvStore.Client.Internal;
 using KvStore.Client.Locks;
 using KvStore.Client.Transactions;
 
@@ -57,16 +58,16 @@ public sealed class KvWorkItem : IAsyncDisposable
     /// Removes the job from the queue and applies its effects in one transaction. The effects happen exactly once,
     /// however often the job was delivered.
     /// </summary>
-    /// <param name="effects">Operations on keys that are colocated with the queue, which means that they start with
-    /// <c>queue/</c>, such as <c>queue/NAME/done/ID</c>.</param>
+    /// <param name="effects">Operations on any keys of the queue's keyspace. Below cluster version 3, the keys must
+    /// start with <c>queue/</c>, such as <c>queue/NAME/done/ID</c>.</param>
     /// <param name="cancellationToken">Cancels the call. The transaction may still take effect.</param>
     /// <returns>
     /// The results of <paramref name="effects"/> in order, followed by the result of deleting the job.
     /// </returns>
     /// <exception cref="KvFencedException">The caller has lost the job or already completed it. Nothing was
     /// changed.</exception>
-    /// <exception cref="KvNotColocatedException">An effect is in another colocation unit. Nothing was changed, and the
-    /// caller still holds the job.</exception>
+    /// <exception cref="KvNotColocatedException">The cluster version is below 3, and an effect is in another colocation
+    /// unit. Nothing was changed, and the caller still holds the job.</exception>
     /// <exception cref="KvNotFoundException">The job was deleted from the queue. Nothing was changed.</exception>
     /// <exception cref="KvUnavailableException">No node responded before the timeout. Either the transaction took
     /// effect, or the job will be delivered again.</exception>
@@ -74,9 +75,9 @@ public sealed class KvWorkItem : IAsyncDisposable
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(effects);
-        var result =
-            await _keyspace.Transaction().When(KvCompare.Exists(_key)).Then(effects.Append(KvOperation.Delete(_key)))
-            .CommitAsync(new KvWriteOptions { Fence = Fence }, cancellationToken).ConfigureAwait(false);
+        var transaction =
+            _keyspace.Transaction().When(KvCompare.Exists(_key)).Then(effects.Append(KvOperation.Delete(_key)));
+        var result = await CommitAsync(transaction, cancellationToken).ConfigureAwait(false);
         if (!result.Succeeded) throw new KvNotFoundException($"complete job {Id}: the job was deleted from the queue");
         await _held.DisposeAsync().ConfigureAwait(false);
         return result;
@@ -84,4 +85,26 @@ public sealed class KvWorkItem : IAsyncDisposable
 
     /// <summary>Returns the job to the queue unless it was completed. Another worker can take it immediately.</summary>
     public ValueTask DisposeAsync() => _held.DisposeAsync();
+
+    /// <summary>Commits across ranges if the cluster supports that, and otherwise within one colocation unit.</summary>
+    private async Task<KvTransactionResult> CommitAsync(KvTransaction transaction, CancellationToken cancellationToken)
+    {
+        var fenced = new KvWriteOptions { Fence = Fence };
+        var version = new ClusterVersionCheck(_keyspace.Client);
+        if (!version.IsKnownToPass)
+        {
+            try
+            {
+                return await transaction.CommitAsync(fenced, cancellationToken).ConfigureAwait(false);
+            }
+            catch (KvNotColocatedException)
+            {
+                // The cluster may have been upgraded since the client last fetched the map.
+                if (!await version.PassesAsync($"complete job {Id}", _keyspace.Client.Options.Timeout,
+                    cancellationToken).ConfigureAwait(false))
+                    throw;
+            }
+        }
+        return await transaction.AcrossRanges().CommitAsync(fenced, cancellationToken).ConfigureAwait(false);
+    }
 }

@@ -17,8 +17,8 @@ namespace KvStore.Client.Recipes;
 /// </para>
 /// <para>
 /// Effects that are passed to <see cref="KvWorkItem.CompleteAsync(IEnumerable{KvOperation}, CancellationToken)"/>
-/// happen exactly once, in the fenced transaction that removes the job. Their keys must start with <c>queue/</c>, so
-/// that they are colocated with the job.
+/// happen exactly once, in the fenced transaction that removes the job. They may use any keys of the keyspace. Below
+/// cluster version 3, their keys must start with <c>queue/</c>.
 /// </para>
 /// <para>
 /// Other fenced writes come from one worker at a time, but are repeated if a worker dies before completing the job.
@@ -31,7 +31,7 @@ namespace KvStore.Client.Recipes;
 /// var queue = new KvWorkQueue(client, "mails");
 /// await queue.EnqueueAsync("to: ann");
 /// await using var job = await queue.TakeAsync();
-/// await job.CompleteAsync([KvOperation.Put($"queue/mails/sent/{job.Id}", "by worker 1")]);
+/// await job.CompleteAsync([KvOperation.Put($"sent/{job.Id}", "by worker 1")]);
 /// </code>
 /// </example>
 public sealed class KvWorkQueue

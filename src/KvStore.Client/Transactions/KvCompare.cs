@@ -41,7 +41,8 @@ public sealed class KvCompare
 
     /// <summary>
     /// Compares the revisions of the last writes of all keys in an interval. <c>AtMost(n)</c> requires that no existing
-    /// key was written after revision n. It does not detect deleted keys.
+    /// key was written after revision n. It does not detect deleted keys, but
+    /// <see cref="UnchangedSince(KvRange, ulong)"/> does.
     /// </summary>
     public static KvComparand<ulong> ModRevision(KvRange range) =>
         OnNumber(() => On(range), static (c, n) => c.ModRevision = n);
@@ -63,6 +64,25 @@ public sealed class KvCompare
 
     /// <summary>Requires the interval to contain no key.</summary>
     public static KvCompare Missing(KvRange range) => new(Existing(On(range), false));
+
+    /// <summary>
+    /// Requires that the key has been neither put nor deleted after a revision of its range. The condition does not
+    /// hold if that revision has been compacted. It requires cluster version 3.
+    /// </summary>
+    public static KvCompare UnchangedSince(KvBytes key, ulong revision) => new(Unchanged(On(key), revision));
+
+    /// <summary>
+    /// Requires that no key in the interval has been put or deleted after a revision. The interval must lie within the
+    /// range to which the revision belongs. The condition does not hold if the revision has been compacted. It requires
+    /// cluster version 3.
+    /// </summary>
+    public static KvCompare UnchangedSince(KvRange range, ulong revision) => new(Unchanged(On(range), revision));
+
+    private static V1.Compare Unchanged(V1.Compare compare, ulong revision)
+    {
+        compare.UnchangedSince = revision;
+        return compare;
+    }
 
     private static V1.Compare On(KvBytes key) => new() { Key = UnsafeByteOperations.UnsafeWrap(key.Memory) };
 

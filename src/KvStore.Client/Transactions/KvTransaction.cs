@@ -1,20 +1,21 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
+using KvStore.Client.Internal;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Client.Transactions;
 
 /// <summary>
 /// Builds a transaction. If all conditions of <see cref="When"/> hold, the operations of <see cref="Then"/> run in
-/// order, and otherwise those of <see cref="Else"/>. The transaction is atomic, and all its writes have one revision.
-/// Operations see the writes of earlier operations. The client's retries apply it at most once and return the original
-/// result. Not thread-safe.
+/// order, and otherwise those of <see cref="Else"/>. The transaction is atomic, and its writes have one revision in
+/// each range. Operations see the writes of earlier operations. The client's retries apply it at most once and return
+/// the original result. Not thread-safe.
 /// </summary>
 /// <remarks>
 /// <para>
-/// All keys and intervals must be in one colocation unit. A unit consists of the keys that share the prefix up to and
-/// including the first <c>/</c>, and a key without <c>/</c> is its own unit. In the keyspace <c>etcd</c>, the
-/// whole keyspace is one unit.
+/// Without <see cref="AcrossRanges"/>, all keys and intervals must be in one colocation unit. A unit consists of the
+/// keys that share the prefix up to and including the first <c>/</c>, and a key without <c>/</c> is its own unit. In
+/// the keyspace <c>etcd</c>, the whole keyspace is one unit.
 /// </para>
 /// <para>
 /// The transaction and its results are each limited to 4 MiB minus 8 KiB. It can nest 8 levels deep and examine
@@ -67,19 +68,42 @@ public sealed class KvTransaction
         return this;
     }
 
+    /// <summary>
+    /// Allows any keys and intervals of the keyspace. The transaction remains atomic and strictly serializable. If its
+    /// keys belong to n Raft groups, it takes n + 1 consensus rounds instead of one. It requires cluster version 3.
+    /// </summary>
+    /// <remarks>
+    /// <see cref="KvTransactionResult.Revision"/> belongs to the range of the first key. A key that the transaction
+    /// writes and then reads in another group is returned with revision 0.
+    /// </remarks>
+    public KvTransaction AcrossRanges()
+    {
+        _request.AcrossRanges = true;
+        return this;
+    }
+
     /// <summary>Executes the transaction. Each further call executes it again, as a new transaction.</summary>
-    /// <exception cref="KvNotColocatedException">A key is in a different colocation unit than the first key. The
-    /// exception names both.</exception>
+    /// <exception cref="KvNotColocatedException">A key is in a different colocation unit than the first key, and
+    /// <see cref="AcrossRanges"/> was not called. The exception names both keys.</exception>
     /// <exception cref="KvInvalidArgumentException">A branch could write a key twice, a limit is exceeded, or the
     /// transaction has no key.</exception>
     /// <exception cref="KvLeaseNotFoundException">A put names a lease that does not exist, has expired or was
     /// revoked.</exception>
     /// <exception cref="KvPreconditionFailedException">The current state does not allow an operation, such as keeping a
-    /// property of a missing key.</exception>
+    /// property of a missing key, or the transaction requires a higher cluster version.</exception>
     /// <exception cref="KvFencedException">The fencing token no longer holds the lock.</exception>
     /// <exception cref="KvSessionExpiredException">The client session expired, so the outcome is unknown.</exception>
     public ValueTask<KvTransactionResult> CommitAsync(KvWriteOptions? options = null,
         CancellationToken cancellationToken = default) => _commit(this, options, cancellationToken);
+
+    internal bool IsEmpty => FirstKey(_request) is null;
+
+    /// <summary>Takes over the key locks of a reservation, and releases them when the transaction has run.</summary>
+    internal KvTransaction TakingOver(ByteString reservation)
+    {
+        _request.Reservation = reservation;
+        return this;
+    }
 
     private ValueTask<KvTransactionResult> SendAsync(KvKeyspace keyspace, KvWriteOptions? options,
         CancellationToken cancellationToken)
@@ -89,7 +113,37 @@ public sealed class KvTransaction
         var bytes = _request.ToByteArray();
         if (bytes.Length > BytesMax)
             throw new KvInvalidArgumentException($"The transaction has {bytes.Length} bytes; the limit is {BytesMax}.");
-        return keyspace.CommitAsync(key, bytes, UsesTtl(_request), options, cancellationToken);
+        var usesTtl = UsesTtl(_request);
+        var feature = _request.AcrossRanges ? "a transaction across ranges"
+            : UsesUnchangedSince(_request) ? $"the condition {nameof(KvCompare.UnchangedSince)}" : null;
+        return feature is null
+            ? keyspace.CommitAsync(key, bytes, usesTtl, options, cancellationToken)
+            : SendIfSupportedAsync(feature, keyspace, (key, bytes, usesTtl), options, cancellationToken);
+    }
+
+    private static async ValueTask<KvTransactionResult> SendIfSupportedAsync(string feature, KvKeyspace keyspace,
+        (ByteString Key, byte[] Bytes, bool UsesTtl) request, KvWriteOptions? options,
+        CancellationToken cancellationToken)
+    {
+        await new ClusterVersionCheck(keyspace.Client)
+            .RequireAsync(feature, keyspace.Client.TimeoutOf(options?.Timeout), cancellationToken)
+            .ConfigureAwait(false);
+        return await keyspace.CommitAsync(request.Key, request.Bytes, request.UsesTtl, options, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    private static bool UsesUnchangedSince(V1.TransactionRequest transaction)
+    {
+        for (var i = 0; i < transaction.Compares.Count; i++)
+            if (transaction.Compares[i].HasUnchangedSince) return true;
+        return UsesUnchangedSince(transaction.Success) || UsesUnchangedSince(transaction.Failure);
+    }
+
+    private static bool UsesUnchangedSince(RepeatedField<V1.TransactionOperation> operations)
+    {
+        for (var i = 0; i < operations.Count; i++)
+            if (operations[i].Transaction is { } nested && UsesUnchangedSince(nested)) return true;
+        return false;
     }
 
     private static bool UsesTtl(V1.TransactionRequest transaction) =>

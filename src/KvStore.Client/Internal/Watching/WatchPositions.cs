@@ -23,6 +23,9 @@ internal sealed class WatchPositions
 
     public static WatchPositions Empty(string keyspace) => new(keyspace, []);
 
+    /// <summary>Creates positions from entries that are in key order and do not overlap.</summary>
+    public static WatchPositions Of(string keyspace, IEnumerable<WatchPosition> entries) => new(keyspace, [.. entries]);
+
     /// <summary>The same, but for an interval, whose position this is from now on.</summary>
     public WatchPositions With(WatchPosition position)
     {

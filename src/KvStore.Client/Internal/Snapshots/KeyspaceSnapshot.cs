@@ -1,0 +1,137 @@
+using System.Runtime.CompilerServices;
+using KvStore.Client.Internal.Watching;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Internal.Snapshots;
+
+/// <summary>Reads each part of some intervals at the revision that the Snapshot call returned for its range.</summary>
+internal sealed class KeyspaceSnapshot : IKvSnapshot
+{
+    private readonly KvKeyspace _keyspace;
+    private readonly WatchPositions _positions;
+    private readonly TimeSpan _timeout;
+
+    private KeyspaceSnapshot(KvKeyspace keyspace, WatchPositions positions, TimeSpan timeout) =>
+        (_keyspace, _positions, _timeout, ResumeToken) = (keyspace, positions, timeout, new KvResumeToken(positions));
+
+    public KvResumeToken ResumeToken { get; }
+
+    /// <summary>The covered intervals in key order, each within one range.</summary>
+    public IReadOnlyList<WatchPosition> Parts => _positions.Entries;
+
+    public static async Task<IKvSnapshot> TakeAsync(KvClient client, KvKeyspace keyspace, IEnumerable<KvRange> ranges,
+        TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var intervals = KeyIntervals.Union(ranges.Select(KeyIntervals.Copy));
+        if (intervals.Count == 0)
+            throw new KvInvalidArgumentException("A snapshot needs at least one interval that is not empty.");
+        await new ClusterVersionCheck(client).RequireAsync("a snapshot", timeout, cancellationToken)
+            .ConfigureAwait(false);
+        var request = new SnapshotRequest { Keyspace = keyspace.Name };
+        request.Intervals.AddRange(intervals.Select(KeyIntervals.ToMessage));
+        var response = await new RepeatedCalls(client).CallForKeyAsync("snapshot", keyspace.Name, intervals[0].Start,
+            timeout, (invoker, call) => new Kv.KvClient(invoker).SnapshotAsync(request, call).ResponseAsync,
+            cancellationToken).ConfigureAwait(false);
+        var parts = from each in response.Ranges
+                    from interval in intervals
+                    let part = Intervals.Overlap(interval, new KvRange(each.Range.Start.Memory, each.Range.End.Memory))
+                    where part is not null
+                    select new WatchPosition(part.Value, each.Range.RangeId, each.Revision);
+        return new KeyspaceSnapshot(keyspace, WatchPositions.Of(keyspace.Name, parts), timeout);
+    }
+
+    public ulong RevisionOf(KvBytes key) =>
+        _positions.Within(KvRange.Single(key)) is [var part]
+            ? part.Revision
+            : throw new KvInvalidArgumentException(
+                $"The key {FailureTranslation.Show(key.Span)} is outside the intervals of this snapshot.");
+
+    public async ValueTask<KvEntry?> GetAsync(KvBytes key, CancellationToken cancellationToken = default)
+    {
+        KvKeyspace.CheckKey(key);
+        var revision = RevisionOf(key);
+        // The range had never been written, and a read at revision 0 would return the newest state.
+        if (revision == 0) return null;
+        try
+        {
+            return await _keyspace.GetAsync(key, new KvReadOptions { Revision = revision, Timeout = _timeout },
+                cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvCompactedException e)
+        {
+            throw TooOld(e);
+        }
+    }
+
+    public IAsyncEnumerable<KvEntry> ScanAsync(KvRange range, KvScanOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        options = KvKeyspace.Checked((options ?? new()) with
+        {
+            Consistency = KvConsistency.Linearizable, Timeout = options?.Timeout ?? _timeout,
+        });
+        var parts = WrittenPartsOf(range);
+        if (options.Order == KvScanOrder.Descending) parts.Reverse();
+        return ReadAsync(parts, options, cancellationToken);
+    }
+
+    public async Task<long> CountAsync(KvRange range, CancellationToken cancellationToken = default)
+    {
+        var options = new KvScanOptions { Timeout = _timeout };
+        try
+        {
+            var counts = WrittenPartsOf(range).Select(
+                part => _keyspace.Pager(options, part.Revision).CountAsync(part.Interval, cancellationToken));
+            return (await Task.WhenAll(counts).ConfigureAwait(false)).Sum();
+        }
+        catch (KvCompactedException e)
+        {
+            throw TooOld(e);
+        }
+    }
+
+    private async IAsyncEnumerable<KvEntry> ReadAsync(List<WatchPosition> parts, KvScanOptions options,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var left = options.Limit > 0 ? options.Limit : long.MaxValue;
+        foreach (var part in parts)
+        {
+            var pager = _keyspace.Pager(options.Limit > 0 ? options with { Limit = left } : options, part.Revision);
+            var entries = pager.ReadAsync(part.Interval, cancellationToken).GetAsyncEnumerator(cancellationToken);
+            await using (entries.ConfigureAwait(false))
+            {
+                while (await MoveNextAsync(entries).ConfigureAwait(false))
+                {
+                    yield return entries.Current;
+                    if (--left == 0) yield break;
+                }
+            }
+        }
+    }
+
+    private static async ValueTask<bool> MoveNextAsync(IAsyncEnumerator<KvEntry> entries)
+    {
+        try
+        {
+            return await entries.MoveNextAsync().ConfigureAwait(false);
+        }
+        catch (KvCompactedException e)
+        {
+            throw TooOld(e);
+        }
+    }
+
+    /// <summary>Returns the parts of an interval, except for those whose range had never been written.</summary>
+    private List<WatchPosition> WrittenPartsOf(KvRange range)
+    {
+        if (Intervals.IsEmpty(range)) return [];
+        var parts = _positions.Within(range) ?? throw new KvInvalidArgumentException(
+            $"The interval that starts at {FailureTranslation.Show(range.Start.Span)} extends outside the intervals "
+            + "of this snapshot.");
+        return parts.FindAll(part => part.Revision != 0);
+    }
+
+    private static KvCompactedException TooOld(KvCompactedException cause) =>
+        new($"The snapshot is older than the retained history; take a new snapshot ({cause.Message})",
+            KvOutcome.NotApplied, cause);
+}

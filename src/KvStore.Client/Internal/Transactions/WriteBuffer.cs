@@ -1,0 +1,79 @@
+using KvStore.Client.Internal.Watching;
+using KvStore.Client.Transactions;
+
+namespace KvStore.Client.Internal.Transactions;
+
+/// <summary>The net effect of the writes of one attempt. Not thread-safe.</summary>
+internal sealed class WriteBuffer
+{
+    /// <summary>The last write of each key, where null is a delete. It overrides the deleted intervals.</summary>
+    private readonly Dictionary<KvBytes, BufferedPut?> _keys = [];
+
+    /// <summary>Sorted and disjoint.</summary>
+    private List<KvRange> _deleted = [];
+
+    public int KeyCount => _keys.Count;
+
+    public bool DeletesIntervals => _deleted.Count > 0;
+
+    public bool IsEmpty => _keys.Count == 0 && !DeletesIntervals;
+
+    /// <summary>All keys and intervals that the attempt writes.</summary>
+    public IEnumerable<KvRange> Footprint => _keys.Keys.Select(KvRange.Single).Concat(_deleted);
+
+    public void Put(BufferedPut put)
+    {
+        if (put.KeepsTtl && TryFind(put.Key, out var earlier))
+        {
+            // The TTL to keep is the one that the earlier write left, which need not be the stored one.
+            put = put with
+            {
+                TimeToLive = earlier?.TimeToLive ?? put.TimeToLive, KeepsTtl = earlier?.KeepsTtl ?? false,
+            };
+        }
+        _keys[put.Key] = put;
+    }
+
+    public void Delete(KvBytes key) => _keys[key.ToArray()] = null;
+
+    public void Delete(KvRange interval)
+    {
+        foreach (var key in _keys.Keys.Where(key => KeyIntervals.Contains(interval, key)).ToList()) _keys.Remove(key);
+        _deleted = KeyIntervals.Union(_deleted.Append(KeyIntervals.Copy(interval)));
+    }
+
+    /// <summary>Returns whether the key was written. The put is null if the last write was a delete.</summary>
+    public bool TryFind(KvBytes key, out BufferedPut? put) =>
+        _keys.TryGetValue(key, out put) || _deleted.Exists(interval => KeyIntervals.Contains(interval, key));
+
+    /// <summary>Returns a copy of the writes within an interval.</summary>
+    public WriteBuffer Within(KvRange interval)
+    {
+        var copy = new WriteBuffer { _deleted = _deleted.FindAll(d => Intervals.Overlap(d, interval) is not null) };
+        foreach (var (key, put) in _keys)
+            if (KeyIntervals.Contains(interval, key)) copy._keys.Add(key, put);
+        return copy;
+    }
+
+    /// <summary>Returns the puts within an interval, in no particular order.</summary>
+    public IEnumerable<BufferedPut> PutsIn(KvRange interval) =>
+        _keys.Values.OfType<BufferedPut>().Where(put => KeyIntervals.Contains(interval, put.Key));
+
+    /// <summary>
+    /// Returns operations that write no key twice, as the nodes require. Deleted intervals are cut around the puts.
+    /// </summary>
+    public IEnumerable<KvOperation> ToOperations()
+    {
+        foreach (var (key, put) in _keys) yield return put?.ToOperation() ?? KvOperation.Delete(key);
+        foreach (var interval in _deleted)
+        {
+            var rest = interval;
+            foreach (var key in PutsIn(interval).Select(put => put.Key).Order(KeyIntervals.KeyOrder))
+            {
+                if (Intervals.Before(rest, key) is { } before) yield return KvOperation.Delete(before);
+                rest = rest with { Start = KvRange.Single(key).End };
+            }
+            if (!Intervals.IsEmpty(rest)) yield return KvOperation.Delete(rest);
+        }
+    }
+}

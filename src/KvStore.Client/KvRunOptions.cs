@@ -1,0 +1,23 @@
+namespace KvStore.Client;
+
+/// <summary>Options of <see cref="KvKeyspace.RunAsync"/>.</summary>
+public sealed record KvRunOptions
+{
+    /// <summary>
+    /// The lock that the caller must still hold at the commit, or null for an unfenced transaction. If the token no
+    /// longer holds the lock, the call throws <see cref="KvFencedException"/>.
+    /// </summary>
+    public KvFence? Fence { get; init; }
+
+    /// <summary>
+    /// The timeout of each read and of each commit, or null for <see cref="KvClientOptions.Timeout"/>. To limit the
+    /// whole call, use a cancellation token.
+    /// </summary>
+    public TimeSpan? Timeout { get; init; }
+
+    /// <summary>
+    /// The maximum number of times that the body runs, at least 1. The default is 50. If the last attempt also
+    /// conflicts, the call throws <see cref="KvConflictException"/>.
+    /// </summary>
+    public int MaxAttempts { get; init; } = 50;
+}

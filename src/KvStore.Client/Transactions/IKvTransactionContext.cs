@@ -1,0 +1,47 @@
+namespace KvStore.Client.Transactions;
+
+/// <summary>
+/// One attempt of the transaction that <see cref="KvKeyspace.RunAsync"/> runs. Writes are buffered until the body
+/// returns, and reads see the buffered writes. Thread-safe, so the body can read several keys concurrently.
+/// </summary>
+/// <remarks>
+/// <para>
+/// An entry that the attempt itself wrote has no revisions and no version yet, so these properties are 0. A scan sees
+/// the writes that were buffered when its enumeration started. It conflicts with any concurrent change in the part of
+/// the interval that the body has enumerated, including inserts and deletes.
+/// </para>
+/// <para>After the body has returned, every method throws <see cref="InvalidOperationException"/>.</para>
+/// </remarks>
+public interface IKvTransactionContext : IKvReader
+{
+    /// <summary>The number of this attempt, starting at 1.</summary>
+    int Attempt { get; }
+
+    /// <summary>Sets a key's value at the commit. The key and the value are copied.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="options">The key's lease or TTL. The other options cannot be set.</param>
+    /// <exception cref="KvInvalidArgumentException">The key, the value or an option is invalid.</exception>
+    void Put(KvBytes key, KvBytes value, KvWriteOptions? options = null);
+
+    /// <summary>Deletes a key at the commit, if it exists.</summary>
+    /// <exception cref="KvInvalidArgumentException">The key is invalid.</exception>
+    void Delete(KvBytes key);
+
+    /// <summary>Deletes the keys in an interval at the commit, except for those that the body puts later.</summary>
+    void Delete(KvRange range);
+
+    /// <summary>
+    /// Reads an integer that is stored as decimal ASCII text, and puts the sum. A missing key counts as 0. Like any
+    /// read, it conflicts with a concurrent write of the key.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="delta">The amount to add, which may be negative.</param>
+    /// <param name="options">The options, as for <see cref="Put"/>.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <returns>The new value.</returns>
+    /// <exception cref="KvPreconditionFailedException">The value is not a signed 64-bit integer, or the sum would
+    /// overflow.</exception>
+    ValueTask<long> IncrementAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
+        CancellationToken cancellationToken = default);
+}
