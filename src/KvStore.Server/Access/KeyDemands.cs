@@ -53,6 +53,17 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
         }
     }
 
+    /// <summary>A snapshot reads all its intervals, or else all keys, in each of its keyspaces.</summary>
+    public static void Snapshot(AccessRequest demand, SnapshotRequest snapshot)
+    {
+        foreach (var keys in SnapshotService.KeyspacesOf(snapshot).Select(name => new KeyDemands(demand, name)))
+        {
+            if (snapshot.Intervals.Count == 0) keys.Add("snapshot", KeyRights.Read, ByteString.Empty, ByteString.Empty);
+            foreach (var interval in snapshot.Intervals)
+                keys.Add("snapshot", KeyRights.Read, interval.Key, interval.HasEnd ? interval.End : null);
+        }
+    }
+
     /// <summary>A lock stands for its key. A fence writes it: the next grant waits for the fenced group.</summary>
     public static void Lock(AccessRequest demand, KeyRights rights, string name) =>
         demand.Keys.Add(new KeyDemand(LockOperation, rights, LockKeyspace, LockKeys.KeyOf(name)));

@@ -38,6 +38,8 @@ internal sealed class RequestDemands(RangeResolver ranges)
                 Write(r.Keyspace, r.Route, r.WriteId, r.Fence).CompareAndSwap(r.Key.Memory);
                 break;
             case ScanRequest r: In(r.Keyspace, ScanService.RouteOf(r)).Scan(r); break;
+            case SnapshotRequest r: KeyDemands.Snapshot(demand, r); break;
+            case HoldSnapshotRequest r: KeyDemands.Snapshot(demand, r.Snapshot); break;
             case AcquireLockRequest r:
                 KeyDemands.Lock(demand, KeyRights.Write, r.Name);
                 Session(r.WriteId);

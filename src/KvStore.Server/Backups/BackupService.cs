@@ -27,6 +27,13 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(60);
 
     private readonly NodeBackups _backups = new(node);
+    private readonly SnapshotService _snapshots = new(node, ranges, time, SnapshotService.BackupHoldsMax);
+
+    public override Task<SnapshotResponse> Snapshot(SnapshotRequest request, ServerCallContext context) =>
+        _snapshots.TakeAsync(request, context);
+
+    public override Task<HoldSnapshotResponse> HoldSnapshot(HoldSnapshotRequest request, ServerCallContext context) =>
+        _snapshots.HoldAsync(request, context);
 
     public override async Task ReadRange(ReadRangeRequest request, IServerStreamWriter<ReadRangeResponse> responses,
         ServerCallContext context)

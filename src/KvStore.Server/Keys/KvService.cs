@@ -34,6 +34,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
                 OutcomeUnknown = true,
             });
     private readonly ScanService _scans = new(node, ranges);
+    private readonly SnapshotService _snapshots = new(node, ranges, time, SnapshotService.ClientHoldsMax);
     private readonly WriteCompletions _completions = new(slow, time);
     private readonly WriteProposals _proposals = new(node.Propose, TimeProvider.System);
 
@@ -120,6 +121,12 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         Serve(context, request.Consistency, () => _scans.RangeOf(request),
             range => _scans.PageAsync(range, request, context.CancellationToken).AsTask(),
             (channel, options) => new Kv.KvClient(channel).ScanAsync(request, options).ResponseAsync);
+
+    public override Task<SnapshotResponse> Snapshot(SnapshotRequest request, ServerCallContext context) =>
+        _snapshots.TakeAsync(request, context);
+
+    public override Task<HoldSnapshotResponse> HoldSnapshot(HoldSnapshotRequest request, ServerCallContext context) =>
+        _snapshots.HoldAsync(request, context);
 
     public override Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context) =>
         Serve(context, Consistency.Linearizable,

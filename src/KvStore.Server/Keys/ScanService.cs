@@ -35,12 +35,15 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     public async ValueTask<ScanResponse> PageAsync(RangeDescriptor range, ScanRequest request,
         CancellationToken cancellationToken)
     {
+        if (request.Revision != 0 && !Covers(range, request))
+            throw Bad($"revision: the interval extends beyond range {range.Id}, and a revision belongs to one range. "
+                + "Scan each range's part separately");
         var position = ScanPosition.Of(request);
         var (start, end) = position.RestOf(request);
         if (start.Span.SequenceCompareTo(range.Start.Span) < 0) start = range.Start;
         if (!range.End.IsEmpty && (end.IsEmpty || end.Span.SequenceCompareTo(range.End.Span) > 0)) end = range.End;
-        var at = position.Range == range.Id.Value && position.Revision != 0
-            ? new Revision(position.Revision) : (Revision?)null;
+        var revision = request.Revision == 0 && position.Range == range.Id.Value ? position.Revision : request.Revision;
+        var at = revision == 0 ? (Revision?)null : new Revision(revision);
         var answer = await node.ScanAsync(new ScanQuery(new RangeRoute(range.Id, range.Epoch), start, end,
             request.Limit == 0 ? PageKeysMax : (int)Math.Min(request.Limit, PageKeysMax), PageBytesMax,
             request.KeysOnly ? ScanContent.KeysOnly : ScanContent.KeysAndValues,
@@ -61,6 +64,10 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         foreach (var value in answer.Values) response.Kvs.Add(CommandResponses.ToProto(value, clock));
         return response;
     }
+
+    private static bool Covers(RangeDescriptor range, ScanRequest request) =>
+        request.Start.Span.SequenceCompareTo(range.Start.Span) >= 0
+        && (range.End.IsEmpty || (!request.End.IsEmpty && request.End.Span.SequenceCompareTo(range.End.Span) <= 0));
 
     private static ByteString Next(RangeDescriptor range, ScanRequest request, ScanAnswer answer)
     {

@@ -1,0 +1,6 @@
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Reads.Snapshots;
+
+/// <summary>The intervals of a snapshot that lie in one range. There is at least one.</summary>
+internal sealed record SnapshotPart(RangeDescriptor Range, IReadOnlyList<KeyBounds> Intervals);

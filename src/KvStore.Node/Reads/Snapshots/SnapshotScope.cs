@@ -1,0 +1,23 @@
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Reads.Snapshots;
+
+/// <summary>The keys that a snapshot covers.</summary>
+/// <param name="Keyspaces">The snapshot covers the same intervals in each of them.</param>
+/// <param name="Intervals">They may overlap. If there are none, the snapshot covers all keys.</param>
+internal sealed record SnapshotScope(IReadOnlyList<KeyspaceId> Keyspaces, IReadOnlyList<KeyBounds> Intervals)
+{
+    /// <summary>Returns a part for each range that has keys of the scope, in the order of the map.</summary>
+    public List<SnapshotPart> Cut(ClusterMap map)
+    {
+        var intervals = Intervals.Count > 0 ? Intervals : [default];
+        return
+        [
+            .. map.Ranges.Where(range => Keyspaces.Contains(range.Keyspace))
+                .Select(range => new SnapshotPart(range,
+                    [.. intervals.Select(keys => keys.Within(range)).Where(keys => !keys.IsEmpty)]))
+                .Where(part => part.Intervals.Count > 0),
+        ];
+    }
+}

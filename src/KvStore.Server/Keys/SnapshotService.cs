@@ -1,0 +1,94 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Reads.Snapshots;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.StateMachine.Commands;
+using RangeRevision = KvStore.Protocol.V1.RangeRevision;
+
+namespace KvStore.Server.Keys;
+
+/// <summary>Implements Snapshot and HoldSnapshot, which the services Kv and Backup both offer on every node.</summary>
+/// <param name="node">The local node.</param>
+/// <param name="ranges">Supplies the cluster map.</param>
+/// <param name="time">The node's clock.</param>
+/// <param name="holdsMax">A new hold is refused if a range has this many.</param>
+internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSource time, uint holdsMax)
+{
+    public const uint ClientHoldsMax = 256;
+
+    /// <summary>Greater than the limit for clients, so that clients cannot prevent a backup.</summary>
+    public const uint BackupHoldsMax = 512;
+
+    private const int IntervalsMax = 1000;
+    private const int KeyspacesMax = 64;
+
+    private readonly NodeSnapshots _snapshots = new(node);
+
+    /// <summary>Returns the names of the request's keyspaces.</summary>
+    /// <exception cref="NodeException">The request is missing or exceeds a limit.</exception>
+    public static List<string> KeyspacesOf(SnapshotRequest? request) => request switch
+    {
+        null => throw Invalid("snapshot: the field is required"),
+        { Intervals.Count: > IntervalsMax and var count } =>
+            throw Invalid($"intervals: there are {count}; the limit is {IntervalsMax}. Use fewer, wider intervals"),
+        { FurtherKeyspaces.Count: > KeyspacesMax and var count } =>
+            throw Invalid($"further_keyspaces: there are {count}; the limit is {KeyspacesMax}"),
+        _ => [.. request.FurtherKeyspaces.Prepend(request.Keyspace).Select(RangeResolver.OrDefault).Distinct()],
+    };
+
+    public async Task<SnapshotResponse> TakeAsync(SnapshotRequest request, ServerCallContext context)
+    {
+        try
+        {
+            var taken = await _snapshots.TakeAsync(ScopeOf(request), CallTime.Deadline(context, time))
+                .ConfigureAwait(false);
+            var response = new SnapshotResponse();
+            foreach (var (range, revision) in taken)
+                response.Ranges.Add(
+                    new RangeRevision { Range = Errors.ToProto(range, ranges.Map), Revision = revision.Value });
+            return response;
+        }
+        catch (NodeException e)
+        {
+            // Key locks that a failed attempt may have left behind end by themselves and change no data.
+            throw Errors.ToRpc(e.Error with { OutcomeUnknown = false });
+        }
+    }
+
+    public async Task<HoldSnapshotResponse> HoldAsync(HoldSnapshotRequest request, ServerCallContext context)
+    {
+        try
+        {
+            await _snapshots.HoldAsync(ScopeOf(request.Snapshot), request.Id,
+                TimeSpan.FromMilliseconds(request.TimeToLiveMs), holdsMax, CallTime.Deadline(context, time))
+                .ConfigureAwait(false);
+            return new HoldSnapshotResponse();
+        }
+        catch (NodeException e)
+        {
+            throw Errors.ToRpc(e.Error);
+        }
+    }
+
+    private SnapshotScope ScopeOf(SnapshotRequest request) => new(
+        KeyspacesOf(request).ConvertAll(name => ranges.Resolve(name, default, null).Keyspace),
+        [.. request.Intervals.Select(BoundsOf)]);
+
+    private static KeyBounds BoundsOf(KeyInterval interval, int i)
+    {
+        var (key, end) = (interval.Key, interval.End);
+        if (key.Length > CommandLimits.KeyBytesMax)
+            throw Invalid($"intervals[{i}].key: {key.Length} bytes; the limit is {CommandLimits.KeyBytesMax}");
+        if (!interval.HasEnd)
+            return key.IsEmpty ? throw Invalid($"intervals[{i}].key: must not be empty") : KeyBounds.Single(key.Memory);
+        if (end.Length > CommandLimits.KeyBytesMax + 1)
+            throw Invalid($"intervals[{i}].end: {end.Length} bytes; the limit is {CommandLimits.KeyBytesMax + 1}");
+        return !end.IsEmpty && key.Span.SequenceCompareTo(end.Span) > 0
+            ? throw Invalid($"intervals[{i}].end: must not sort before key") : new KeyBounds(key.Memory, end.Memory);
+    }
+
+    private static NodeException Invalid(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));
+}
