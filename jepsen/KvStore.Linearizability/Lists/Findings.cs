@@ -1,0 +1,15 @@
+namespace KvStore.Linearizability.Lists;
+
+/// <summary>Keeps the first anomaly of each name.</summary>
+internal sealed class Findings(IReadOnlyList<Operation> operations)
+{
+    private readonly SortedDictionary<(ListAnomalyKind, bool), ListAnomaly> _first = [];
+
+    public IReadOnlyList<ListAnomaly> Anomalies => [.. _first.Values];
+
+    public void Add(ListAnomaly anomaly) => _first.TryAdd((anomaly.Kind, anomaly.UsesRealTime), anomaly);
+
+    /// <summary>Adds an anomaly that is not a cycle. The reason calls the involved operations T1 and T2.</summary>
+    public void Add(ListAnomalyKind kind, string reason, params int[] involved) =>
+        Add(new ListAnomaly(kind, [.. involved.Select(index => operations[index])], [reason]));
+}

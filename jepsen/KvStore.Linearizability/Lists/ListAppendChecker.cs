@@ -1,0 +1,38 @@
+namespace KvStore.Linearizability.Lists;
+
+/// <summary>
+/// Decides whether a history of list operations is strictly serializable, by searching its dependency graph for cycles.
+/// The method is that of Elle (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental
+/// Observations", 2020). Time and memory are nearly linear in the size of the history.
+/// </summary>
+/// <remarks>
+/// <para>
+/// A value is a list of elements separated by commas. Each write adds one element that no other write adds to that key.
+/// A put or compare-and-swap of a longer list appends its last element to the rest. A put of a single element starts
+/// the list again. The conditions of a transaction that took its first branch count as reads.
+/// </para>
+/// <para>
+/// Every reported anomaly is a violation. Two kinds of violation can be missed: a condition that failed although it
+/// held, and a cycle that depends on the order of concurrent unconditional puts that real time does not reveal.
+/// </para>
+/// </remarks>
+public static class ListAppendChecker
+{
+    /// <summary>Checks a history on the caller's thread.</summary>
+    /// <exception cref="OperationCanceledException">The check was cancelled.</exception>
+    public static ListAppendResult Check(History history, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(history);
+        var operations = history.Operations;
+        var versions = new VersionTable(operations);
+        if (versions.Obstacle is { } obstacle) return new ListAppendResult(history, [], obstacle);
+
+        var findings = new Findings(operations);
+        var observations = new Observations(operations, versions, findings);
+        observations.Collect(cancellation);
+        var graph = Dependencies.Build(operations, versions, observations);
+        foreach (var cycle in new CycleSearch(graph, operations, cancellation).Find())
+            findings.Add(CycleText.Describe(cycle, operations, versions));
+        return new ListAppendResult(history, findings.Anomalies, Obstacle: null);
+    }
+}

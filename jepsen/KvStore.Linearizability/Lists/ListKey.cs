@@ -1,0 +1,27 @@
+namespace KvStore.Linearizability.Lists;
+
+/// <summary>The versions of one key.</summary>
+internal sealed class ListKey
+{
+    public ListKey(string name, int initialId)
+    {
+        Name = name;
+        Initial = new ListVersion(initialId, this, element: "");
+    }
+
+    public string Name { get; }
+
+    /// <summary>The empty list, with which the key starts.</summary>
+    public ListVersion Initial { get; }
+
+    /// <summary>The written versions by their last element.</summary>
+    public Dictionary<string, ListVersion> Versions { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Whether an anomaly has shown that the versions have no single order.</summary>
+    public bool IsContradictory { get; set; }
+
+    public ListVersion? Find(ReadOnlySpan<char> element) =>
+        Versions.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(element, out var version) ? version : null;
+
+    public override string ToString() => Value.Of(Name).ToString();
+}
