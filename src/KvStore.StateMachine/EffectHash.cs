@@ -51,6 +51,11 @@ internal enum EffectKind : byte
     SnapshotHeld = 53,
     KeyDeadline = 60,
     LeaseEndsWithKeys = 61,
+    PartPrepared = 70,
+    PartReleased = 71,
+    CommitRecorded = 72,
+    CommitForgotten = 73,
+    AbortFloorRaised = 74,
     Reconciled = 90,
 }
 

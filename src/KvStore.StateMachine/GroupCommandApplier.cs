@@ -2,6 +2,7 @@ using System.Text;
 using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
@@ -48,12 +49,16 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     public UserTable Users => Volatile.Read(ref _users);
 
     public required Reconciler Reconciler { get; init; }
+    public required PartTable Parts { get; init; }
+    public required PartCommands PartCommands { get; init; }
+    public required DecisionCommands DecisionCommands { get; init; }
 
     public void BeginEntry(LogIndex entry, ulong time)
     {
         _index = entry;
         _groupTime = time;
         _sessionOpened = _rangeCreated = false;
+        PartCommands.BeginEntry();
     }
 
     /// <summary>Whether replicas compare their hashes after this entry.</summary>
@@ -83,7 +88,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
             case GroupCommand.CommandOneofCase.StartAbove:
                 return StartAbove(command.StartAbove);
             case GroupCommand.CommandOneofCase.HoldHistory:
-                return HoldCommands.Hold(ranges, command.HoldHistory, hash);
+                return HoldCommands.Hold(ranges, command.HoldHistory, Parts, hash);
             case GroupCommand.CommandOneofCase.ReleaseHistory:
                 return HoldCommands.Release(ranges, command.ReleaseHistory);
             case GroupCommand.CommandOneofCase.HoldSnapshot:
@@ -97,6 +102,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
                 _hashComparison = true;
                 return Unchanged;
             default:
+                if ((PartCommands.Apply(command) ?? DecisionCommands.Apply(command)) is { } step) return step;
                 if ((leases.Apply(command) ?? locks.Apply(command)) is { } result) return result;
                 throw new InvariantViolationException(
                     "a log entry contains a group command that this release does not support: the node is older than "

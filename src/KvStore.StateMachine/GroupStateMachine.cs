@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
@@ -12,6 +13,7 @@ using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Reconciliation;
 using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Transactions;
 using KvStore.StateMachine.Users;
 using KvStore.Storage.Engine;
 
@@ -62,12 +64,22 @@ public sealed class GroupStateMachine
         _fences = new FenceTable(_hash);
         _fences.Restore(state);
         var attachments = new LeaseAttachments(_leases);
-        Expiries = new ExpirySchedule(_ranges);
+        Parts = new PartTable(_leases, _hash, _entry);
+        Parts.Restore(state);
+        Commits = new CommitTable(_hash);
+        Commits.Restore(state);
+        Expiries = new ExpirySchedule(_ranges, Parts);
+        Parts.Unlocked += Expiries.ResumeUnlockedKeys;
+        Parts.Unlocked += _leases.ResumeCollection;
         var records = new RecordWriter(_hash, attachments, Expiries, _entry);
+        var fenceGuard = new FenceGuard(_ranges, _locks, _fences);
+        var shares = new ShareRunner(_ranges, Parts, records, attachments, _entry);
+        var transactions = new TransactionExecutor(records, attachments, Parts,
+            new GroupTransactionExecutor(_ranges, Parts, shares), _entry);
         _rangeCommands =
             new RangeCommandsApplier(_ranges, _sessions,
-                new CommandExecutor(records, attachments, new FenceGuard(_ranges, _locks, _fences), _entry), _hash);
-        var leaseCommands = new LeaseCommands(group, _ranges, _leases, records);
+                new CommandExecutor(records, attachments, fenceGuard, Parts, transactions, _entry), _hash);
+        var leaseCommands = new LeaseCommands(group, _ranges, _leases, records, Parts);
         _lockCommands = new LockCommands(_ranges, _sessions, _leases, _locks, _fences);
         _reconciler = new Reconciler(_leases, leaseCommands, _locks, _fences, _rangeCommands, _hash);
         _reconciler.Restore(state.Reconciliation);
@@ -75,9 +87,12 @@ public sealed class GroupStateMachine
             new GroupCommandApplier(group, _ranges, _sessions, leaseCommands, _lockCommands, _hash,
                 state.ClusterMap is null ? null : ClusterMapRecords.FromRecord(state.ClusterMap), state.SessionBase,
                 state.Users is null ? UserTable.Empty : new UserTable(state.Users),
-                new ExpiryCommands(_ranges, records))
+                new ExpiryCommands(_ranges, records, Expiries))
             {
-                Reconciler = _reconciler,
+                Reconciler = _reconciler, Parts = Parts,
+                PartCommands = new PartCommands(_ranges, Parts, shares, _rangeCommands),
+                DecisionCommands = new DecisionCommands(_ranges, Parts, Commits, shares, _sessions, fenceGuard,
+                    _rangeCommands, _entry),
             };
         _applied = state.AppliedIndex;
         _appliedTerm = state.AppliedTerm;
@@ -94,6 +109,10 @@ public sealed class GroupStateMachine
     /// <summary>Only on the apply worker, but for its agenda.</summary>
     internal LeaseTable Leases => _leases;
     internal ExpirySchedule Expiries { get; }
+    /// <summary>Only the apply worker uses it, except for <see cref="PartTable.Open"/>.</summary>
+    internal PartTable Parts { get; }
+    /// <summary>Safe to read from any thread.</summary>
+    internal CommitTable Commits { get; }
     /// <summary>Only on the apply worker, but for the pending removals.</summary>
     internal LockTable Locks => _locks;
     /// <summary>Only on the apply worker, but for what is known.</summary>
@@ -123,6 +142,7 @@ public sealed class GroupStateMachine
         else _hash.Entry(entry.Index.Value, entry.Term.Value, _groupTime);
         _appliedTerm = entry.Term.Value;
         Volatile.Write(ref _applied, entry.Index.Value);
+        Parts.NotifyWaiters();
     }
 
     /// <summary>
@@ -162,6 +182,8 @@ public sealed class GroupStateMachine
         state.Locks.AddRange(_locks.All.Select(LockRecords.ToRecord));
         state.LastFencingToken = _locks.LastToken;
         _fences.Capture(state);
+        Parts.Capture(state);
+        Commits.Capture(state);
         state.Reconciliation = _reconciler.Capture();
         return state;
     }
@@ -172,10 +194,11 @@ public sealed class GroupStateMachine
         Invariant.That(!payload.Malformed, "the entry's payload can be read");
         _groupTime = Math.Max(_groupTime, payload.GroupTime);
         _hash.Entry(entry.Index.Value, entry.Term.Value, _groupTime);
-        _entry.Begin(_groupTime, payload.ClusterVersion);
+        _entry.Begin(entry, _groupTime, payload.ClusterVersion);
         _sessions.Expire(_groupTime);
         _leases.BeginEntry(_groupTime);
         _locks.ForgetEvents();
+        Parts.BeginEntry();
         _ranges.Date(payload.UnixSecond);
         if (payload.RangeCommandsCount > 0)
         {
@@ -188,6 +211,7 @@ public sealed class GroupStateMachine
         _leases.EndEntry();
         Expiries.Publish();
         _locks.Publish();
+        Parts.Publish();
         if (_groupCommands.TakeHashComparison()) _compared = new HashPoint(entry.Index, _hash.Value);
     }
 

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using KvStore.Raft;
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
@@ -15,10 +16,8 @@ namespace KvStore.StateMachine.Commands;
 /// change otherwise. Ownership and session have been checked.
 /// </summary>
 internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments leases, FenceGuard fences,
-    EntryContext entry)
+    PartTable parts, TransactionExecutor transactions, EntryContext entry)
 {
-    private readonly TransactionExecutor _transactions = new(records, leases, entry);
-
     /// <summary>Most bytes of a long in decimal: 19 digits and a sign.</summary>
     private const int LongBytesMax = 20;
     private const uint OnlyRecord = 0;
@@ -29,10 +28,12 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         // old to go on.
         Invariant.That(command.Kind != CommandKind.None, "the command is known to this version");
         if (command.Fence.IsPresent && fences.Check(range, command.Fence) is { } refused) return refused;
-        if (command.Kind == CommandKind.Transaction) return _transactions.Execute(range, command.Transaction);
+        if (command.Kind == CommandKind.Transaction) return transactions.Execute(range, command.Transaction);
         if (command.Key.Length is 0 or > CommandLimits.KeyBytesMax || !range.Descriptor.Contains(command.Key)
             || (command.Ttl.IsPresent && command.Ttl.Refusal(command.Lease) is not null))
             return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
+        if (!parts.IsEmpty && parts.FindHolder(range.Descriptor.Keyspace, command.Key) is { } holder)
+            return CommandResult.LockedBy(holder.Number);
         return command.Kind switch
         {
             CommandKind.Put when leases.Check(range, command.Key, command.Lease) is var refusal

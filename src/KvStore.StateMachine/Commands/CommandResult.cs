@@ -46,6 +46,13 @@ public enum CommandStatus : byte
     /// The lock's group grants no lock until it has been reconciled after a recovery: not applied and not kept.
     /// </summary>
     Reconciling = 23,
+    /// <summary>
+    /// A prepared part holds a conflicting key lock. The command is not applied and not kept, and can be proposed again
+    /// when the part numbered <see cref="CommandResult.Number"/> has been released.
+    /// </summary>
+    KeyLocked = 70,
+    /// <summary>An attempt of a transaction across groups was aborted. It is not kept, so another may follow.</summary>
+    Aborted = 71,
 }
 
 /// <summary>
@@ -81,6 +88,16 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
         get => _content as byte[];
         init => _content = value;
     }
+
+    /// <summary>
+    /// Whether a client session keeps the result. Otherwise the command was certainly not applied, and the same
+    /// sequence number may be tried again.
+    /// </summary>
+    internal bool IsFinal => Status is not (CommandStatus.ResourceExhausted or CommandStatus.FenceUnregistered
+        or CommandStatus.KeyLocked or CommandStatus.Aborted);
+
+    /// <summary>The result of a command that met a key lock of the part with this number.</summary>
+    internal static CommandResult LockedBy(long part) => new(CommandStatus.KeyLocked, default, Flag: true, part);
 
     /// <summary>Bytes beyond the result itself.</summary>
     internal long ContentBytes => _content switch

@@ -20,6 +20,10 @@ public static class CommandValidator
 {
     private const uint GetField = 2, ScanField = 7, OpenSessionField = 8, KeyspaceField = 1;
 
+    /// <summary>What the commands use that not every cluster version has.</summary>
+    [Flags]
+    private enum Features { None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4 }
+
     /// <returns>Null when all is well.</returns>
     /// <param name="colocation">Of the range that the caller named; null: not known here, so apply alone decides what
     /// is colocated.</param>
@@ -37,13 +41,13 @@ public static class CommandValidator
         var i = 0;
         List<WriteFence>? fences = null;
         SortedSet<LeaseId>? leases = null;
-        var (onlyStore, usesTtl, givesVersions) = (true, false, false);
+        var (onlyStore, givesVersions, features) = (true, false, Features.None);
         foreach (var command in batch.Commands)
         {
-            if (CheckCommand(command, i, batch.Session, limits, colocation, ref leases, ref usesTtl) is { } error)
+            if (CheckCommand(command, i, batch.Session, limits, colocation, ref leases, ref features) is { } error)
                 return error;
             onlyStore &= command.Kind is CommandKind.Put or CommandKind.Delete;
-            usesTtl |= command.Ttl.IsPresent;
+            if (command.Ttl.IsPresent) features |= Features.Ttl;
             givesVersions |= command.Version != 0;
             if (command.Fence.IsPresent) AddFence(ref fences, command.Fence);
             if (command.Lease != 0) (leases ??= []).Add(new LeaseId(command.Lease));
@@ -52,13 +56,14 @@ public static class CommandValidator
         validated = new ValidatedCommands(rangeCommands, batch.Route, batch.Session, batch.Count)
         {
             Fences = fences, Leases = leases?.ToList(), OnlyStore = onlyStore, GivesVersions = givesVersions,
-            UsesTtl = usesTtl,
+            UsesTtl = (features & Features.Ttl) != 0, AcrossRanges = (features & Features.AcrossRanges) != 0,
+            UsesCrossRangeFeatures = (features & (Features.AcrossRanges | Features.UnchangedSince)) != 0,
         };
         return null;
     }
 
     private static CommandRefusal? CheckCommand(scoped in CommandView command, int i, SessionId session,
-        CommandLimits limits, Colocation? colocation, ref SortedSet<LeaseId>? leases, ref bool usesTtl)
+        CommandLimits limits, Colocation? colocation, ref SortedSet<LeaseId>? leases, ref Features features)
     {
         if (command.Malformed) return Invalid(Text($"operations[{i}] is not well-formed protobuf"));
         switch (command.UnknownField)
@@ -83,19 +88,20 @@ public static class CommandValidator
             return Invalid(
                 CounterLimits.Exceeded(Text($"operations[{i}].put.version"), command.Version, CounterLimits.ValueMax));
         return command.Kind == CommandKind.Transaction
-            ? CheckTransaction(command, i, limits, colocation, ref leases, ref usesTtl)
+            ? CheckTransaction(command, i, limits, colocation, ref leases, ref features)
             : CheckContent(command, i, limits);
     }
 
     private static CommandRefusal? CheckTransaction(scoped in CommandView command, int i, CommandLimits limits,
-        Colocation? colocation, ref SortedSet<LeaseId>? leases, ref bool usesTtl)
+        Colocation? colocation, ref SortedSet<LeaseId>? leases, ref Features features)
     {
         try
         {
             TransactionFields.Check(command.Transaction);
             var transaction = Transaction.Parser.ParseFrom(command.Transaction);
             TransactionRules.Check(transaction, colocation, limits.ValueBytesMax);
-            InspectPuts(transaction, ref leases, ref usesTtl);
+            if (transaction.AcrossRanges) features |= Features.AcrossRanges;
+            Inspect(transaction, ref leases, ref features);
             return null;
         }
         catch (TransactionRefusedException e)
@@ -104,13 +110,14 @@ public static class CommandValidator
         }
     }
 
-    private static void InspectPuts(Transaction transaction, ref SortedSet<LeaseId>? leases, ref bool usesTtl)
+    private static void Inspect(Transaction transaction, ref SortedSet<LeaseId>? leases, ref Features features)
     {
+        if (transaction.Compares.Any(compare => compare.HasUnchangedSince)) features |= Features.UnchangedSince;
         foreach (var operation in transaction.Success.Concat(transaction.Failure))
         {
-            usesTtl |= operation.Put is { TtlMs: not 0 } or { KeepTtl: true };
+            if (operation.Put is { TtlMs: not 0 } or { KeepTtl: true }) features |= Features.Ttl;
             if (operation.Put is { Lease: not LeaseAttachments.None } put) (leases ??= []).Add(new LeaseId(put.Lease));
-            else if (operation.Transaction is { } nested) InspectPuts(nested, ref leases, ref usesTtl);
+            else if (operation.Transaction is { } nested) Inspect(nested, ref leases, ref features);
         }
     }
 

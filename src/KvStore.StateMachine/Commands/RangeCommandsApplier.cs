@@ -82,11 +82,14 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
         if (!_written.Contains(range)) _written.Add(range);
         var session = batch.Session.IsNone ? null : sessions.Use(batch.Session, groupTime);
         if (session is not null) sessions.Acknowledge(session, batch.LowestAwaited);
+        var result = default(CommandResult);
         foreach (var command in batch.Commands)
         {
             Invariant.That(!command.Malformed, "the command can be read");
-            Answer(command, command.Sequence == 0 ? Execute(range, command) : ExecuteOnce(range, session, command),
-                results);
+            // The commands of a batch apply in order, so those behind a locked key wait as well.
+            if (result.Status == CommandStatus.KeyLocked) result = result with { Flag = false };
+            else result = command.Sequence == 0 ? Execute(range, command) : ExecuteOnce(range, session, command);
+            Answer(command, result, results);
         }
     }
 
@@ -98,10 +101,11 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
         _written.Clear();
     }
 
-    private CommandResult ExecuteOnce(HostedRange range, ClientSession? session, scoped in CommandView command)
+    /// <summary>The answer to a sequence number that must not be executed now, or null if it is new.</summary>
+    public static CommandResult? FindAnswer(HostedRange range, ClientSession? session, ulong sequence)
     {
         if (session is null) return new CommandResult(CommandStatus.SessionExpired, range.Revision);
-        switch (session.Find(command.Sequence, out var answer))
+        switch (session.Find(sequence, out var answer))
         {
             case SequenceState.Answered:
                 return answer.Result;
@@ -110,13 +114,16 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
             case SequenceState.TooFarAhead:
                 return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
             default:
-                var result = Execute(range, command);
-                // What may have room later, and what waits for its fence to be registered, was certainly not applied:
-                // the same sequence is tried again.
-                if (result.Status is CommandStatus.ResourceExhausted or CommandStatus.FenceUnregistered) return result;
-                sessions.Keep(session, new StoredAnswer(command.Sequence, range.Descriptor.Id, result));
-                return result;
+                return null;
         }
+    }
+
+    private CommandResult ExecuteOnce(HostedRange range, ClientSession? session, scoped in CommandView command)
+    {
+        if (FindAnswer(range, session, command.Sequence) is { } earlier) return earlier;
+        var result = Execute(range, command);
+        if (result.IsFinal) sessions.Keep(session!, new StoredAnswer(command.Sequence, range.Descriptor.Id, result));
+        return result;
     }
 
     private CommandResult Execute(HostedRange range, scoped in CommandView command) =>

@@ -30,4 +30,8 @@ public readonly record struct ValidatedCommands
     public bool GivesVersions { get; internal init; }
     /// <summary>Whether any write sets or keeps a TTL.</summary>
     public bool UsesTtl { get; internal init; }
+    /// <summary>Whether any transaction sets `across_ranges`.</summary>
+    public bool AcrossRanges { get; internal init; }
+    /// <summary>Whether any transaction uses `across_ranges` or `unchanged_since`.</summary>
+    public bool UsesCrossRangeFeatures { get; internal init; }
 }

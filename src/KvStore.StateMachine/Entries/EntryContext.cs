@@ -1,3 +1,4 @@
+using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
 
@@ -6,6 +7,10 @@ namespace KvStore.StateMachine.Entries;
 /// <summary>The properties of the entry being applied that its commands depend on.</summary>
 internal sealed class EntryContext
 {
+    public LogIndex Index { get; private set; }
+
+    public Term Term { get; private set; }
+
     /// <summary>The entry's group time, in microseconds.</summary>
     public ulong Now { get; private set; }
 
@@ -15,9 +20,9 @@ internal sealed class EntryContext
     /// </summary>
     public VersionOverflow VersionOverflow { get; private set; }
 
-    public void Begin(ulong groupTime, uint clusterVersion)
+    public void Begin(Entry entry, ulong groupTime, uint clusterVersion)
     {
-        Now = groupTime;
+        (Index, Term, Now) = (entry.Index, entry.Term, groupTime);
         VersionOverflow = clusterVersion >= ClusterVersions.SaturatingVersions
             ? VersionOverflow.Saturate : VersionOverflow.Wrap;
     }

@@ -6,13 +6,15 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.StateMachine.Expiry;
 
 /// <summary>Applies <see cref="ExpireKeys"/>.</summary>
-internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records)
+internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records, ExpirySchedule schedule)
 {
     /// <summary>
     /// Deletes due keys, starting with the range that has the earliest deadline. Each range gains one revision at most.
+    /// Locked keys are skipped.
     /// </summary>
     public CommandResult Expire(ExpireKeys command, ulong now)
     {
+        foreach (var owned in ranges.All) schedule.DeferLockedKeys(owned, now);
         var deleted = 0U;
         while (deleted < command.KeysMax && NextDue(now) is { } range)
             deleted += DeleteDue(range, command.KeysMax - deleted, now);
@@ -32,6 +34,7 @@ internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records)
         {
             Invariant.That(records.Delete(range, range.Expiries.NextKey.Span, revision, deleted),
                 "a key in the expiry index exists");
+            schedule.DeferLockedKeys(range, now);
         }
         range.Advance(revision);
         range.Publish();

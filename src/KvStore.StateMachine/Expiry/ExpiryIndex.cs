@@ -9,6 +9,8 @@ namespace KvStore.StateMachine.Expiry;
 internal sealed class ExpiryIndex
 {
     private readonly SortedSet<Item> _items;
+    /// <summary>Due keys that are locked. They are set aside so that the leader does not spin.</summary>
+    private readonly SortedSet<Item> _deferred = new(new ByDeadline());
     /// <summary>Holds the key of a lookup, so that a removal allocates nothing.</summary>
     private byte[] _lookupKey = [];
 
@@ -17,9 +19,9 @@ internal sealed class ExpiryIndex
         _items = new SortedSet<Item>(keys.Select(key => new Item(key.Deadline, key.Key)), new ByDeadline());
     }
 
-    public int Count => _items.Count;
+    public int Count => _items.Count + _deferred.Count;
 
-    /// <summary>The earliest deadline, or <see cref="KeyTtl.Never"/> if the index is empty.</summary>
+    /// <summary>The earliest deadline that is not deferred, or <see cref="KeyTtl.Never"/>.</summary>
     public ulong NextDeadline => _items.Count == 0 ? KeyTtl.Never : _items.Min.Deadline;
 
     /// <summary>The key with the earliest deadline. The index must not be empty.</summary>
@@ -32,8 +34,28 @@ internal sealed class ExpiryIndex
     {
         if (_lookupKey.Length < key.Length) _lookupKey = new byte[2 * key.Length];
         key.CopyTo(_lookupKey);
-        Invariant.That(_items.Remove(new Item(deadline, _lookupKey.AsMemory(0, key.Length))),
+        var item = new Item(deadline, _lookupKey.AsMemory(0, key.Length));
+        Invariant.That(_items.Remove(item) || _deferred.Remove(item),
             "every key with a deadline is in the expiry index");
+    }
+
+    /// <summary>Sets <see cref="NextKey"/> aside until <see cref="Resume"/> finds it unlocked.</summary>
+    public void DeferNext()
+    {
+        var item = _items.Min;
+        _items.Remove(item);
+        _deferred.Add(item);
+    }
+
+    /// <returns>Whether keys are still deferred.</returns>
+    public bool Resume(Func<ReadOnlyMemory<byte>, bool> isLocked)
+    {
+        foreach (var item in _deferred.Where(item => !isLocked(item.Key)).ToList())
+        {
+            _deferred.Remove(item);
+            _items.Add(item);
+        }
+        return _deferred.Count > 0;
     }
 
     private readonly record struct Item(ulong Deadline, ReadOnlyMemory<byte> Key);

@@ -1,3 +1,4 @@
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Ranges;
 
 namespace KvStore.StateMachine.Expiry;
@@ -8,13 +9,15 @@ namespace KvStore.StateMachine.Expiry;
 internal sealed class ExpirySchedule
 {
     private readonly RangeTable _ranges;
+    private readonly PartTable _parts;
+    private bool _hasDeferredKeys;
     private ulong _nextDeadline;
     private long _keysAdded;
     private bool _hasChanged = true;
 
-    public ExpirySchedule(RangeTable ranges)
+    public ExpirySchedule(RangeTable ranges, PartTable parts)
     {
-        _ranges = ranges;
+        (_ranges, _parts) = (ranges, parts);
         Publish();
     }
 
@@ -33,6 +36,30 @@ internal sealed class ExpirySchedule
         else Volatile.Write(ref _keysAdded, _keysAdded + 1);
         if (after != 0) range.Expiries.Add(key, after);
         _hasChanged = true;
+    }
+
+    /// <summary>
+    /// Sets aside the locked keys at the head of the range's due keys. Which keys are set aside is not replicated: a
+    /// replica that has restarted finds them locked again, and so deletes the same keys as the others.
+    /// </summary>
+    public void DeferLockedKeys(HostedRange range, ulong now)
+    {
+        var index = range.Expiries;
+        while (index.NextDeadline is not KeyTtl.Never and var deadline && deadline <= now
+            && _parts.IsLocked(range.Descriptor.Keyspace, index.NextKey.Span))
+        {
+            index.DeferNext();
+            _hasDeferredKeys = _hasChanged = true;
+        }
+    }
+
+    /// <summary>Key locks have been released, so deferred keys may be due again.</summary>
+    public void ResumeUnlockedKeys()
+    {
+        if (!_hasDeferredKeys) return;
+        (_hasDeferredKeys, _hasChanged) = (false, true);
+        foreach (var range in _ranges.All)
+            _hasDeferredKeys |= range.Expiries.Resume(key => _parts.IsLocked(range.Descriptor.Keyspace, key.Span));
     }
 
     /// <summary>Called at the end of each entry.</summary>

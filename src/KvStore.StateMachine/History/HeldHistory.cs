@@ -30,11 +30,15 @@ internal sealed record HeldHistory
     public Revision? Floor { get; private init; }
 
     /// <summary>The newest that an entry has named. Never goes back, whatever the next leader's clock says.</summary>
-    private ulong Second { get; init; }
+    public ulong Second { get; private init; }
+
+    /// <summary>The newest timestamp with which a transaction across ranges has written to the range.</summary>
+    public ulong TransactionSecond { get; private init; }
 
     /// <summary>
-    /// In order, the first at or before <see cref="Floor"/>. Only the last may be undated: its writes get the next
-    /// second that an entry names, so that no write passes for older than it is.
+    /// In order of revision, the first at or before <see cref="Floor"/>. Only the last may be undated: its writes get
+    /// the next second that an entry names, so that no write passes for older than it is. The seconds are in order,
+    /// except for those of transactions across groups.
     /// </summary>
     private ImmutableList<Mark> Marks { get; init; } = [];
 
@@ -48,6 +52,31 @@ internal sealed record HeldHistory
     {
         Invariant.That(revision > Floor, "only revisions under a retention hold have a timestamp");
         return Marks[MarkAtOrBefore(Marks, new Revision(revision.Value - 1))].Second;
+    }
+
+    /// <summary>The lowest timestamp of the revisions in (after, through], which must not be empty.</summary>
+    public ulong EarliestSecond(Revision after, Revision through)
+    {
+        var earliest = SecondOf(after.Next);
+        for (var i = MarkAtOrBefore(Marks, after) + 1; i < Marks.Count && Marks[i].After < through; i++)
+            earliest = Math.Min(earliest, Marks[i].Second);
+        return earliest;
+    }
+
+    /// <summary>
+    /// A transaction across ranges is about to write the next revision. That revision gets the transaction's timestamp
+    /// even if the range is further already, and the revisions after it continue with the range's own.
+    /// </summary>
+    public HeldHistory DatedForTransaction(ulong second, Revision newest)
+    {
+        if (Floor is null || second == Undated) return this;
+        var dated = Dated(second, newest);
+        if (dated.Floor is null) return dated;
+        if (second > dated.TransactionSecond) dated = dated with { TransactionSecond = second };
+        if (second == dated.Present) return dated;
+        var marks = dated.Marks[^1].After == newest ? dated.Marks.RemoveAt(dated.Marks.Count - 1) : dated.Marks;
+        if (marks.IsEmpty || marks[^1].Second != second) marks = marks.Add(new Mark(newest, second));
+        return dated with { Marks = marks.Add(new Mark(newest.Next, dated.Present)) };
     }
 
     /// <summary>An entry begins, which names a second or none.</summary>
@@ -86,7 +115,7 @@ internal sealed record HeldHistory
                 SavedSecond = hold.SavedSecond, Lost = hold.IsLost,
             }),
         },
-        Second = Second,
+        Second = Second, TransactionSecond = TransactionSecond,
         MarkRevisions = { Marks.Select(mark => mark.After.Value) },
         MarkSeconds = { Marks.Select(mark => mark.Second) },
     };
@@ -95,7 +124,9 @@ internal sealed record HeldHistory
     {
         if (state is null) return None;
         var marks = state.MarkRevisions.Zip(state.MarkSeconds, (after, at) => new Mark(new Revision(after), at));
-        return new HeldHistory { Second = state.Second, Marks = [.. marks] }.With([.. state.Holds.Select(hold =>
+        var dates =
+            new HeldHistory { Second = state.Second, TransactionSecond = state.TransactionSecond, Marks = [.. marks] };
+        return dates.With([.. state.Holds.Select(hold =>
             new HistoryHold(hold.Name, hold.Log, hold.Run, new Revision(hold.SavedRevision), hold.SavedSecond,
                 hold.Lost))]);
     }

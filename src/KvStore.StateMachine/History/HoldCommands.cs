@@ -1,4 +1,6 @@
+using System.Buffers.Binary;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
@@ -8,7 +10,7 @@ namespace KvStore.StateMachine.History;
 /// <summary>Applies what continuous backups say. Each command may come twice, and late.</summary>
 internal static class HoldCommands
 {
-    public static CommandResult Hold(RangeTable ranges, HoldHistory command, EffectHash hash)
+    public static CommandResult Hold(RangeTable ranges, HoldHistory command, PartTable parts, EffectHash hash)
     {
         if (command.Route is not { } route
             || ranges.Find(new RangeRoute(new RangeId(route.RangeId), route.Epoch)) is not { } range)
@@ -35,14 +37,36 @@ internal static class HoldCommands
         hash.Change(EffectKind.HistoryHeld, range.Store.Stay.Value, hold.Log, hold.Saved.Value);
         var second = range.Held.Present;
         return new CommandResult(CommandStatus.Ok, second == HeldHistory.Undated ? hold.Saved : range.Revision,
-            Flag: true, Number: (long)second);
+            Flag: true, Number: (long)second)
+        {
+            Response = EncodeOldestPart(parts, range, second),
+        };
     }
+
+    /// <summary>
+    /// Every write with an earlier timestamp than this is at or below the revision in the result of a hold. It is less
+    /// than the result's own second only while a prepared part may still write to the range.
+    /// </summary>
+    public static ulong CoveredSecond(in CommandResult held) =>
+        held.Response is { } oldestPart ? BinaryPrimitives.ReadUInt64LittleEndian(oldestPart) : (ulong)held.Number;
 
     public static CommandResult Release(RangeTable ranges, ReleaseHistory command)
     {
         var held = ranges.All.Where(range => range.Held.Find(command.Name) is not null).ToList();
         foreach (var range in held) ranges.Hold(range, range.Held.Without(command.Name));
         return new CommandResult(CommandStatus.Ok, default, Flag: held.Count > 0);
+    }
+
+    private static byte[]? EncodeOldestPart(PartTable parts, HostedRange range, ulong present)
+    {
+        var (descriptor, oldest) = (range.Descriptor, present);
+        foreach (var part in parts.All)
+            if (part.MayWrite(descriptor.Keyspace, descriptor.Start.Span, descriptor.End.Span))
+                oldest = Math.Min(oldest, part.Second);
+        if (oldest == present) return null;
+        var bytes = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes, oldest);
+        return bytes;
     }
 
     private static CommandResult Refused(HoldRefusal why) =>

@@ -46,6 +46,8 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
     public bool EndsWithKeys { get; init; }
     /// <summary>False after a recovery if it had a claim on a lock: it then expires at its deadline.</summary>
     public bool IsRenewable { get; set; } = true;
+    /// <summary>How many prepared parts may still attach keys. The record stays for them even if it ends.</summary>
+    public int Pins { get; set; }
     /// <summary>It has left the table.</summary>
     public bool IsGone { get; set; }
     public long Bytes { get; private set; } = LeaseLimits.LeaseBytes;

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 
@@ -10,7 +11,8 @@ namespace KvStore.StateMachine.Leases;
 /// Applies the group commands about leases. <see cref="CommandResult.Number"/> and <see cref="CommandResult.Flag"/>
 /// mean what commands.proto says of each.
 /// </summary>
-internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable leases, RecordWriter records)
+internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable leases, RecordWriter records,
+    PartTable parts)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
     private static readonly CommandResult Changed = new(CommandStatus.Ok, default, Flag: true);
@@ -123,7 +125,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
     /// </summary>
     private int DeleteKeys()
     {
-        var keys = leases.KeysToDelete(LeaseLimits.EndsPerEntryMax);
+        var keys = leases.KeysToDelete(LeaseLimits.EndsPerEntryMax, key => parts.IsLocked(key.Keyspace, key.Key.Span));
         var touched = new SortedDictionary<RangeId, (HostedRange Range, uint Subs)>();
         foreach (var key in keys)
         {

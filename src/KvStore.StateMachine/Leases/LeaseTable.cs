@@ -34,6 +34,11 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     private readonly List<Lease> _emptied = [];
     private LeaseAgenda _agenda = LeaseAgenda.Empty;
     private bool _agendaIsOld;
+    /// <summary>
+    /// Whether all keys that remain to be collected are locked, so that the leader need not ask again before a release.
+    /// It affects only the agenda and is not replicated.
+    /// </summary>
+    private bool _collectionAwaitsRelease;
 
     /// <summary>The number of the newest own lease. Only grows, so that no id comes twice.</summary>
     private ulong _lastNumber;
@@ -43,6 +48,8 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     public int Count => _leases.Count;
     internal int QueuedDeadlines => _deadlines.Count;
     public long Bytes { get; private set; }
+    /// <summary>The room that prepared parts keep for the keys that they may attach.</summary>
+    public long ReservedBytes { get; set; }
     /// <summary>Replicated: the newest grant's limit.</summary>
     public ulong BytesMax { get; private set; } = LeaseLimits.TableBytesMaxDefault;
     /// <summary>Group time of the entry that is being applied, microseconds.</summary>
@@ -80,7 +87,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     public bool IsLive(LeaseId id) => _leases.TryGetValue(id, out var lease) && IsLive(lease);
 
     /// <summary>Whether that many more bytes are within the limit.</summary>
-    public bool HasRoom(long bytes) => (ulong)(Bytes + bytes) <= BytesMax;
+    public bool HasRoom(long bytes) => (ulong)(Bytes + ReservedBytes + bytes) <= BytesMax;
 
     /// <summary>In order of their ids.</summary>
     public IEnumerable<Lease> All => _leases.Values.OrderBy(lease => lease.Id);
@@ -198,7 +205,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         _agendaIsOld = true;
         hash.Change(EffectKind.LeaseEnded, lease.Id.Value, (ulong)lease.Keys.Count, (ulong)lease.Users.Count);
         if (!announced) Ended?.Invoke(lease.Id);
-        if (lease.Keys.Count > 0) _collecting.Add(lease.Id);
+        if (lease.Keys.Count > 0) Collect(lease);
         if (lease.Users.Count > 0) _releasing.Add(lease.Id);
         RemoveIfDone(lease);
     }
@@ -221,17 +228,36 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
 
     /// <summary>
     /// The next keys to delete of leases that ended, at most so many, in order of lease and key. They stay attached
-    /// until they are deleted.
+    /// until they are deleted. Locked keys are skipped.
     /// </summary>
-    public List<AttachedKey> KeysToDelete(int most)
+    public List<AttachedKey> KeysToDelete(int most, Func<AttachedKey, bool> isLocked)
     {
         var keys = new List<AttachedKey>();
         foreach (var id in _collecting)
         {
-            keys.AddRange(_leases[id].Keys.Take(most - keys.Count));
+            keys.AddRange(_leases[id].Keys.Where(key => !isLocked(key)).Take(most - keys.Count));
             if (keys.Count == most) break;
         }
+        _collectionAwaitsRelease = keys.Count < most;
+        _agendaIsOld |= _collecting.Count > 0;
         return keys;
+    }
+
+    /// <summary>Key locks have been released, so skipped keys may be collected now.</summary>
+    public void ResumeCollection()
+    {
+        _agendaIsOld |= _collectionAwaitsRelease && _collecting.Count > 0;
+        _collectionAwaitsRelease = false;
+    }
+
+    /// <summary>Keeps the record of a lease for a prepared part.</summary>
+    public void Pin(LeaseId id) => _leases[id].Pins++;
+
+    public void Unpin(LeaseId id)
+    {
+        var lease = _leases[id];
+        lease.Pins--;
+        RemoveIfDone(lease);
     }
 
     // ---- attachments ----
@@ -239,8 +265,9 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     public void Attach(LeaseId id, AttachedKey key)
     {
         var lease = _leases[id];
-        Invariant.That(IsLive(lease), "only a live lease gets keys");
+        Invariant.That(IsLive(lease) || lease.Pins > 0, "a lease gets keys while it is live or a part has admitted it");
         lease.Attach(key);
+        if (lease.Phase == LeasePhase.Ending) Collect(lease);
         Bytes += Lease.BytesOf(key);
         hash.Change(EffectKind.LeaseAttached, id.Value, (ulong)key.Keyspace.Value, (ulong)key.Key.Length);
     }
@@ -318,9 +345,17 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         if (HasDeadline(lease)) _deadlines.Enqueue(lease, (lease.Deadline, lease.Id));
     }
 
+    private void Collect(Lease lease)
+    {
+        _collecting.Add(lease.Id);
+        _collectionAwaitsRelease = false;
+        _agendaIsOld = true;
+    }
+
     private void RemoveIfDone(Lease lease)
     {
-        if (lease.Phase != LeasePhase.Ending || lease.Keys.Count > 0 || lease.Users.Count > 0) return;
+        if (lease.Phase != LeasePhase.Ending || lease.Keys.Count > 0 || lease.Users.Count > 0 || lease.Pins > 0)
+            return;
         _leases.Remove(lease.Id);
         lease.IsGone = true;
         Bytes -= lease.Bytes;
@@ -367,7 +402,8 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
                 if (!releases.TryGetValue(user, out var told)) releases.Add(user, told = []);
                 told.Add(id);
             }
-        return new LeaseAgenda(PeekDeadline()?.Deadline ?? ulong.MaxValue, _collecting.Count > 0,
+        return new LeaseAgenda(PeekDeadline()?.Deadline ?? ulong.MaxValue,
+            _collecting.Count > 0 && !_collectionAwaitsRelease,
             [.. releases.Select(release => new LeaseRelease(release.Key, release.Value))]);
     }
 }

@@ -13,20 +13,23 @@ namespace KvStore.StateMachine.Locks;
 internal sealed class FenceGuard(RangeTable ranges, LockTable locks, FenceTable fences)
 {
     /// <returns>Null: it may. Else why not: nothing of the command is applied then.</returns>
-    public CommandResult? Check(HostedRange range, scoped in FenceView fence)
+    public CommandResult? Check(HostedRange range, scoped in FenceView fence) =>
+        Check(range, Encoding.UTF8.GetString(fence.Lock), fence.Token);
+
+    /// <inheritdoc cref="Check(HostedRange, in FenceView)"/>
+    public CommandResult? Check(HostedRange range, string name, ulong token)
     {
-        var name = Encoding.UTF8.GetString(fence.Lock);
         var status = ranges.Find(KeyspaceId.System, LockKeys.KeyOf(name)) is not null
-            ? locks.Check(name, fence.Token) : fences.Check(name, fence.Token);
+            ? locks.Check(name, token) : fences.Check(name, token);
         return status switch
         {
             CommandStatus.Ok => null,
             CommandStatus.Fenced =>
                 Refused(status, range,
-                    $"lock '{name}': token {fence.Token} does not hold it any more; nothing changed"),
+                    $"lock '{name}': token {token} does not hold it any more; nothing changed"),
             CommandStatus.LockNotFound =>
                 Refused(status, range,
-                    $"fence: token {fence.Token} was never given out, so lock '{name}' was never held with it; nothing changed"),
+                    $"fence: token {token} was never given out, so lock '{name}' was never held with it; nothing changed"),
             _ => new CommandResult(status, range.Revision),
         };
     }

@@ -33,6 +33,9 @@ public static class ClusterVersions
     /// <summary>Snapshots span ranges and can hold their history, and conditions can test for changes.</summary>
     public const uint Snapshots = 3;
 
+    /// <summary>Transactions span ranges and groups, and keys can be reserved.</summary>
+    public const uint CrossRange = 3;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 3;
 
@@ -45,4 +48,9 @@ public static class ClusterVersions
     internal static string TooOld(uint version) =>
         $"the cluster version is {version}; nodes and replicas change from version {ChangingMap} on: "
         + "kvctl cluster upgrade";
+
+    /// <summary>The error for a request that needs <see cref="CrossRange"/>.</summary>
+    internal static string CrossRangeRequired(uint version) =>
+        $"the cluster version is {version}, but transactions across ranges, unchanged_since, snapshots and key "
+        + $"reservations require version {CrossRange}: run kvctl cluster upgrade";
 }

@@ -106,6 +106,18 @@ internal sealed class RangeTable
         foreach (var range in _ranges.Values) Hold(range, range.Held.Dated(unixSecond, range.Revision));
     }
 
+    /// <summary>
+    /// Ensures that no later write of the group gets an earlier timestamp than this second or than any write so far.
+    /// </summary>
+    /// <returns>The greatest of those timestamps.</returns>
+    public ulong RaiseDate(ulong unixSecond)
+    {
+        if (!_owned.IsHeld) return unixSecond;
+        foreach (var range in _ranges.Values) unixSecond = Math.Max(unixSecond, range.Held.Second);
+        Date(unixSecond);
+        return unixSecond;
+    }
+
     public IEnumerable<RangeState> Capture() =>
         _ranges.Values.OrderBy(r => r.Descriptor.Id).Select(r => new RangeState
         {

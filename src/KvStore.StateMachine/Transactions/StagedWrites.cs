@@ -1,3 +1,4 @@
+using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Transactions;
@@ -52,6 +53,23 @@ internal sealed class StagedWrites
         key.CopyTo(_keysRoom.Span);
         _inOrder.Add(new StagedWrite(_keysRoom[..key.Length], null));
         _keysRoom = _keysRoom[key.Length..];
+    }
+
+    /// <summary>Writes all records at the range's next revision. Without a record, the revision stays.</summary>
+    public void WriteTo(HostedRange range, RecordWriter records)
+    {
+        if (_inOrder.Count == 0) return;
+        var revision = range.Revision.Next;
+        for (var i = 0; i < _inOrder.Count; i++)
+        {
+            var write = _inOrder[i];
+            if (write.Put is not { Value: var put })
+                Raft.Invariant.That(records.Delete(range, write.Key.Span, revision, (uint)i),
+                    "a key that the transaction found can be deleted");
+            else records.Put(range, write.Key.Span, put.Value.Span, revision, (uint)i, put.Lease,
+                deadline: put.Deadline);
+        }
+        range.Advance(revision);
     }
 
     public StagedWrite? Find(ReadOnlyMemory<byte> key) =>

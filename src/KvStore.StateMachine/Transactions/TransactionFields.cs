@@ -24,7 +24,7 @@ internal static class TransactionFields
         {
             if (MessageOf(message, tag) is { } inner)
                 Check(reader.ReadBytes(), inner, inner == Message.Transaction ? depth + 1 : depth);
-            else if (IsKnown(message, tag)) reader.Skip(tag);
+            else if (IsKnown(message, tag) || (depth == 1 && IsKnownAtTop(message, tag))) reader.Skip(tag);
             else
                 throw TransactionRefusedException.Invalid(
                     $"{Name(message)}: field {tag >> 3} is not known to this node, or does not belong here");
@@ -52,6 +52,10 @@ internal static class TransactionFields
         (Message.Delete, 3, V) => true,
         _ => false,
     };
+
+    /// <summary>A nested transaction cannot set `across_ranges` or `reservation`.</summary>
+    private static bool IsKnownAtTop(Message message, uint tag) =>
+        message == Message.Transaction && tag is (8 << 3 | V) or (9 << 3 | B);
 
     private static string Name(Message message) => message switch
     {

@@ -9,7 +9,8 @@ internal sealed class TransactionReads(RangeStore store, StagedWrites staged,
     int keysVisitedMax = TransactionLimits.KeysVisitedMax) : IDisposable
 {
     private RangeSnapshot? _snapshot;
-    private int _visited;
+
+    public int Visited { get; private set; }
 
     /// <summary>False, and the default state, when there is no such key.</summary>
     public bool TryGet(ReadOnlyMemory<byte> key, out KeyState state)
@@ -63,7 +64,7 @@ internal sealed class TransactionReads(RangeStore store, StagedWrites staged,
 
     private void Visit()
     {
-        if (++_visited > keysVisitedMax)
+        if (++Visited > keysVisitedMax)
             throw TransactionRefusedException.Invalid($"the transaction would look at more than {keysVisitedMax} keys");
     }
 }

@@ -15,6 +15,9 @@ internal sealed class TransactionRefusedException(CommandStatus status, string m
     /// <summary>Of <see cref="CommandStatus.NotColocated"/>.</summary>
     public KeysApart? Keys { get; init; }
 
+    /// <summary>The text as a command's result carries it.</summary>
+    public byte[] ToResponse() => System.Text.Encoding.UTF8.GetBytes(Message + "; nothing changed");
+
     /// <summary>The same, found further inside.</summary>
     public TransactionRefusedException At(FormattableString where) =>
         new(Status, where.ToString(System.Globalization.CultureInfo.InvariantCulture) + Message) { Keys = Keys };

@@ -31,7 +31,11 @@ internal sealed class TransactionRules
     public static ReadOnlyMemory<byte> Check(Transaction transaction, Colocation? colocation,
         int valueBytesMax = int.MaxValue)
     {
-        var rules = new TransactionRules(colocation, valueBytesMax);
+        if (!transaction.Reservation.IsEmpty && !transaction.AcrossRanges)
+            throw TransactionRefusedException.Invalid($"reservation: requires across_ranges");
+        if (transaction.Reservation.Length > TransactionLimits.ReservationBytesMax)
+            throw TransactionRefusedException.Invalid($"reservation: is not a token that ReserveKeys has returned");
+        var rules = new TransactionRules(transaction.AcrossRanges ? null : colocation, valueBytesMax);
         rules.CheckTransaction(transaction);
         DuplicateWrites.Check(transaction);
         return rules._first ?? throw TransactionRefusedException.Invalid($"the transaction names no key");

@@ -14,13 +14,18 @@ namespace KvStore.StateMachine.Transactions;
 /// Carries out one transaction up to the point where its records would be written: what it answers, and what it stages.
 /// </summary>
 internal sealed class TransactionRun(HostedRange range, TransactionReads reads, StagedWrites staged,
-    LeaseAttachments leases, EntryContext entry)
+    LeaseAttachments leases, EntryContext entry, RunMode mode = RunMode.Direct, long attachedBytes = 0)
 {
     /// <summary>Protobuf's frame around a key and its value, at most.</summary>
     private const int BytesPerKeyMax = 64;
-    private readonly Revision _revision = range.Revision.Next;
+    private readonly Revision _revision = mode == RunMode.DryRun ? default : range.Revision.Next;
     private long _responseBytes;
-    private long _attachedBytes;
+
+    /// <summary>The room in the lease table that the puts so far need, including that of earlier shares.</summary>
+    public long AttachedBytes { get; private set; } = attachedBytes;
+
+    /// <summary>How many operations have begun, counting nested ones and placeholders.</summary>
+    public uint Position { get; private set; }
 
     /// <exception cref="TransactionRefusedException">It cannot be carried out in the present state.</exception>
     public TransactionResponse Execute(Transaction transaction, TransactionPath path)
@@ -30,10 +35,13 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         var nested = 0;
         for (var i = 0; i < branch.Count; i++)
         {
+            Position++;
             try
             {
                 response.Results.Add(branch[i].OperationCase switch
                 {
+                    TransactionOperation.OperationOneofCase.None => new TransactionResult(),
+                    TransactionOperation.OperationOneofCase.Get when mode == RunMode.Finish => new TransactionResult(),
                     TransactionOperation.OperationOneofCase.Get => new TransactionResult { Get = Get(branch[i].Get) },
                     TransactionOperation.OperationOneofCase.Put => new TransactionResult { Put = Put(branch[i].Put) },
                     TransactionOperation.OperationOneofCase.Delete =>
@@ -100,14 +108,14 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
 
     private void CheckLease(TransactionPut put)
     {
-        if (put.Lease == LeaseAttachments.None) return;
-        var status = leases.Check(range, put.Key.Span, put.Lease, _attachedBytes);
+        if (put.Lease == LeaseAttachments.None || mode == RunMode.Finish) return;
+        var status = leases.Check(range, put.Key.Span, put.Lease, AttachedBytes);
         if (status == CommandStatus.LeaseNotFound)
             throw new TransactionRefusedException(status, $"put.lease: {put.Lease:x} is unknown or has ended");
         if (status != CommandStatus.Ok)
             throw new TransactionRefusedException(status,
                 "put.lease: the group's table of leases and their keys is full");
-        _attachedBytes += LeaseAttachments.BytesOf(put.Key.Span);
+        AttachedBytes += LeaseAttachments.BytesOf(put.Key.Span);
     }
 
     private TransactionDeleteResult Delete(TransactionDelete delete)

@@ -1,0 +1,21 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>Identifies one attempt to run a transaction across groups.</summary>
+/// <param name="Coordinator">The group whose log decides the outcome.</param>
+/// <param name="Term">The term in which the coordinator's leader began the attempt.</param>
+/// <param name="Counter">Grows with each attempt of that leader.</param>
+internal readonly record struct AttemptId(GroupId Coordinator, ulong Term, ulong Counter) : IComparable<AttemptId>
+{
+    public static AttemptId From(AttemptRecord? record) =>
+        record is null ? default : new(new GroupId(record.Coordinator), record.Term, record.Counter);
+
+    public AttemptRecord ToRecord() => new() { Coordinator = Coordinator.Value, Term = Term, Counter = Counter };
+
+    public int CompareTo(AttemptId other) =>
+        (Coordinator.Value, Term, Counter).CompareTo((other.Coordinator.Value, other.Term, other.Counter));
+
+    public override string ToString() => FormattableString.Invariant($"{Coordinator}.{Term}.{Counter}");
+}

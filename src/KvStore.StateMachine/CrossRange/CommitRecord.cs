@@ -1,0 +1,46 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Protos.State;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>A committed transaction whose parts in other groups may not have been applied yet. Immutable.</summary>
+internal sealed class CommitRecord(CommitState state)
+{
+    public AttemptId Id { get; } = AttemptId.From(state.Attempt);
+
+    /// <summary>In group time.</summary>
+    public ulong DecidedAt => state.DecidedAtUs;
+
+    /// <summary>The entry that committed the transaction.</summary>
+    public LogIndex Index => new(state.Index);
+
+    /// <summary>The timestamp of all its writes.</summary>
+    public ulong Second => state.UnixSecond;
+
+    /// <summary>The lowest key of the coordinator's part, by which messages name the transaction.</summary>
+    public ReadOnlyMemory<byte> FirstKey => state.FirstKey.Memory;
+
+    /// <summary>The groups other than the coordinator.</summary>
+    public IEnumerable<GroupId> Participants => state.Participants.Select(other => new GroupId(other.Group));
+
+    /// <summary>Whether the transaction was committed with the part that got this ticket in this group.</summary>
+    public bool Names(GroupId group, TicketRecord? ticket) =>
+        state.Participants.Any(other => other.Group == group.Value && other.Ticket.Equals(ticket));
+
+    /// <summary>The command that applies the part of one of <see cref="Participants"/>.</summary>
+    public GroupCommand Finish(GroupId group)
+    {
+        var participant = state.Participants.First(other => other.Group == group.Value);
+        return new GroupCommand
+        {
+            FinishPart = new FinishPart
+            {
+                Attempt = state.Attempt, Ticket = participant.Ticket, Commit = true, Path = state.Path,
+                UnixSecond = state.UnixSecond, IsLong = participant.IsLong,
+            },
+        };
+    }
+
+    public CommitState Capture() => state;
+}

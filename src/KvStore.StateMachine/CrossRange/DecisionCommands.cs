@@ -1,0 +1,106 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Locks;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Protos.State;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Sessions;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>Applies the commands that decide the outcome of a transaction in its coordinator's log.</summary>
+internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, CommitTable commits, ShareRunner runner,
+    SessionTable sessions, FenceGuard fences, RangeCommandsApplier writes, EntryContext entry)
+{
+    private static readonly CommandResult Aborted = new(CommandStatus.Aborted, default);
+
+    /// <summary>The timestamp of a committed transaction, from the result of its Decide.</summary>
+    public static ulong SecondOf(in CommandResult decided) => (ulong)(decided.Number - 1);
+
+    /// <summary>Returns null for any other command.</summary>
+    public CommandResult? Apply(GroupCommand command) => command.CommandCase switch
+    {
+        GroupCommand.CommandOneofCase.DecideTransaction => Decide(command.DecideTransaction),
+        GroupCommand.CommandOneofCase.ResolvePart => Resolve(command.ResolvePart),
+        GroupCommand.CommandOneofCase.ForgetCommits => Forget(command.ForgetCommits),
+        _ => null,
+    };
+
+    /// <summary>Always releases the coordinator's own part, so an attempt is decided only once.</summary>
+    private CommandResult Decide(DecideTransaction command)
+    {
+        var id = AttemptId.From(command.Attempt);
+        var own = parts.Find(id);
+        var result = command.Abandon ? Aborted : DecideOnce(command, own);
+        if (own is not null) parts.Release(own);
+        return commits.Find(id) is { } record ? result with { Number = (long)record.Second + 1 } : result;
+    }
+
+    private CommandResult DecideOnce(DecideTransaction command, OpenPart? own)
+    {
+        if (writes.IsBlocked
+            || ranges.Find(new RangeRoute(new RangeId(command.Route.RangeId), command.Route.Epoch)) is not { } range)
+            return new CommandResult(CommandStatus.EpochNotMatch, default);
+        var session = sessions.Use(new SessionId(new GroupId(command.SessionGroup), command.SessionIndex), entry.Now);
+        if (session is not null) sessions.Acknowledge(session, command.LowestAwaited);
+        if (command.Sequence == 0) return Execute(command, range, own);
+        if (RangeCommandsApplier.FindAnswer(range, session, command.Sequence) is { } earlier) return earlier;
+        var result = Execute(command, range, own);
+        if (result.IsFinal) sessions.Keep(session!, new StoredAnswer(command.Sequence, range.Descriptor.Id, result));
+        return result;
+    }
+
+    private CommandResult Execute(DecideTransaction command, HostedRange range, OpenPart? own)
+    {
+        if (command.Fence is { } fence && fences.Check(range, fence.Lock, fence.Token) is { } refused) return refused;
+        if (own is null || !own.Ticket.Equals(command.Ticket) || !HoldsAllLocks(own.Id)) return Aborted;
+        var response = command.Writes ? Commit(command, own) : command.Response.ToByteArray();
+        return new CommandResult((CommandStatus)command.Status, range.Revision, command.Succeeded)
+        {
+            Response = response,
+        };
+    }
+
+    /// <summary>
+    /// A participant releases a part only after this log has told it to abort. <see cref="Resolve"/> does that either
+    /// by raising the floor, or in an entry of an earlier term. The attempt's leader was elected before that entry was
+    /// appended, so no entry of the attempt's term can follow it.
+    /// </summary>
+    private bool HoldsAllLocks(AttemptId id) => id.CompareTo(commits.Floor) > 0 && id.Term == entry.Term.Value;
+
+    /// <returns>The response, with the revisions of this group's writes filled in.</returns>
+    private byte[] Commit(DecideTransaction command, OpenPart own)
+    {
+        var second = ranges.RaiseDate(command.UnixSecond);
+        var shares = runner.Locate(own);
+        runner.Write(shares, command.Path, second);
+        commits.Add(new CommitRecord(new CommitState
+        {
+            Attempt = command.Attempt, Participants = { command.Participants }, Path = command.Path,
+            UnixSecond = second, DecidedAtUs = entry.Now, Index = entry.Index.Value,
+            FirstKey = ByteString.CopyFrom(own.Locks.FirstKey.Span),
+        }));
+        var response = TransactionResponse.Parser.ParseFrom(command.Response);
+        return ShareRunner.FillRevisions(response, shares) ? response.ToByteArray() : command.Response.ToByteArray();
+    }
+
+    private CommandResult Resolve(ResolvePart command)
+    {
+        var id = AttemptId.From(command.Attempt);
+        var group = new GroupId(command.Group);
+        var record = commits.Find(id);
+        var isCommitted = record is not null && record.Names(group, command.Ticket);
+        // After a recovery, a participant may ask about a term that this group has lost. A floor in that term would
+        // abort every transaction until the group's term has caught up.
+        if (record is null && id.Term <= entry.Term.Value) commits.RaiseFloor(id);
+        var finish = isCommitted
+            ? record!.Finish(group).FinishPart
+            : new FinishPart { Attempt = command.Attempt, Ticket = command.Ticket };
+        return new CommandResult(CommandStatus.Ok, default, isCommitted) { Response = finish.ToByteArray() };
+    }
+
+    private CommandResult Forget(ForgetCommits command) =>
+        new(CommandStatus.Ok, default, Number: command.Attempts.Count(id => commits.Forget(AttemptId.From(id))));
+}

@@ -1,0 +1,49 @@
+using Google.Protobuf;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Transactions;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>Executes a transaction over several ranges of one group, within one entry.</summary>
+internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable parts, ShareRunner runner)
+{
+    /// <summary>Whether all keys of the transaction lie in the range.</summary>
+    public static bool LiesIn(Transaction transaction, HostedRange range) => KeyUse.AllOf(transaction).TrueForAll(use =>
+        range.Descriptor.Contains(use.Key.Span) && (use.End is null || range.Descriptor.End.IsEmpty
+            || (!use.End.IsEmpty && use.End.Span.SequenceCompareTo(range.Descriptor.End.Span) <= 0)));
+
+    /// <summary>No part may hold a conflicting lock.</summary>
+    /// <exception cref="TransactionRefusedException">Nothing was written.</exception>
+    public TransactionResponse Execute(KeyspaceId keyspace, Transaction transaction)
+    {
+        var plan = TransactionPlan.Cut(transaction, keyspace, ranges.All.Select(range => range.Descriptor));
+        var part = plan.Parts[0];
+        List<ShareRunner.Share> shares = [.. part.Ranges.Zip(part.Shares,
+            (range, share) => new ShareRunner.Share(ranges.Find(new RangeRoute(range.Id, range.Epoch))!, share))];
+        var truths = ConditionTruths.Initial(transaction);
+        var keysVisited = runner.EvaluateConditions(shares, truths);
+        var path = ConditionTruths.PathOf(transaction, truths);
+        var run = runner.Try(shares, path, holder: null);
+        var response = ResultMerger.Merge(plan, path, [run], keysVisited);
+        if (!run.Writes) return response;
+        Write(shares, run.Path, KeyLocks.Of(keyspace, transaction));
+        ShareRunner.FillRevisions(response, shares);
+        return response;
+    }
+
+    /// <summary>
+    /// Ranges are published one after the other. Readers therefore see a lock until the entry ends, so that none of
+    /// them finds the new state in one range and then the old state in the next. The lock also covers the keys that
+    /// were only read, because an earlier command of the entry may have written them.
+    /// </summary>
+    private void Write(List<ShareRunner.Share> shares, ByteString path, KeyLocks locks)
+    {
+        var second = ranges.RaiseDate(0);
+        var guard = parts.Describe(new PreparePart { Attempt = new AttemptRecord() }, locks.AsExclusive(), second);
+        parts.Add(guard);
+        parts.Publish();
+        runner.Write(shares, path, second);
+        parts.Release(guard);
+    }
+}

@@ -1,0 +1,90 @@
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>An immutable set of keys, stored as sorted and disjoint intervals. An empty end is unbounded.</summary>
+internal sealed class KeyIntervalSet
+{
+    private readonly Interval[] _intervals;
+
+    /// <summary>
+    /// A filter with one bit per single key, or all bits if the set has a wider interval. Sets with no common bit are
+    /// disjoint, which decides most comparisons without touching a key.
+    /// </summary>
+    private readonly ulong _filter;
+
+    private KeyIntervalSet(Interval[] intervals, ulong filter) => (_intervals, _filter) = (intervals, filter);
+
+    private readonly record struct Interval(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End);
+
+    public int Count => _intervals.Length;
+
+    public ReadOnlyMemory<byte> FirstKey => Count == 0 ? default : _intervals[0].Start;
+
+    /// <summary>Computed once by a caller that looks a key up in many sets.</summary>
+    public static ulong FilterOf(ReadOnlySpan<byte> key) => 1UL << (int)(RangeStore.HashOf(key) & 63);
+
+    public bool Contains(ReadOnlySpan<byte> key, ulong filterOfKey) =>
+        (_filter & filterOfKey) != 0 && FirstEndingAfter(key) is var i && i < Count
+        && _intervals[i].Start.Span.SequenceCompareTo(key) <= 0;
+
+    public bool Overlaps(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
+        FirstEndingAfter(start) is var i && i < Count && IsBefore(_intervals[i].Start.Span, end);
+
+    public bool Overlaps(KeyIntervalSet other)
+    {
+        if ((_filter & other._filter) == 0) return false;
+        var (smaller, larger) = Count <= other.Count ? (this, other) : (other, this);
+        foreach (var interval in smaller._intervals)
+            if (larger.Overlaps(interval.Start.Span, interval.End.Span)) return true;
+        return false;
+    }
+
+    private static bool IsBefore(ReadOnlySpan<byte> key, ReadOnlySpan<byte> end) =>
+        end.IsEmpty || key.SequenceCompareTo(end) < 0;
+
+    private int FirstEndingAfter(ReadOnlySpan<byte> key)
+    {
+        int low = 0, high = Count;
+        while (low < high)
+        {
+            var middle = (low + high) >>> 1;
+            if (IsBefore(key, _intervals[middle].End.Span)) high = middle;
+            else low = middle + 1;
+        }
+        return low;
+    }
+
+    /// <summary>Collects keys and intervals in any order. They may overlap.</summary>
+    public sealed class Builder
+    {
+        private readonly List<Interval> _added = [];
+        private ulong _filter;
+
+        public void Add(ReadOnlySpan<byte> key)
+        {
+            byte[] successor = [.. key, 0];
+            _added.Add(new Interval(successor.AsMemory(0, key.Length), successor));
+            _filter |= FilterOf(key);
+        }
+
+        public void Add(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
+        {
+            _added.Add(new Interval(start, end));
+            _filter = ulong.MaxValue;
+        }
+
+        public KeyIntervalSet Build()
+        {
+            _added.Sort(static (a, b) => a.Start.Span.SequenceCompareTo(b.Start.Span));
+            var merged = new List<Interval>(_added.Count);
+            foreach (var next in _added)
+            {
+                if (merged.Count == 0 || !IsBefore(next.Start.Span, merged[^1].End.Span)) merged.Add(next);
+                else if (!merged[^1].End.IsEmpty && IsBefore(merged[^1].End.Span, next.End.Span))
+                    merged[^1] = merged[^1] with { End = next.End };
+            }
+            return new KeyIntervalSet([.. merged], _filter);
+        }
+    }
+}

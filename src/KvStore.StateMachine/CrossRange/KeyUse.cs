@@ -1,0 +1,42 @@
+using Google.Protobuf;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>The key or interval that one condition or operation of a transaction names.</summary>
+/// <param name="Key">The key, or the start of the interval.</param>
+/// <param name="End">Null for a single key, and empty for the end of the keyspace.</param>
+/// <param name="Writes">Whether it is a put or a delete.</param>
+/// <param name="Lease">The lease of a put, or 0.</param>
+internal readonly record struct KeyUse(ByteString Key, ByteString? End, bool Writes = false, ulong Lease = 0)
+{
+    /// <summary>Lists the uses of all branches: conditions first, then `success`, then `failure`.</summary>
+    public static List<KeyUse> AllOf(Transaction transaction)
+    {
+        var uses = new List<KeyUse>();
+        Collect(transaction, uses);
+        return uses;
+    }
+
+    public static KeyUse Of(Compare compare) => new(compare.Key, compare.HasEnd ? compare.End : null);
+
+    /// <summary>Returns null for a nested transaction and for a placeholder.</summary>
+    public static KeyUse? Of(TransactionOperation operation) => operation switch
+    {
+        { Get: { } get } => new KeyUse(get.Key, get.HasEnd ? get.End : null),
+        { Put: { } put } => new KeyUse(put.Key, null, Writes: true, put.Lease),
+        { Delete: { } delete } => new KeyUse(delete.Key, delete.HasEnd ? delete.End : null, Writes: true),
+        _ => null,
+    };
+
+    private static void Collect(Transaction transaction, List<KeyUse> uses)
+    {
+        foreach (var compare in transaction.Compares)
+            if (compare.TargetCase != Compare.TargetOneofCase.None) uses.Add(Of(compare));
+        foreach (var operation in transaction.Success.Concat(transaction.Failure))
+        {
+            if (Of(operation) is { } use) uses.Add(use);
+            else if (operation.Transaction is { } nested) Collect(nested, uses);
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using Google.Protobuf;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>
+/// Applies the commands that a participant of a transaction receives. Each of them may arrive twice, and late.
+/// </summary>
+internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunner runner, RangeCommandsApplier writes)
+{
+    private static readonly CommandResult Done = new(CommandStatus.Ok, default);
+    private static readonly CommandResult Full = new(CommandStatus.ResourceExhausted, default)
+    {
+        Response = "The group holds too many prepared transactions. Nothing changed; try again."u8.ToArray(),
+    };
+
+    /// <summary>The size of the dry runs that the current entry has returned.</summary>
+    private long _answerBytes;
+
+    public void BeginEntry() => _answerBytes = 0;
+
+    /// <summary>Returns null for any other command.</summary>
+    public CommandResult? Apply(GroupCommand command) => command.CommandCase switch
+    {
+        GroupCommand.CommandOneofCase.PreparePart => Prepare(command.PreparePart),
+        GroupCommand.CommandOneofCase.RerunPart => Rerun(command.RerunPart),
+        GroupCommand.CommandOneofCase.FinishPart => Finish(command.FinishPart),
+        GroupCommand.CommandOneofCase.ReleaseReservation =>
+            Done with { Flag = parts.ReleaseReservation(command.ReleaseReservation.Token) },
+        _ => null,
+    };
+
+    private CommandResult Prepare(PreparePart command)
+    {
+        if (writes.IsBlocked || runner.Locate(command) is not { } shares)
+            return new CommandResult(CommandStatus.EpochNotMatch, default);
+        if (_answerBytes >= RangeCommandsApplier.AnswerBytesMax) return Full;
+        if (parts.Find(AttemptId.From(command.Attempt)) is { } earlier)
+        {
+            // A coordinator that has lost its log in a recovery can use the id of an orphaned part again.
+            var isRepeated = earlier.Kind == command.Kind && earlier.Command.Shares.Equals(command.Shares);
+            return isRepeated ? Report(earlier, command, shares) : CommandResult.LockedBy(earlier.Number);
+        }
+        var locks = KeyLocks.Of(command, shares.Select(share => share.Transaction));
+        if (parts.FindBlockerOfPrepare(locks, command.TakesOver) is { } blocker)
+            return CommandResult.LockedBy(blocker.Number);
+        var part = parts.Describe(command, locks, ranges.RaiseDate(command.UnixSecond));
+        if (!parts.HasRoomFor(part)) return Full;
+        parts.ReleaseReservation(command.TakesOver);
+        parts.Add(part);
+        return Report(part, command, shares);
+    }
+
+    private CommandResult Report(OpenPart part, PreparePart command, List<ShareRunner.Share> shares)
+    {
+        var result = new PartResult { Ticket = part.Ticket, UnixSecond = part.Second };
+        if (part.Kind != PartKind.Transaction)
+        {
+            result.Revisions.AddRange(shares.Select(share => share.Range.Revision.Value));
+            return Answer(result);
+        }
+        var truths = command.Truths.ToByteArray();
+        result.KeysVisited = runner.EvaluateConditions(shares, truths);
+        result.Truths = UnsafeByteOperations.UnsafeWrap(truths);
+        result.Run = runner.Try(shares, ConditionTruths.PathOf(shares[0].Transaction, truths), part);
+        return Answer(result);
+    }
+
+    private CommandResult Rerun(RerunPart command)
+    {
+        if (parts.Find(AttemptId.From(command.Attempt)) is not { } part || !part.Ticket.Equals(command.Ticket))
+            return new CommandResult(CommandStatus.Aborted, default);
+        if (_answerBytes >= RangeCommandsApplier.AnswerBytesMax) return Full;
+        var shares = runner.Locate(part);
+        return Answer(runner.Try(shares, PathEncoding.Decode(shares[0].Transaction, command.Path), part));
+    }
+
+    /// <summary>Never fails. It is applied even in a group that serves no requests after a recovery.</summary>
+    private CommandResult Finish(FinishPart command)
+    {
+        if (parts.Find(AttemptId.From(command.Attempt)) is not { } part) return Done;
+        // A late Prepare may have made a new part of the same attempt, which no outcome applies to but an abort.
+        if ((command.Commit || command.Ticket is not null) && !part.Ticket.Equals(command.Ticket)) return Done;
+        if (command.Commit) runner.Write(runner.Locate(part), command.Path, command.UnixSecond);
+        parts.Release(part);
+        return Done with { Flag = true };
+    }
+
+    private CommandResult Answer(IMessage message)
+    {
+        var bytes = message.ToByteArray();
+        _answerBytes += bytes.Length;
+        return Done with { Response = bytes };
+    }
+}

@@ -1,0 +1,173 @@
+using System.Runtime.InteropServices;
+using Google.Protobuf;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Protos.State;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>
+/// The prepared parts of a group, and with them its key locks. A locked key does not change until its part is released:
+/// plain writes are turned back, and expiry and lease collection skip it. Only the apply thread uses the table, except
+/// for <see cref="Open"/>.
+/// </summary>
+internal sealed class PartTable(LeaseTable leases, EffectHash hash, EntryContext entry)
+{
+    /// <summary>The limit on the total <see cref="OpenPart.Bytes"/> of a group. Frozen.</summary>
+    public const long BytesMax = 64L << 20;
+
+    /// <summary>Oldest first.</summary>
+    private readonly List<OpenPart> _parts = [];
+    private readonly Dictionary<AttemptId, OpenPart> _byId = [];
+    /// <summary>Released by the current entry. Their waiters are woken when it ends.</summary>
+    private readonly List<OpenPart> _released = [];
+    private OpenParts? _open;
+    private bool _hasChanged;
+    private ulong _nextDeadline = ulong.MaxValue;
+    private ulong _lastNumber;
+    private long _bytes;
+
+    /// <summary>Raised inside apply after each release.</summary>
+    public event Action? Unlocked;
+
+    /// <summary>Null if there are no parts. Safe to read from any thread.</summary>
+    public OpenParts? Open => Volatile.Read(ref _open);
+
+    public bool IsEmpty => _parts.Count == 0;
+
+    public IReadOnlyList<OpenPart> All => _parts;
+
+    public OpenPart? Find(AttemptId id) => _byId.GetValueOrDefault(id);
+
+    /// <summary>The oldest part that has a lock of any mode on the key.</summary>
+    public OpenPart? FindHolder(KeyspaceId keyspace, ReadOnlySpan<byte> key)
+    {
+        if (IsEmpty) return null;
+        var filter = KeyIntervalSet.FilterOf(key);
+        foreach (var part in CollectionsMarshal.AsSpan(_parts))
+            if (part.Locks.All.Contains(key, filter) && part.Locks.Keyspace == keyspace) return part;
+        return null;
+    }
+
+    public bool IsLocked(KeyspaceId keyspace, ReadOnlySpan<byte> key) => FindHolder(keyspace, key) is not null;
+
+    public OpenPart? FindBlockerOfPrepare(KeyLocks wanted, ByteString takesOver) =>
+        _parts.Find(part => part.BlocksPrepare(wanted, takesOver));
+
+    public OpenPart? FindBlockerOfTransaction(KeyLocks wanted, ByteString takesOver) =>
+        _parts.Find(part => part.BlocksTransaction(wanted, takesOver));
+
+    /// <summary>Describes a part that the current entry would prepare. It holds nothing until it is added.</summary>
+    public OpenPart Describe(PreparePart command, KeyLocks locks, ulong second) => new(new PartState
+    {
+        Number = _lastNumber + 1, Command = command, PreparedAtUs = entry.Now, UnixSecond = second,
+        Ticket = new TicketRecord { Term = entry.Term.Value, Index = entry.Index.Value },
+    }, locks);
+
+    /// <summary>An empty table admits any part, so that every valid request can succeed.</summary>
+    public bool HasRoomFor(OpenPart part) => IsEmpty || _bytes + part.Bytes <= BytesMax;
+
+    public void Add(OpenPart part)
+    {
+        _lastNumber = (ulong)part.Number;
+        Insert(part);
+        hash.Change(EffectKind.PartPrepared, (ulong)part.Number, part.Id.Counter, (ulong)part.Bytes);
+    }
+
+    /// <summary>
+    /// Keeps what a dry run of the part needs of the lease table. Nothing is given back before the part is released, so
+    /// a late repetition of a command cannot take away what Finish relies on.
+    /// </summary>
+    public void Reserve(OpenPart part, IEnumerable<ulong> leaseIds, long leaseBytes)
+    {
+        foreach (var lease in leaseIds)
+            if ((part.PinnedLeases ??= []).Add(lease)) leases.Pin(new LeaseId(lease));
+        if (leaseBytes <= part.ReservedLeaseBytes) return;
+        leases.ReservedBytes += leaseBytes - part.ReservedLeaseBytes;
+        part.ReservedLeaseBytes = leaseBytes;
+    }
+
+    public void Release(OpenPart part)
+    {
+        _parts.Remove(part);
+        _byId.Remove(part.Id);
+        _bytes -= part.Bytes;
+        _released.Add(part);
+        _hasChanged = true;
+        if (part.Kind != PartKind.Transaction)
+            _nextDeadline = IsEmpty ? ulong.MaxValue : _parts.Min(other => other.Deadline);
+        hash.Change(EffectKind.PartReleased, (ulong)part.Number, 0, 0);
+        leases.ReservedBytes -= part.ReservedLeaseBytes;
+        if (part.PinnedLeases is { } pinned)
+            foreach (var lease in pinned) leases.Unpin(new LeaseId(lease));
+        Unlocked?.Invoke();
+    }
+
+    /// <returns>Whether the group had a reservation with this token.</returns>
+    public bool ReleaseReservation(ByteString token) => !token.IsEmpty && ReleaseAll(part => part.IsReservation(token));
+
+    /// <summary>Releases the snapshot parts and reservations whose lifetime is over.</summary>
+    public void BeginEntry()
+    {
+        if (_nextDeadline <= entry.Now)
+            ReleaseAll(part => part.Kind != PartKind.Transaction && part.Deadline <= entry.Now);
+    }
+
+    /// <summary>Shows the locks to readers. The writes of all released parts must have been published.</summary>
+    public void Publish()
+    {
+        if (!_hasChanged) return;
+        _hasChanged = false;
+        Volatile.Write(ref _open, IsEmpty ? null : new OpenParts([.. _parts], _nextDeadline));
+    }
+
+    /// <summary>Wakes the waiters of the parts that the last entry released.</summary>
+    public void NotifyWaiters()
+    {
+        if (_released.Count == 0) return;
+        foreach (var part in _released) part.MarkReleased();
+        _released.Clear();
+    }
+
+    /// <summary>Wakes all waiters, because this state machine will apply no more entries.</summary>
+    public void Abandon()
+    {
+        foreach (var part in Open?.All ?? []) part.Close();
+    }
+
+    public void Capture(GroupState state)
+    {
+        state.LastPartNumber = _lastNumber;
+        state.Parts.AddRange(_parts.Select(part => part.Capture()));
+    }
+
+    /// <summary>The lease table must have been restored.</summary>
+    public void Restore(GroupState state)
+    {
+        _lastNumber = state.LastPartNumber;
+        foreach (var record in state.Parts)
+        {
+            var part = new OpenPart(record, KeyLocks.Of(record.Command));
+            Insert(part);
+            Reserve(part, record.PinnedLeases, (long)record.ReservedLeaseBytes);
+        }
+        Publish();
+    }
+
+    private void Insert(OpenPart part)
+    {
+        _parts.Add(part);
+        _byId.Add(part.Id, part);
+        _bytes += part.Bytes;
+        _nextDeadline = Math.Min(_nextDeadline, part.Deadline);
+        _hasChanged = true;
+    }
+
+    private bool ReleaseAll(Predicate<OpenPart> condition)
+    {
+        var found = _parts.FindAll(condition);
+        foreach (var part in found) Release(part);
+        return found.Count > 0;
+    }
+}

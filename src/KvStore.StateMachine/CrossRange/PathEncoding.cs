@@ -1,0 +1,42 @@
+using Google.Protobuf;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Transactions;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>
+/// The stored form of a <see cref="TransactionPath"/>: one byte for each transaction that runs, in order of execution,
+/// which is 1 if its conditions hold.
+/// </summary>
+internal static class PathEncoding
+{
+    public static ByteString Encode(TransactionPath path)
+    {
+        var bytes = new List<byte>();
+        Append(path, bytes);
+        return UnsafeByteOperations.UnsafeWrap(bytes.ToArray());
+    }
+
+    /// <summary>All shares have the nesting of their transaction, so any of them can decode its path.</summary>
+    public static TransactionPath Decode(Transaction share, ByteString path)
+    {
+        var rest = path.Span;
+        return Read(share, ref rest);
+    }
+
+    private static void Append(TransactionPath path, List<byte> bytes)
+    {
+        bytes.Add(path.Succeeded ? (byte)1 : (byte)0);
+        foreach (var nested in path.Nested) Append(nested, bytes);
+    }
+
+    private static TransactionPath Read(Transaction transaction, ref ReadOnlySpan<byte> rest)
+    {
+        var succeeded = rest[0] != 0;
+        rest = rest[1..];
+        var nested = new List<TransactionPath>();
+        foreach (var operation in TransactionPath.Branch(transaction, succeeded))
+            if (operation.Transaction is { } inner) nested.Add(Read(inner, ref rest));
+        return new TransactionPath(succeeded, nested);
+    }
+}

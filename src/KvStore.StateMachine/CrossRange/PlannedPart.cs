@@ -1,0 +1,64 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Transactions;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>The part of a transaction that one group runs. It has one share for each of the group's ranges.</summary>
+internal sealed class PlannedPart
+{
+    /// <param name="transaction">The whole transaction.</param>
+    /// <param name="ranges">The ranges of one group that the transaction touches, in key order.</param>
+    public PlannedPart(Transaction transaction, IReadOnlyList<RangeDescriptor> ranges)
+    {
+        Ranges = ranges;
+        Shares = [.. ranges.Select(range => new ShareCutter(range).Cut(transaction))];
+        var uses = Shares.SelectMany(KeyUse.AllOf).ToList();
+        Leases = LeasesOf(uses);
+        IsLong = uses.Exists(use => use.End is not null);
+    }
+
+    public GroupId Group => Ranges[0].Group;
+
+    public IReadOnlyList<RangeDescriptor> Ranges { get; }
+
+    /// <summary>Parallel to <see cref="Ranges"/>.</summary>
+    public IReadOnlyList<Transaction> Shares { get; }
+
+    /// <summary>The leases that its puts name. The group must know them before the part is prepared.</summary>
+    public IReadOnlyList<LeaseId> Leases { get; }
+
+    /// <summary>Whether it names an interval, so that running it may take seconds.</summary>
+    public bool IsLong { get; }
+
+    public static IReadOnlyList<LeaseId> LeasesOf(IEnumerable<KeyUse> uses) =>
+        [.. uses.Where(use => use.Lease != 0).Select(use => new LeaseId(use.Lease)).Distinct().Order()];
+
+    public bool HasOperationsOn(TransactionPath path) => Shares.Any(share => HasOperations(share, path));
+
+    public PreparePart ToCommand(AttemptId id, PartKind kind) => new()
+    {
+        Attempt = id.ToRecord(), Kind = kind, KeyspaceId = Ranges[0].Keyspace.Value,
+        IsLong = IsLong && kind == PartKind.Transaction,
+        Shares =
+        {
+            Ranges.Zip(Shares, (range, share) => new PartShare
+            {
+                Route = new Route { RangeId = range.Id.Value, Epoch = range.Epoch }, Transaction = share.ToByteString(),
+            }),
+        },
+    };
+
+    private static bool HasOperations(Transaction share, TransactionPath path)
+    {
+        var nested = 0;
+        foreach (var operation in TransactionPath.Branch(share, path.Succeeded))
+            if (operation.Transaction is { } inner ? HasOperations(inner, path.Nested[nested++])
+                : operation.OperationCase != TransactionOperation.OperationOneofCase.None)
+                return true;
+        return false;
+    }
+}

@@ -1,0 +1,61 @@
+using Google.Protobuf;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Transactions;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>
+/// Cuts out the share of a transaction that lies in one range. A share has the shape of the whole transaction:
+/// conditions and operations outside the range become empty placeholders, and intervals are clipped. A position
+/// therefore means the same in every share, in its results and in its error messages.
+/// </summary>
+internal sealed class ShareCutter(RangeDescriptor range)
+{
+    private static readonly Compare NoCompare = new();
+    private static readonly TransactionOperation NoOperation = new();
+
+    private readonly ByteString _start = UnsafeByteOperations.UnsafeWrap(range.Start);
+    private readonly ByteString _end = UnsafeByteOperations.UnsafeWrap(range.End);
+
+    /// <exception cref="TransactionRefusedException">An `unchanged_since` interval leaves the range.</exception>
+    public Transaction Cut(Transaction transaction) => new()
+    {
+        Compares = { transaction.Compares.Select(Cut) },
+        Success = { transaction.Success.Select(Cut) },
+        Failure = { transaction.Failure.Select(Cut) },
+    };
+
+    private Compare Cut(Compare compare)
+    {
+        var use = KeyUse.Of(compare);
+        if (Clip(use) is not { } clipped) return NoCompare;
+        if (clipped == use) return compare;
+        if (compare.HasUnchangedSince)
+            throw TransactionRefusedException.Invalid(
+                $"unchanged_since: the interval from {KeyText.Of(compare.Key.Span)} must lie within one range");
+        var copy = compare.Clone();
+        (copy.Key, copy.End) = (clipped.Key, clipped.End);
+        return copy;
+    }
+
+    private TransactionOperation Cut(TransactionOperation operation)
+    {
+        if (KeyUse.Of(operation) is not { } use) return new() { Transaction = Cut(operation.Transaction) };
+        if (Clip(use) is not { } clipped) return NoOperation;
+        if (clipped == use) return operation;
+        var copy = operation.Clone();
+        if (copy.Get is { } get) (get.Key, get.End) = (clipped.Key, clipped.End);
+        else (copy.Delete.Key, copy.Delete.End) = (clipped.Key, clipped.End);
+        return copy;
+    }
+
+    /// <summary>Returns null if no key of the use lies in the range.</summary>
+    private KeyUse? Clip(KeyUse use)
+    {
+        if (use.End is not { } end) return range.Contains(use.Key.Span) ? use : null;
+        var start = use.Key.Span.SequenceCompareTo(_start.Span) >= 0 ? use.Key : _start;
+        if (end.IsEmpty || (!_end.IsEmpty && _end.Span.SequenceCompareTo(end.Span) < 0)) end = _end;
+        return end.IsEmpty || start.Span.SequenceCompareTo(end.Span) < 0 ? use with { Key = start, End = end } : null;
+    }
+}

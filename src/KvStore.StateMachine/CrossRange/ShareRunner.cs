@@ -1,0 +1,143 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Transactions;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>Evaluates, tries and writes the shares of one part.</summary>
+internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWriter records, LeaseAttachments leases,
+    EntryContext entry)
+{
+    /// <summary>A share with the range in which it runs.</summary>
+    public readonly record struct Share(HostedRange Range, Transaction Transaction);
+
+    public static IEnumerable<Transaction> Parse(PreparePart part) =>
+        part.Shares.Select(share => Transaction.Parser.ParseFrom(share.Transaction));
+
+    /// <summary>Returns null if the group does not own all of the part's ranges.</summary>
+    public List<Share>? Locate(PreparePart part)
+    {
+        var shares = new List<Share>(part.Shares.Count);
+        foreach (var share in part.Shares)
+        {
+            if (ranges.Find(new RangeRoute(new RangeId(share.Route.RangeId), share.Route.Epoch)) is not { } range)
+                return null;
+            shares.Add(new Share(range, Transaction.Parser.ParseFrom(share.Transaction)));
+        }
+        return shares;
+    }
+
+    public List<Share> Locate(OpenPart part) =>
+        Locate(part.Command) ?? throw new InvariantViolationException("a range stays while it has a prepared part");
+
+    /// <summary>Adds what the shares know to the truths, and stops when too many keys have been visited.</summary>
+    /// <returns>How many keys were visited.</returns>
+    public ulong EvaluateConditions(List<Share> shares, Span<byte> truths)
+    {
+        var visited = 0;
+        foreach (var (range, share) in shares)
+        {
+            using var reads = new TransactionReads(range.Store, new StagedWrites(),
+                TransactionLimits.KeysVisitedMax - visited);
+            try
+            {
+                ConditionTruths.Evaluate(share, new CompareEvaluation(reads, entry.VersionOverflow), truths);
+            }
+            catch (TransactionRefusedException)
+            {
+                // The count is above the limit, so the merge refuses the transaction.
+                return (ulong)(visited + reads.Visited);
+            }
+            visited += reads.Visited;
+        }
+        return (ulong)visited;
+    }
+
+    /// <summary>
+    /// Runs the shares without writing. If that succeeds, <see cref="Write"/> cannot fail on the same path while the
+    /// part is held: its keys are locked, and it keeps its leases and its room in the lease table.
+    /// </summary>
+    /// <param name="shares">The part's shares.</param>
+    /// <param name="path">The branches to run.</param>
+    /// <param name="holder">The prepared part, or null if the shares are written by the same command.</param>
+    public DryRun Try(List<Share> shares, TransactionPath path, OpenPart? holder)
+    {
+        var result = new DryRun { Path = PathEncoding.Encode(path) };
+        var named = new List<ulong>();
+        var leaseBytes = 0L;
+        foreach (var (range, share) in shares)
+        {
+            var staged = new StagedWrites();
+            using var reads = new TransactionReads(range.Store, staged);
+            var run = new TransactionRun(range, reads, staged, leases, entry, RunMode.DryRun, leaseBytes);
+            try
+            {
+                result.Responses.Add(run.Execute(share, path));
+            }
+            catch (TransactionRefusedException e)
+            {
+                Refuse(result, e, run.Position);
+            }
+            leaseBytes = run.AttachedBytes;
+            result.KeysVisited += (ulong)reads.Visited;
+            result.Writes |= staged.InOrder.Count > 0;
+            for (var i = 0; i < staged.InOrder.Count; i++)
+                if (staged.InOrder[i].Put is { Value.Lease: not LeaseAttachments.None and var lease }) named.Add(lease);
+            if (result.KeysVisited > TransactionLimits.KeysVisitedMax) break;
+        }
+        // The result travels to the coordinator in one message.
+        if (result.Responses.Sum(response => (long)response.CalculateSize()) > TransactionLimits.ResponseBytesMax)
+            Refuse(result, TransactionExecutor.TooLarge(), uint.MaxValue);
+        if (result.Refusal is not null) result.Responses.Clear();
+        else if (holder is not null) parts.Reserve(holder, named, leaseBytes);
+        return result;
+    }
+
+    /// <summary>Writes each share at one new revision of its range, and shows it to readers.</summary>
+    /// <param name="shares">The part's shares.</param>
+    /// <param name="path">The branches to run.</param>
+    /// <param name="second">The timestamp of the writes, which may be older than those of other recent writes.</param>
+    public void Write(List<Share> shares, ByteString path, ulong second)
+    {
+        ranges.RaiseDate(second);
+        foreach (var (range, share) in shares)
+        {
+            var staged = new StagedWrites();
+            using (var reads = new TransactionReads(range.Store, staged))
+            {
+                new TransactionRun(range, reads, staged, leases, entry, RunMode.Finish)
+                    .Execute(share, PathEncoding.Decode(share, path));
+            }
+            if (staged.InOrder.Count > 0) ranges.Hold(range, range.Held.DatedForTransaction(second, range.Revision));
+            staged.WriteTo(range, records);
+            range.Publish();
+        }
+    }
+
+    /// <summary>Fills in the revisions of keys that were just written to these shares and are read back.</summary>
+    /// <returns>Whether there was such a key.</returns>
+    public static bool FillRevisions(TransactionResponse response, List<Share> shares)
+    {
+        var hasChanged = false;
+        foreach (var written in ResultMerger.WrittenKeys(response))
+        {
+            if (shares.Find(share => share.Range.Descriptor.Contains(written.Key.Span)).Range is not { } range)
+                continue;
+            written.ModRevision = range.Revision.Value;
+            if (written.CreateRevision == 0) written.CreateRevision = range.Revision.Value;
+            hasChanged = true;
+        }
+        return hasChanged;
+    }
+
+    /// <summary>Keeps the refusal of the earliest operation.</summary>
+    private static void Refuse(DryRun run, TransactionRefusedException reason, uint position)
+    {
+        if (run.Refusal is null || position < run.Refusal.Position)
+            run.Refusal = new() { Status = (uint)reason.Status, Message = reason.Message, Position = position };
+    }
+}

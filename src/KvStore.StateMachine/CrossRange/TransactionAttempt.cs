@@ -1,0 +1,171 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Sessions;
+using KvStore.StateMachine.Transactions;
+using Revision = KvStore.Storage.Engine.Revision;
+
+namespace KvStore.StateMachine.CrossRange;
+
+/// <summary>
+/// The coordinator's memory of one attempt. It builds the commands of each step from the results of the earlier ones,
+/// and sends nothing itself. Parts are named by their index in <see cref="TransactionPlan.Parts"/>. Not thread-safe.
+/// </summary>
+internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
+{
+    private readonly PartResult?[] _prepared = new PartResult?[plan.Parts.Count];
+    private ByteString _truths = UnsafeByteOperations.UnsafeWrap(ConditionTruths.Initial(plan.Transaction));
+
+    public AttemptId Id => id;
+
+    /// <summary>Final once all parts are prepared.</summary>
+    private TransactionPath Path => ConditionTruths.PathOf(plan.Transaction, _truths.Span);
+
+    /// <summary>
+    /// Whether a Decide has committed writes. Its commit record is then kept until it is forgotten. A transaction that
+    /// only reads leaves no record, because its parts do the same on commit and on abort.
+    /// </summary>
+    public static bool HasCommitRecord(in CommandResult decided) => decided.Number != 0;
+
+    /// <summary>The leases that the group must know before it applies the command.</summary>
+    public static IReadOnlyList<LeaseId> LeasesOf(PreparePart command) =>
+        PlannedPart.LeasesOf(ShareRunner.Parse(command).SelectMany(KeyUse.AllOf));
+
+    /// <summary>All earlier parts must have been prepared. The command may be repeated.</summary>
+    public GroupCommand Prepare(int part, ulong unixSecond)
+    {
+        Invariant.That(part == 0 || _prepared[part - 1] is not null, "parts are prepared in order of group id");
+        var command = plan.Parts[part].ToCommand(id, PartKind.Transaction);
+        (command.Truths, command.UnixSecond, command.TakesOver) = (_truths, unixSecond, plan.Transaction.Reservation);
+        return new GroupCommand { PreparePart = command };
+    }
+
+    /// <summary>Takes shared locks that end by themselves. They need no Decide.</summary>
+    public GroupCommand PrepareSnapshot(int part, ulong lifetimeMicroseconds)
+    {
+        var command = plan.Parts[part].ToCommand(id, PartKind.Snapshot);
+        command.LifetimeUs = lifetimeMicroseconds;
+        return new GroupCommand { PreparePart = command };
+    }
+
+    /// <summary>Keeps writers away until a transaction with the token takes over, or the lifetime is over.</summary>
+    public GroupCommand PrepareReservation(int part, ByteString token, ulong lifetimeMicroseconds,
+        ByteString? takesOver = null)
+    {
+        Invariant.That(!token.IsEmpty, "a reservation has a token");
+        var command = plan.Parts[part].ToCommand(id, PartKind.Reservation);
+        (command.Reservation, command.LifetimeUs) = (token, lifetimeMicroseconds);
+        command.TakesOver = takesOver ?? ByteString.Empty;
+        return new GroupCommand { PreparePart = command };
+    }
+
+    public void Prepared(int part, in CommandResult result)
+    {
+        Invariant.That(result.Status == CommandStatus.Ok, "only a successful Prepare has a ticket");
+        var prepared = PartResult.Parser.ParseFrom(result.Response);
+        _prepared[part] = prepared;
+        _truths = prepared.Truths;
+    }
+
+    /// <summary>The revisions of the part's ranges at the time when it was prepared.</summary>
+    public IEnumerable<(RangeDescriptor Range, Revision Revision)> Revisions(int part) =>
+        plan.Parts[part].Ranges.Zip(ResultOf(part).Revisions, (range, revision) => (range, new Revision(revision)));
+
+    /// <summary>The parts whose dry run took branches that a later part has ruled out.</summary>
+    public IReadOnlyList<int> PartsToRerun()
+    {
+        var path = Path;
+        var encoded = PathEncoding.Encode(path);
+        return [.. Enumerable.Range(0, _prepared.Length)
+            .Where(part => RunOn(part, encoded) is null && plan.Parts[part].HasOperationsOn(path))];
+    }
+
+    public GroupCommand Rerun(int part) => new()
+    {
+        RerunPart = new RerunPart
+        {
+            Attempt = id.ToRecord(), Ticket = ResultOf(part).Ticket, Path = PathEncoding.Encode(Path),
+            IsLong = plan.Parts[part].IsLong,
+        },
+    };
+
+    public void Reran(int part, in CommandResult result)
+    {
+        Invariant.That(result.Status == CommandStatus.Ok, "only a successful Rerun has a dry run");
+        ResultOf(part).Run = DryRun.Parser.ParseFrom(result.Response);
+    }
+
+    /// <summary>The command that commits the transaction, or records why it was refused. Proposed only once.</summary>
+    public GroupCommand Decide(RangeRoute route, SessionId session, ulong lowestAwaited, ulong sequence, Fence? fence,
+        ulong unixSecond)
+    {
+        var command = new DecideTransaction
+        {
+            Attempt = id.ToRecord(), Route = new Route { RangeId = route.Range.Value, Epoch = route.Epoch },
+            SessionGroup = session.Group.Value, SessionIndex = session.Index, LowestAwaited = lowestAwaited,
+            Sequence = sequence, Fence = fence, UnixSecond = unixSecond,
+        };
+        for (var part = 0; part < _prepared.Length; part++)
+        {
+            var (planned, prepared) = (plan.Parts[part], ResultOf(part));
+            command.UnixSecond = Math.Max(command.UnixSecond, prepared.UnixSecond);
+            if (planned.Group == id.Coordinator) (command.Ticket, command.IsLong) = (prepared.Ticket, planned.IsLong);
+            else
+                command.Participants.Add(
+                    new Participant { Group = planned.Group.Value, Ticket = prepared.Ticket, IsLong = planned.IsLong });
+        }
+        Invariant.That(command.Ticket is not null, "the coordinator runs a part of the transaction");
+        AddAnswer(command);
+        return new GroupCommand { DecideTransaction = command };
+    }
+
+    /// <summary>Aborts the attempt in the coordinator's log, instead of <see cref="Decide"/>.</summary>
+    public GroupCommand Abandon() =>
+        new() { DecideTransaction = new DecideTransaction { Attempt = id.ToRecord(), Abandon = true } };
+
+    /// <summary>Commits or aborts a part, as the result of <see cref="Decide"/> says.</summary>
+    public GroupCommand Finish(int part, in CommandResult decided) => new()
+    {
+        FinishPart = HasCommitRecord(decided)
+            ? new FinishPart
+            {
+                Attempt = id.ToRecord(), Ticket = ResultOf(part).Ticket, Commit = true,
+                Path = PathEncoding.Encode(Path), UnixSecond = DecisionCommands.SecondOf(decided),
+                IsLong = plan.Parts[part].IsLong,
+            }
+            : new FinishPart { Attempt = id.ToRecord() },
+    };
+
+    /// <summary>Releases a snapshot part or a reservation. The flag of the result tells if it was still held.</summary>
+    public GroupCommand Release(int part) =>
+        new() { FinishPart = new FinishPart { Attempt = id.ToRecord(), Ticket = _prepared[part]?.Ticket } };
+
+    private PartResult ResultOf(int part) =>
+        _prepared[part] ?? throw new InvariantViolationException("the part has been prepared");
+
+    private DryRun? RunOn(int part, ByteString path) => ResultOf(part).Run is { } run && run.Path == path ? run : null;
+
+    private void AddAnswer(DecideTransaction command)
+    {
+        Invariant.That(PartsToRerun().Count == 0, "every part has been run on the branches that are decided");
+        var path = Path;
+        command.Path = PathEncoding.Encode(path);
+        var runs = Enumerable.Range(0, _prepared.Length).Select(part => RunOn(part, command.Path)).ToList();
+        var keysVisited = _prepared.Aggregate(0UL, (sum, prepared) => sum + prepared!.KeysVisited);
+        try
+        {
+            command.Response = ResultMerger.Merge(plan, path, runs, keysVisited).ToByteString();
+            command.Succeeded = path.Succeeded;
+            command.Writes = runs.Exists(run => run is { Writes: true });
+        }
+        catch (TransactionRefusedException e)
+        {
+            command.Status = (uint)e.Status;
+            command.Response = UnsafeByteOperations.UnsafeWrap(e.ToResponse());
+        }
+    }
+}
