@@ -33,4 +33,15 @@ public interface IKvClient : IKvOperations, IAsyncDisposable, IDisposable
 
     /// <inheritdoc cref="KvClient.Keyspace"/>
     IKvKeyspace Keyspace(string name);
+
+    /// <inheritdoc cref="KvClient.Prefix"/>
+    string Prefix => "";
+
+    /// <inheritdoc cref="KvClient.WithPrefix"/>
+    IKvClient WithPrefix(string prefix) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(WithPrefix)}.");
+
+    /// <inheritdoc cref="KvClient.WithSerializer"/>
+    IKvClient WithSerializer(IKvSerializer serializer) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(WithSerializer)}.");
 }

@@ -9,6 +9,9 @@ namespace KvStore.Client;
 /// </summary>
 public interface IKvOperations
 {
+    /// <inheritdoc cref="KvClient.Serializer"/>
+    IKvSerializer Serializer => KvJsonSerializer.Default;
+
     /// <inheritdoc cref="KvKeyspace.GetAsync"/>
     ValueTask<KvEntry?> GetAsync(KvBytes key, KvReadOptions? options = null,
         CancellationToken cancellationToken = default);

@@ -7,6 +7,9 @@ namespace KvStore.Client;
 /// </summary>
 public interface IKvReader
 {
+    /// <inheritdoc cref="KvClient.Serializer"/>
+    IKvSerializer Serializer => KvJsonSerializer.Default;
+
     /// <summary>Reads a key.</summary>
     /// <returns>The entry, or null if the key does not exist.</returns>
     ValueTask<KvEntry?> GetAsync(KvBytes key, CancellationToken cancellationToken = default);

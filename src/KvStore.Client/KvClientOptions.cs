@@ -1,3 +1,5 @@
+using System.Security.Cryptography.X509Certificates;
+using KvStore.Client.Internal.Configuration;
 using KvStore.Protocol.Tls;
 using Microsoft.Extensions.Logging;
 
@@ -14,12 +16,12 @@ public sealed class KvClientOptions
     /// <c>host:port</c>. One reachable node is enough, because the map lists the others. These endpoints are added
     /// after those passed to <see cref="KvClient.ConnectAsync(string, KvClientOptions?, CancellationToken)"/>.
     /// </summary>
-    public IList<string> Endpoints { get; } = [];
+    public IList<string> Endpoints { get; private set; } = [];
 
     /// <summary>
     /// The path of a PEM file with the certificate authorities (CAs) that issue the nodes' certificates, or null to use
-    /// the system's trust store. If this file, <see cref="CertificateFile"/> or <see cref="User"/> is set, the client
-    /// uses TLS, and endpoints without a scheme default to <c>https</c>.
+    /// the system's trust store. If a CA, a client certificate or <see cref="User"/> is set, the client uses TLS, and
+    /// endpoints without a scheme default to <c>https</c>.
     /// </summary>
     public string? AuthorityFile { get; set; }
 
@@ -36,13 +38,51 @@ public sealed class KvClientOptions
     public string? KeyFile { get; set; }
 
     /// <summary>
-    /// The user that signs in with <see cref="Password"/>, which requires TLS. If null, the client certificate
+    /// The certificate authorities that issue the nodes' certificates, as an alternative to
+    /// <see cref="AuthorityFile"/>. The collection must not be empty.
+    /// </summary>
+    public X509Certificate2Collection? CertificateAuthorities { get; set; }
+
+    /// <summary>
+    /// The client certificate with its private key, as an alternative to <see cref="CertificateFile"/>. The client
+    /// copies it when it is created. To replace it, create a new client.
+    /// </summary>
+    public X509Certificate2? ClientCertificate { get; set; }
+
+    /// <summary>The intermediate certificates to present with <see cref="ClientCertificate"/>, if any.</summary>
+    public X509Certificate2Collection? IntermediateCertificates { get; set; }
+
+    /// <summary>
+    /// The user that signs in with a password, which requires TLS. If null, the client certificate
     /// identifies the user. The client obtains and renews its sign-in token automatically.
     /// </summary>
     public string? User { get; set; }
 
-    /// <summary>The password of <see cref="User"/>.</summary>
+    /// <summary>
+    /// The password of <see cref="User"/>. Set exactly one of this, <see cref="PasswordFile"/> and
+    /// <see cref="PasswordProvider"/>.
+    /// </summary>
     public string? Password { get; set; }
+
+    /// <summary>
+    /// The path of a file whose first line is the password of <see cref="User"/>. The client reads the file at every
+    /// sign-in, so a rotated password needs no restart.
+    /// </summary>
+    public string? PasswordFile { get; set; }
+
+    /// <summary>
+    /// A callback that returns the password of <see cref="User"/> at every sign-in, for example from a secret store. It
+    /// may be called concurrently. If it throws or takes more than 5 s, the client retries until the call's deadline.
+    /// </summary>
+    public Func<CancellationToken, ValueTask<string>>? PasswordProvider { get; set; }
+
+    /// <summary>
+    /// The prefix of all keys and lock names, as for <see cref="KvClient.WithPrefix"/>. By default there is none.
+    /// </summary>
+    public string Prefix { get; set; } = "";
+
+    /// <summary>The serializer of typed values. The default is <see cref="KvJsonSerializer.Default"/>.</summary>
+    public IKvSerializer Serializer { get; set; } = KvJsonSerializer.Default;
 
     /// <summary>
     /// The timeout of a call, including all retries. It must be positive and at most 24 hours. The default is 10 s.
@@ -98,19 +138,40 @@ public sealed class KvClientOptions
     internal Func<string, string> DialAddress { get; set; } = static url => url;
 
     /// <summary>The scheme of endpoints that name none.</summary>
-    internal string Scheme =>
-        string.IsNullOrEmpty(AuthorityFile) && string.IsNullOrEmpty(CertificateFile) && string.IsNullOrEmpty(User)
-            ? "http" : "https";
+    internal string Scheme => HasCertificates || !string.IsNullOrEmpty(User) ? "https" : "http";
 
-    /// <summary>Null when no files are given.</summary>
+    private bool HasCertificates => !string.IsNullOrEmpty(AuthorityFile) || !string.IsNullOrEmpty(CertificateFile)
+        || CertificateAuthorities is not null || ClientCertificate is not null;
+
+    /// <summary>
+    /// Reads a connection string such as <c>Endpoints=db1:7101,db2:7101;User=app;PasswordFile=/run/secrets/kv</c>. Its
+    /// names are those of the properties that have a string, a duration or an enumeration as their value, in any case.
+    /// A value that contains <c>;</c> is enclosed in quotes. The endpoints may come first without a name, so a plain
+    /// list of endpoints is also a connection string.
+    /// </summary>
+    /// <exception cref="KvInvalidArgumentException">The text is malformed or has an unknown name.</exception>
+    public static KvClientOptions Parse(string connectionString) =>
+        ConnectionString.Apply(connectionString, new KvClientOptions());
+
+    /// <summary>Returns a copy with the settings of a connection string, whose endpoints come first.</summary>
+    internal KvClientOptions With(string connectionString)
+    {
+        var copy = (KvClientOptions)MemberwiseClone();
+        copy.Endpoints = [];
+        copy.Endpoints = [.. ConnectionString.Apply(connectionString, copy).Endpoints, .. Endpoints];
+        return copy;
+    }
+
+    /// <summary>Null when no certificates are given.</summary>
     /// <exception cref="KvInvalidArgumentException">They cannot be used.</exception>
     internal CredentialSource? OpenCredentials(ILogger log)
     {
-        if (string.IsNullOrEmpty(AuthorityFile) && string.IsNullOrEmpty(CertificateFile))
-            return string.IsNullOrEmpty(KeyFile)
-                ? null
-                : throw new KvInvalidArgumentException($"{nameof(KeyFile)} requires a {nameof(CertificateFile)}.");
-        var files = new CredentialFiles(AuthorityFile ?? "", CertificateFile ?? "", KeyFile ?? "");
+        CheckCertificates();
+        if (!HasCertificates) return null;
+        var files = new CredentialFiles(AuthorityFile ?? "", CertificateFile ?? "", KeyFile ?? "")
+        {
+            Loaded = new LoadedCertificates(CertificateAuthorities, ClientCertificate, IntermediateCertificates),
+        };
         try
         {
             return new CredentialSource(files, CredentialUse.Client, static _ => null, log);
@@ -136,14 +197,47 @@ public sealed class KvClientOptions
                 $"{nameof(BackoffMax)} ({BackoffMax}) is less than {nameof(BackoffMin)} ({BackoffMin}).");
         if (string.IsNullOrEmpty(DefaultKeyspace))
             throw new KvInvalidArgumentException($"{nameof(DefaultKeyspace)} is empty.");
-        if (string.IsNullOrEmpty(User) != string.IsNullOrEmpty(Password))
-            throw new KvInvalidArgumentException($"{nameof(User)} and {nameof(Password)} must be set together.");
+        if (Serializer is null) throw new KvInvalidArgumentException($"{nameof(Serializer)} is null.");
+        CheckPassword();
         return copy;
     }
 
     internal static TimeSpan Check(TimeSpan value, string name) => value > TimeSpan.Zero && value <= TimeoutMax
         ? value
         : throw new KvInvalidArgumentException($"{name} is {value}; it must be above 0 and at most 24 hours.");
+
+    private void CheckPassword()
+    {
+        bool[] sources = [!string.IsNullOrEmpty(Password), !string.IsNullOrEmpty(PasswordFile),
+            PasswordProvider is not null];
+        var count = sources.Count(isSet => isSet);
+        if (count > 1)
+            throw new KvInvalidArgumentException(
+                $"Set only one of {nameof(Password)}, {nameof(PasswordFile)} and {nameof(PasswordProvider)}.");
+        if (string.IsNullOrEmpty(User) != (count == 0))
+            throw new KvInvalidArgumentException($"{nameof(User)} and {nameof(Password)} must be set together. "
+                + $"{nameof(PasswordFile)} or {nameof(PasswordProvider)} can take the place of {nameof(Password)}.");
+    }
+
+    private void CheckCertificates()
+    {
+        var problem = this switch
+        {
+            { CertificateAuthorities: not null, AuthorityFile.Length: > 0 } =>
+                $"Set only one of {nameof(AuthorityFile)} and {nameof(CertificateAuthorities)}.",
+            { ClientCertificate: not null, CertificateFile.Length: > 0 } =>
+                $"Set only one of {nameof(CertificateFile)} and {nameof(ClientCertificate)}.",
+            { CertificateAuthorities.Count: 0 } =>
+                $"{nameof(CertificateAuthorities)} is empty. Leave it null to use the system's trust store.",
+            { ClientCertificate.HasPrivateKey: false } => $"{nameof(ClientCertificate)} has no private key.",
+            { IntermediateCertificates: not null, ClientCertificate: null } =>
+                $"{nameof(IntermediateCertificates)} requires a {nameof(ClientCertificate)}.",
+            { KeyFile.Length: > 0, CertificateFile: null or "" } when string.IsNullOrEmpty(AuthorityFile) =>
+                $"{nameof(KeyFile)} requires a {nameof(CertificateFile)}.",
+            _ => null,
+        };
+        if (problem is not null) throw new KvInvalidArgumentException(problem);
+    }
 
     private static void CheckDefined<T>(T value, string name) where T : struct, Enum
     {

@@ -33,3 +33,20 @@ public readonly record struct KvEntry(KvBytes Key, KvBytes Value, ulong CreateRe
         new(new KvBytes(kv.Key.Memory), new KvBytes(kv.Value.Memory), kv.CreateRevision, kv.ModRevision, kv.Version,
             new KvLeaseId(kv.Lease)) { TimeToLive = KeyTtl.FromMilliseconds(kv.TtlMs) };
 }
+
+/// <summary>A key with its deserialized value and the metadata that <see cref="KvEntry"/> describes.</summary>
+/// <param name="Key">The key.</param>
+/// <param name="Value">The value, which is never null.</param>
+/// <param name="CreateRevision">The revision at which the key was created.</param>
+/// <param name="ModRevision">The revision of the key's last write.</param>
+/// <param name="Version">The number of writes since the key was created, starting at 1.</param>
+/// <param name="Lease">The lease to which the key is attached, or <see cref="KvLeaseId.None"/>.</param>
+public sealed record KvEntry<T>(KvBytes Key, T Value, ulong CreateRevision, ulong ModRevision, ulong Version,
+    KvLeaseId Lease)
+{
+    /// <inheritdoc cref="KvEntry.TimeToLive"/>
+    public TimeSpan? TimeToLive { get; init; }
+
+    /// <summary>The key decoded as UTF-8.</summary>
+    public string KeyText => Key.ToString();
+}

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Client.Internal;
+using KvStore.Client.Internal.Keys;
 using KvStore.Client.Internal.Snapshots;
 using KvStore.Client.Internal.Telemetry;
 using KvStore.Client.Internal.Transactions;
@@ -29,15 +30,17 @@ public sealed class KvKeyspace : IKvKeyspace
     private const int KeyBytesMax = 4096;
 
     private readonly KvClient _client;
+    /// <summary>The public methods apply it. The internal and private ones take stored keys.</summary>
+    private readonly KeyPrefix _prefix;
 
-    internal KvKeyspace(KvClient client, string name)
-    {
-        _client = client;
-        Name = name;
-    }
+    internal KvKeyspace(KvClient client, string name, KeyPrefix prefix) =>
+        (_client, Name, _prefix) = (client, name, prefix);
 
     /// <summary>The keyspace's name.</summary>
     public string Name { get; }
+
+    /// <inheritdoc cref="KvClient.Serializer"/>
+    public IKvSerializer Serializer => _client.Serializer;
 
     /// <summary>Reads a key.</summary>
     /// <returns>The entry, or null if the key does not exist.</returns>
@@ -45,7 +48,7 @@ public sealed class KvKeyspace : IKvKeyspace
     public ValueTask<KvEntry?> GetAsync(KvBytes key, KvReadOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        var operation = Begin(OperationKind.Get, key, options?.Timeout, cancellationToken);
+        var operation = Begin(OperationKind.Get, _prefix.Add(key), options?.Timeout, cancellationToken);
         if (options is not null)
         {
             operation.Consistency = options.Consistency;
@@ -54,7 +57,7 @@ public sealed class KvKeyspace : IKvKeyspace
                 operation.MaxStalenessMilliseconds = StalenessOf(options.MaxStaleness);
         }
         var version = Submit(operation, cancellationToken);
-        return new ValueTask<KvEntry?>(operation, version);
+        return _prefix.Strip(new ValueTask<KvEntry?>(operation, version));
     }
 
     /// <summary>Sets a key's value, and creates the key if it does not exist.</summary>
@@ -62,7 +65,7 @@ public sealed class KvKeyspace : IKvKeyspace
     public ValueTask<PutResult> PutAsync(KvBytes key, KvBytes value, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        var operation = BeginWrite(OperationKind.Put, key, options, cancellationToken);
+        var operation = BeginWrite(OperationKind.Put, _prefix.Add(key), options, cancellationToken);
         operation.Value = Checked(value, operation, "value");
         var version = Submit(operation, cancellationToken);
         return new ValueTask<PutResult>(operation, version);
@@ -74,7 +77,7 @@ public sealed class KvKeyspace : IKvKeyspace
         CancellationToken cancellationToken = default)
     {
         RefuseTtl(options, "A delete does not accept a TTL.");
-        var operation = BeginWrite(OperationKind.Delete, key, options, cancellationToken);
+        var operation = BeginWrite(OperationKind.Delete, _prefix.Add(key), options, cancellationToken);
         var version = Submit(operation, cancellationToken);
         return new ValueTask<DeleteResult>(operation, version);
     }
@@ -86,12 +89,12 @@ public sealed class KvKeyspace : IKvKeyspace
     public ValueTask<CompareAndSwapResult> CompareAndSwapAsync(KvBytes key, KvExpectation expected, KvBytes value,
         KvWriteOptions? options = null, CancellationToken cancellationToken = default)
     {
-        var operation = BeginWrite(OperationKind.CompareAndSwap, key, options, cancellationToken);
+        var operation = BeginWrite(OperationKind.CompareAndSwap, _prefix.Add(key), options, cancellationToken);
         operation.Expectation = expected;
         operation.Value = Checked(value, operation, "value");
         _ = Checked(expected.ExpectedValue, operation, "expected value");
         var version = Submit(operation, cancellationToken);
-        return new ValueTask<CompareAndSwapResult>(operation, version);
+        return _prefix.Strip(new ValueTask<CompareAndSwapResult>(operation, version));
     }
 
     /// <summary>Deletes a key if it matches the expectation, and otherwise returns its current entry.</summary>
@@ -100,12 +103,12 @@ public sealed class KvKeyspace : IKvKeyspace
         KvWriteOptions? options = null, CancellationToken cancellationToken = default)
     {
         RefuseTtl(options, "A delete does not accept a TTL.");
-        var operation = BeginWrite(OperationKind.CompareAndSwap, key, options, cancellationToken);
+        var operation = BeginWrite(OperationKind.CompareAndSwap, _prefix.Add(key), options, cancellationToken);
         operation.Expectation = expected;
         operation.Deletes = true;
         _ = Checked(expected.ExpectedValue, operation, "expected value");
         var version = Submit(operation, cancellationToken);
-        return new ValueTask<CompareAndSwapResult>(operation, version);
+        return _prefix.Strip(new ValueTask<CompareAndSwapResult>(operation, version));
     }
 
     /// <summary>
@@ -117,7 +120,7 @@ public sealed class KvKeyspace : IKvKeyspace
     public ValueTask<IncrementResult> IncrementAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        var operation = BeginWrite(OperationKind.Increment, key, options, cancellationToken);
+        var operation = BeginWrite(OperationKind.Increment, _prefix.Add(key), options, cancellationToken);
         operation.Delta = delta;
         var version = Submit(operation, cancellationToken);
         return new ValueTask<IncrementResult>(operation, version);
@@ -132,7 +135,9 @@ public sealed class KvKeyspace : IKvKeyspace
         CancellationToken cancellationToken = default)
     {
         var pager = Pager(options);
-        return IsEmpty(range) ? AsyncEnumerable.Empty<KvEntry>() : pager.ReadAsync(range, cancellationToken);
+        range = _prefix.Add(range);
+        return IsEmpty(range)
+            ? AsyncSequences.Empty<KvEntry>() : _prefix.Strip(pager.ReadAsync(range, cancellationToken));
     }
 
     /// <summary>
@@ -142,6 +147,7 @@ public sealed class KvKeyspace : IKvKeyspace
         CancellationToken cancellationToken = default)
     {
         var pager = Pager(options);
+        range = _prefix.Add(range);
         return IsEmpty(range) ? Task.FromResult(0L) : pager.CountAsync(range, cancellationToken);
     }
 
@@ -172,9 +178,11 @@ public sealed class KvKeyspace : IKvKeyspace
         CancellationToken cancellationToken = default)
     {
         ObjectDisposedException.ThrowIf(_client.IsDisposed, _client);
+        range = _prefix.Add(range);
         if (IsEmpty(range)) throw new KvInvalidArgumentException("The watched interval is empty.");
-        return new WatchSession(_client.Dispatcher, Name, range, (options ?? new KvWatchOptions()).Checked(),
-            _client.Options).ReadAsync(cancellationToken);
+        var session = new WatchSession(_client.Dispatcher, Name, range, (options ?? new KvWatchOptions()).Checked(),
+            _client.Options);
+        return _prefix.Strip(session.ReadAsync(cancellationToken));
     }
 
     /// <summary>
@@ -213,6 +221,9 @@ public sealed class KvKeyspace : IKvKeyspace
     {
         ObjectDisposedException.ThrowIf(_client.IsDisposed, _client);
         ArgumentNullException.ThrowIfNull(body);
+        if (!_prefix.IsEmpty)
+            return WithoutPrefix().RunAsync(stored => body(new PrefixedTransactionContext(stored, _prefix)), options,
+                cancellationToken);
         options ??= new KvRunOptions();
         if (options.MaxAttempts < 1)
             throw new KvInvalidArgumentException(
@@ -235,11 +246,16 @@ public sealed class KvKeyspace : IKvKeyspace
         CancellationToken cancellationToken = default)
     {
         ObjectDisposedException.ThrowIf(_client.IsDisposed, _client);
+        if (!_prefix.IsEmpty)
+            return PrefixedSnapshot.WrapAsync(WithoutPrefix().SnapshotAsync(
+                (ranges ?? [KvRange.All]).Select(_prefix.Add), options, cancellationToken), _prefix);
         return KeyspaceSnapshot.TakeAsync(_client, this, ranges ?? [KvRange.All], _client.TimeoutOf(options?.Timeout),
             cancellationToken);
     }
 
     internal KvClient Client => _client;
+
+    internal KeyPrefix Prefix => _prefix;
 
     internal ValueTask<KvTransactionResult> CommitAsync(ByteString key, byte[] transaction, bool usesTtl,
         KvWriteOptions? options, CancellationToken cancellationToken)
@@ -251,8 +267,10 @@ public sealed class KvKeyspace : IKvKeyspace
         operation.Value = transaction;
         operation.UsesTtl = usesTtl;
         var version = Submit(operation, cancellationToken);
-        return new ValueTask<KvTransactionResult>(operation, version);
+        return _prefix.Strip(new ValueTask<KvTransactionResult>(operation, version));
     }
+
+    private KvKeyspace WithoutPrefix() => new(_client, Name, KeyPrefix.None);
 
     private static bool IsEmpty(KvRange range) =>
         range.End.Length > 0 && range.Start.Memory.Span.SequenceCompareTo(range.End.Memory.Span) >= 0;

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using KvStore.Client.Internal;
+using KvStore.Client.Internal.Values;
 using KvStore.Client.Leases;
 using KvStore.Client.Transactions;
 
@@ -8,13 +9,17 @@ namespace KvStore.Client;
 /// <summary>
 /// Convenience overloads for <see cref="IKvOperations"/>, and therefore for <see cref="KvClient"/> and
 /// <see cref="KvKeyspace"/>. They take the cancellation token directly after the required arguments, a prefix instead
-/// of an interval, or several keys at once.
+/// of an interval, several keys at once, or a typed value to write.
 /// </summary>
 public static class KvOperationsExtensions
 {
     // A call with `new() { … }` means options. The overloads with a token alone would take it, too, and so they are
     // asked last.
     private const int Last = -1;
+
+    // A value that converts to KvBytes must bind to an untyped write. Priorities apply only within one class, which is
+    // why the typed writes are declared here.
+    private const int Typed = -2, TypedLast = -3;
 
     /// <inheritdoc cref="KvKeyspace.GetAsync"/>
     public static ValueTask<KvEntry?> GetAsync(this IKvOperations keys, KvBytes key,
@@ -72,6 +77,19 @@ public static class KvOperationsExtensions
     /// <inheritdoc cref="KvKeyspace.PutAsync"/>
     public static ValueTask<PutResult> PutAsync(this IKvOperations keys, KvBytes key, KvBytes value,
         CancellationToken cancellationToken) => keys.PutAsync(key, value, null, cancellationToken);
+
+    /// <summary>Serializes a value with <see cref="IKvOperations.Serializer"/> and sets the key to it.</summary>
+    /// <exception cref="KvSerializationException">The serializer failed.</exception>
+    /// <exception cref="ArgumentNullException">The value is null.</exception>
+    [OverloadResolutionPriority(Typed)]
+    public static ValueTask<PutResult> PutAsync<T>(this IKvOperations keys, KvBytes key, T value,
+        KvWriteOptions? options = null, CancellationToken cancellationToken = default) =>
+        keys.PutAsync(key, TypedValues.Serialize(keys.Serializer, key, value), options, cancellationToken);
+
+    /// <inheritdoc cref="PutAsync{T}(IKvOperations, KvBytes, T, KvWriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(TypedLast)]
+    public static ValueTask<PutResult> PutAsync<T>(this IKvOperations keys, KvBytes key, T value,
+        CancellationToken cancellationToken) => keys.PutAsync<T>(key, value, null, cancellationToken);
 
     /// <summary>
     /// Sets a key's value with a time to live (TTL). The key is deleted when the TTL expires, unless it is overwritten
@@ -150,6 +168,25 @@ public static class KvOperationsExtensions
     public static ValueTask<CompareAndSwapResult> CompareAndSwapAsync(this IKvOperations keys, KvBytes key,
         KvExpectation expected, KvBytes value, CancellationToken cancellationToken) =>
         keys.CompareAndSwapAsync(key, expected, value, null, cancellationToken);
+
+    /// <summary>
+    /// Serializes a value and sets the key to it if the key matches the expectation. Expect a revision rather than a
+    /// value, because equal values can have different bytes.
+    /// </summary>
+    /// <exception cref="KvSerializationException">The serializer failed.</exception>
+    /// <exception cref="ArgumentNullException">The value is null.</exception>
+    [OverloadResolutionPriority(Typed)]
+    public static ValueTask<CompareAndSwapResult> CompareAndSwapAsync<T>(this IKvOperations keys, KvBytes key,
+        KvExpectation expected, T value, KvWriteOptions? options = null,
+        CancellationToken cancellationToken = default) => keys.CompareAndSwapAsync(key, expected,
+        TypedValues.Serialize(keys.Serializer, key, value), options, cancellationToken);
+
+    /// <inheritdoc
+    /// cref="CompareAndSwapAsync{T}(IKvOperations, KvBytes, KvExpectation, T, KvWriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(TypedLast)]
+    public static ValueTask<CompareAndSwapResult> CompareAndSwapAsync<T>(this IKvOperations keys, KvBytes key,
+        KvExpectation expected, T value, CancellationToken cancellationToken) =>
+        keys.CompareAndSwapAsync<T>(key, expected, value, null, cancellationToken);
 
     /// <inheritdoc cref="KvKeyspace.CompareAndDeleteAsync"/>
     public static ValueTask<CompareAndSwapResult> CompareAndDeleteAsync(this IKvOperations keys, KvBytes key,

@@ -18,7 +18,7 @@ public static class KvStoreClientServices
     /// Adds a singleton <see cref="KvClient"/>, which connects on first use and is disposed with the container.
     /// </summary>
     /// <param name="services">The service collection.</param>
-    /// <param name="endpoints">The endpoints, as for
+    /// <param name="endpoints">The endpoints or a connection string, as for
     /// <see cref="KvClient.ConnectAsync(string, KvClientOptions?, CancellationToken)"/>.</param>
     /// <param name="configure">An optional callback that sets the options.</param>
     public static IServiceCollection AddKvStoreClient(this IServiceCollection services, string endpoints,
@@ -42,8 +42,9 @@ public static class KvStoreClientServices
     }
 
     /// <summary>
-    /// Adds a singleton <see cref="KvClient"/> that takes all options from
-    /// <c>services.Configure&lt;KvClientOptions&gt;(…)</c>.
+    /// Adds a singleton <see cref="KvClient"/> that takes its options from
+    /// <c>services.Configure&lt;KvClientOptions&gt;(…)</c>. If those name no endpoint, the client starts from the
+    /// connection string <c>ConnectionStrings:KvStore</c> of the application's configuration.
     /// </summary>
     public static IServiceCollection AddKvStoreClient(this IServiceCollection services) => Add(services, null, null);
 
@@ -65,7 +66,7 @@ public static class KvStoreClientServices
     /// </summary>
     /// <param name="services">The service collection.</param>
     /// <param name="name">The service key.</param>
-    /// <param name="endpoints">The endpoints, as for
+    /// <param name="endpoints">The endpoints or a connection string, as for
     /// <see cref="KvClient.ConnectAsync(string, KvClientOptions?, CancellationToken)"/>.</param>
     /// <param name="configure">A callback that sets the options.</param>
     public static IServiceCollection AddKeyedKvStoreClient(this IServiceCollection services, string name,
@@ -93,6 +94,13 @@ public static class KvStoreClientServices
         return Add(services, name, null);
     }
 
+    /// <summary>
+    /// Adds a named client as a keyed service. Unless its options name an endpoint, it starts from the connection
+    /// string of the same name, such as <c>ConnectionStrings:orders</c>.
+    /// </summary>
+    public static IServiceCollection AddKeyedKvStoreClient(this IServiceCollection services, string name) =>
+        Add(services, Named(name), null);
+
     private static IServiceCollection Add(IServiceCollection services, string? name,
         Action<IServiceProvider, KvClientOptions>? configure)
     {
@@ -115,7 +123,7 @@ public static class KvStoreClientServices
     private static void Bind(IServiceCollection services, string name, IConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        services.Configure<KvClientOptions>(name, options => new OptionsFromConfiguration(configuration).Fill(options));
+        services.Configure<KvClientOptions>(name, options => ClientSettings.Fill(options, configuration));
     }
 
     private static string Named(string name)
@@ -127,7 +135,7 @@ public static class KvStoreClientServices
     private static Action<IServiceProvider, KvClientOptions> WithEndpoints(string endpoints,
         Action<KvClientOptions>? configure) => (_, options) =>
     {
-        options.Endpoints.Add(endpoints);
+        ConnectionString.Apply(endpoints, options);
         configure?.Invoke(options);
     };
 }

@@ -7,7 +7,7 @@ namespace KvStore.Client;
 /// <summary>Health checks that test the cluster through a client.</summary>
 public static class KvStoreHealthChecks
 {
-    /// <summary>The key that the check reads. It does not have to exist.</summary>
+    /// <summary>The key that the check reads, relative to the client's prefix. It does not have to exist.</summary>
     public const string Key = "health";
 
     /// <summary>

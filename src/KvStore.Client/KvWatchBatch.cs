@@ -49,4 +49,34 @@ public sealed class KvWatchBatch
 
     /// <summary>The position after this batch, from which a new watch can resume without gaps or duplicates.</summary>
     public KvResumeToken ResumeToken => new(_positions);
+
+    internal KvWatchBatch WithEvents(IReadOnlyList<KvWatchEvent> events) => new(events, RangeId, Revision, _positions);
+}
+
+/// <summary>A <see cref="KvWatchBatch"/> whose events have typed values.</summary>
+public sealed class KvWatchBatch<T>
+{
+    private readonly KvWatchBatch _untyped;
+
+    /// <summary>Wraps a batch, for example in a test of code that consumes a typed watch.</summary>
+    /// <param name="untyped">The batch with the serialized values.</param>
+    /// <param name="serializer">The serializer, or null for <see cref="KvJsonSerializer.Default"/>.</param>
+    public KvWatchBatch(KvWatchBatch untyped, IKvSerializer? serializer = null)
+    {
+        ArgumentNullException.ThrowIfNull(untyped);
+        _untyped = untyped;
+        Events = [.. untyped.Events.Select(change => new KvWatchEvent<T>(change, serializer))];
+    }
+
+    /// <inheritdoc cref="KvWatchBatch.Events"/>
+    public IReadOnlyList<KvWatchEvent<T>> Events { get; }
+
+    /// <inheritdoc cref="KvWatchBatch.RangeId"/>
+    public ulong RangeId => _untyped.RangeId;
+
+    /// <inheritdoc cref="KvWatchBatch.Revision"/>
+    public ulong Revision => _untyped.Revision;
+
+    /// <inheritdoc cref="KvWatchBatch.ResumeToken"/>
+    public KvResumeToken ResumeToken => _untyped.ResumeToken;
 }

@@ -1,3 +1,5 @@
+using KvStore.Client.Internal.Values;
+
 namespace KvStore.Client;
 
 /// <summary>A change to one key.</summary>
@@ -16,6 +18,44 @@ public sealed record KvWatchEvent(KvWatchEventKind Kind, KvEntry Entry, KvEntry?
 
     /// <summary>The revision of the write, in the key's range.</summary>
     public ulong Revision => Entry.ModRevision;
+}
+
+/// <summary>A change to one key with a typed value, which is deserialized on first use.</summary>
+public sealed class KvWatchEvent<T>
+{
+    private readonly IKvSerializer? _serializer;
+    private KvEntry<T>? _entry, _previous;
+
+    internal KvWatchEvent(KvWatchEvent untyped, IKvSerializer? serializer) =>
+        (Untyped, _serializer) = (untyped, serializer);
+
+    /// <summary>The event with its serialized values.</summary>
+    public KvWatchEvent Untyped { get; }
+
+    /// <summary>Whether the key was written or deleted.</summary>
+    public KvWatchEventKind Kind => Untyped.Kind;
+
+    /// <summary>The key.</summary>
+    public KvBytes Key => Untyped.Entry.Key;
+
+    /// <inheritdoc cref="KvWatchEvent.KeyText"/>
+    public string KeyText => Untyped.KeyText;
+
+    /// <inheritdoc cref="KvWatchEvent.Revision"/>
+    public ulong Revision => Untyped.Revision;
+
+    /// <summary>The entry after the write, or null if the key was deleted.</summary>
+    /// <exception cref="KvSerializationException">The value is not a <typeparamref name="T"/>.</exception>
+    public KvEntry<T>? Entry =>
+        Kind == KvWatchEventKind.Delete ? null : _entry ??= TypedValues.Deserialize<T>(_serializer, Untyped.Entry);
+
+    /// <summary>
+    /// The entry before this revision. It is null unless <see cref="KvWatchOptions.Previous"/> requests it and the key
+    /// existed.
+    /// </summary>
+    /// <exception cref="KvSerializationException">The value is not a <typeparamref name="T"/>.</exception>
+    public KvEntry<T>? Previous =>
+        Untyped.Previous is { } previous ? _previous ??= TypedValues.Deserialize<T>(_serializer, previous) : null;
 }
 
 /// <summary>The kind of change that an event reports.</summary>

@@ -8,7 +8,14 @@ namespace KvStore.Backup.Clusters;
 /// <summary>Accesses a real cluster through the SDK.</summary>
 internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
 {
-    private readonly IKvClient _client = client ?? throw new ArgumentNullException(nameof(client));
+    private readonly IKvClient _client = client switch
+    {
+        null => throw new ArgumentNullException(nameof(client)),
+        // A backup would ignore the prefix, but a restore would add it to every key.
+        { Prefix.Length: > 0 } => throw new ArgumentException(
+            $"Backup and restore need a client without a prefix, but this one has '{client.Prefix}'.", nameof(client)),
+        _ => client,
+    };
 
     public IKvHistory History => _client.Cluster.History;
 

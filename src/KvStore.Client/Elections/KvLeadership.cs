@@ -60,10 +60,10 @@ public sealed class KvLeadership : IAsyncDisposable
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public Task ProclaimAsync(KvBytes value, CancellationToken cancellationToken = default)
     {
-        LockCalls.Check(Name, value);
+        LockCalls.Check(Fence.Lock, value);
         return _calls is null
             ? Task.CompletedTask
-            : _calls.ProclaimAsync(Name, FencingToken, Interlocked.Increment(ref _proclamations), value,
+            : _calls.ProclaimAsync(Fence.Lock, FencingToken, Interlocked.Increment(ref _proclamations), value,
                 cancellationToken);
     }
 

@@ -21,4 +21,7 @@ public sealed record KvLeaseOptions
     /// Whether the lease is revoked when its last key is overwritten or deleted. Ignored below cluster version 3.
     /// </summary>
     internal bool EndsWithKeys { get; init; }
+
+    /// <summary>Whether <see cref="NearKey"/> is a stored key, to which the client's prefix is not added.</summary>
+    internal bool IgnoresPrefix { get; init; }
 }

@@ -29,6 +29,10 @@ public sealed class KvLeases : IKvLeases
         _keepers = new LeaseKeepers(client, _calls);
     }
 
+    /// <summary>Creates the leases of a view, which are renewed together with those of its origin.</summary>
+    internal KvLeases(KvClient view, KvLeases origin) =>
+        (_client, _calls, _keepers) = (view, origin._calls, origin._keepers);
+
     internal bool IsClosed => _client.IsDisposed;
 
     /// <summary>Grants a lease that is renewed automatically until it is disposed, which revokes it.</summary>
@@ -87,9 +91,11 @@ public sealed class KvLeases : IKvLeases
             await _calls.CallAsync("time_to_live", $"lease {lease}", LeaseCalls.GroupOf(lease), null,
                 (leases, options) => leases.TimeToLiveAsync(request, options).ResponseAsync, cancellationToken)
                 .ConfigureAwait(false);
+        var prefix = _client.KeyPrefix;
         return new KvLeaseStatus(lease, TimeSpan.FromMilliseconds(answer.TtlMs),
             TimeSpan.FromMilliseconds(answer.RemainingMs),
-            [.. answer.Keys.Select(key => new KvLeaseKey(key.Keyspace, new KvBytes(key.Key.Memory)))]);
+            [.. answer.Keys.Where(key => prefix.Covers(key.Key.Memory))
+                .Select(key => new KvLeaseKey(key.Keyspace, prefix.Strip(new KvBytes(key.Key.Memory))))]);
     }
 
     /// <summary>
@@ -124,10 +130,11 @@ public sealed class KvLeases : IKvLeases
             throw new KvInvalidArgumentException(
                 $"grant lease: the time to live is {timeToLive}; it must be from 1 s to 9,000,000,000 s.");
         if (options.Keyspace is { } keyspace) Utf8Text.LengthOf(keyspace, "keyspace name");
+        var near = options.IgnoresPrefix ? options.NearKey : _client.KeyPrefix.Add(options.NearKey);
         var request = new LeaseGrantRequest
         {
             TtlMs = (ulong)timeToLive.TotalMilliseconds,
-            NearKey = UnsafeByteOperations.UnsafeWrap(options.NearKey.Memory),
+            NearKey = UnsafeByteOperations.UnsafeWrap(near.Memory),
             Keyspace = options.Keyspace ?? _client.Options.DefaultKeyspace,
             EndsWithKeys = options.EndsWithKeys,
         };

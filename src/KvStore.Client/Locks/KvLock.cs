@@ -21,14 +21,14 @@ public sealed class KvLock : IAsyncDisposable
     /// <param name="lost">A token that the test cancels to simulate the loss of the lock.</param>
     /// <param name="released">A callback that runs once, when the lock is released or disposed.</param>
     public KvLock(string name, ulong fencingToken, CancellationToken lost = default, Action? released = null)
-        : this(new GivenLock(lost, released), new KvFence(name, fencingToken))
+        : this(new GivenLock(lost, released), name, new KvFence(name, fencingToken))
     {
     }
 
-    internal KvLock(ILockHold hold, KvFence fence) => (_hold, Fence) = (hold, fence);
+    internal KvLock(ILockHold hold, string name, KvFence fence) => (_hold, Name, Fence) = (hold, name, fence);
 
-    /// <summary>The lock's name.</summary>
-    public string Name => Fence.Lock;
+    /// <summary>The lock's name, without the prefix of the client that acquired it.</summary>
+    public string Name { get; }
 
     /// <summary>The fencing token, which is greater than that of every earlier acquisition of this lock.</summary>
     public ulong FencingToken => Fence.Token;

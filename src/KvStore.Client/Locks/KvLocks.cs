@@ -1,5 +1,6 @@
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Locks;
+using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Leases;
 
 namespace KvStore.Client.Locks;
@@ -62,14 +63,19 @@ public sealed class KvLocks : IKvLocks
     public Task<KvLockDescription> DescribeAsync(string name, int waitingMax = 100,
         CancellationToken cancellationToken = default)
     {
-        LockCalls.Check(name, default);
+        var fullName = _client.KeyPrefix.AddToName(name);
+        LockCalls.Check(fullName, default);
         ArgumentOutOfRangeException.ThrowIfLessThan(waitingMax, 1);
-        return _calls.DescribeAsync(name, waitingMax, cancellationToken);
+        return RenamedAsync(_calls.DescribeAsync(fullName, waitingMax, cancellationToken));
+
+        async Task<KvLockDescription> RenamedAsync(Task<KvLockDescription> described) =>
+            await described.ConfigureAwait(false) with { Name = name };
     }
 
-    internal async Task<KvLock?> ClaimAsync(string name, KvLockOptions options, TimeSpan? wait,
+    internal async Task<KvLock?> ClaimAsync(string relativeName, KvLockOptions options, TimeSpan? wait,
         CancellationToken cancellationToken)
     {
+        var name = _client.KeyPrefix.AddToName(relativeName);
         LockCalls.Check(name, options.Value);
         var started = _client.Options.TimeProvider.GetTimestamp();
         while (true)
@@ -88,7 +94,8 @@ public sealed class KvLocks : IKvLocks
                     await _calls.AcquireAsync(name, lease.Id, options.Value, left, until.Token).ConfigureAwait(false);
                 if (token == 0) return null;
                 if (options.Renewal == KvLockRenewal.None) lease.StopRenewal();
-                return held = new KvLock(new ClaimedLock(_client, _calls, lease), new KvFence(name, token));
+                var hold = new ClaimedLock(_client, _calls, lease);
+                return held = new KvLock(hold, relativeName, new KvFence(name, token));
             }
             catch (Exception e) when (e is KvLeaseNotFoundException or OperationCanceledException
                 && !cancellationToken.IsCancellationRequested)
@@ -105,17 +112,7 @@ public sealed class KvLocks : IKvLocks
     }
 
     /// <summary>With the lease goes its claim.</summary>
-    internal async Task LetGoAsync(KvLease lease, string name)
-    {
-        try
-        {
-            await lease.DisposeAsync().ConfigureAwait(false);
-        }
-        catch (KvException e)
-        {
-            Log.LeaseLeft(_client.Dispatcher.Log, name, e.Message);
-        }
-    }
+    internal Task LetGoAsync(KvLease lease, string name) => new RecipeEnvironment(_client).LetGoAsync(lease, name);
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 }

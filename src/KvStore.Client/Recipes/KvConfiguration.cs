@@ -1,3 +1,4 @@
+using KvStore.Client.Internal.Recipes;
 using Microsoft.Extensions.Configuration;
 
 namespace KvStore.Client.Recipes;
@@ -36,5 +37,42 @@ public static class KvConfiguration
     {
         ArgumentNullException.ThrowIfNull(builder);
         return builder.Add(new KvConfigurationSource(client, prefix, start));
+    }
+
+    /// <inheritdoc cref="AddKvStore(IConfigurationBuilder, KvClient, string, KvConfigurationStart)"/>
+    public static IConfigurationBuilder AddKvStore(this IConfigurationBuilder builder, IKvClient client, string prefix,
+        KvConfigurationStart start = KvConfigurationStart.Required)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(client);
+        return builder.Add(ClientConfigurationSource.Sharing(client, RecipeNames.Prefix(prefix), start));
+    }
+
+    /// <summary>
+    /// Adds the keys under a prefix as settings. The source creates its own client, which is disposed with the
+    /// configuration, so it can be added before any service exists.
+    /// </summary>
+    /// <param name="builder">The configuration builder.</param>
+    /// <param name="connectionString">The connection string, as for <see cref="KvClientOptions.Parse"/>.</param>
+    /// <param name="prefix">The key prefix, which must end with <c>/</c>.</param>
+    /// <param name="start">The behaviour when the cluster is unreachable at startup.</param>
+    /// <exception cref="KvInvalidArgumentException">The connection string or the prefix is invalid.</exception>
+    public static IConfigurationBuilder AddKvStore(this IConfigurationBuilder builder, string connectionString,
+        string prefix, KvConfigurationStart start = KvConfigurationStart.Required) =>
+        builder.AddKvStore(KvClientOptions.Parse(connectionString), prefix, start);
+
+    /// <inheritdoc cref="AddKvStore(IConfigurationBuilder, string, string, KvConfigurationStart)" path="/summary"/>
+    /// <param name="builder">The configuration builder.</param>
+    /// <param name="options">The options of the client, including its endpoints.</param>
+    /// <param name="prefix">The key prefix, which must end with <c>/</c>.</param>
+    /// <param name="start">The behaviour when the cluster is unreachable at startup.</param>
+    /// <exception cref="KvInvalidArgumentException">An option or the prefix is invalid.</exception>
+    public static IConfigurationBuilder AddKvStore(this IConfigurationBuilder builder, KvClientOptions options,
+        string prefix, KvConfigurationStart start = KvConfigurationStart.Required)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(options);
+        KvClient.Check(options);
+        return builder.Add(ClientConfigurationSource.Owning(options, RecipeNames.Prefix(prefix), start));
     }
 }

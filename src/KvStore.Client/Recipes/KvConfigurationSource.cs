@@ -5,7 +5,7 @@ namespace KvStore.Client.Recipes;
 
 /// <summary>
 /// A configuration source that reads the keys under a prefix and reloads them when they change.
-/// <see cref="KvConfiguration.AddKvStore"/> adds it.
+/// <see cref="KvConfiguration.AddKvStore(IConfigurationBuilder, KvClient, string, KvConfigurationStart)"/> adds it.
 /// </summary>
 public sealed class KvConfigurationSource : IConfigurationSource
 {
@@ -34,5 +34,6 @@ public sealed class KvConfigurationSource : IConfigurationSource
     public KvConfigurationStart Start { get; }
 
     /// <inheritdoc/>
-    public IConfigurationProvider Build(IConfigurationBuilder builder) => new KvConfigurationProvider(this);
+    public IConfigurationProvider Build(IConfigurationBuilder builder) =>
+        new KvConfigurationProvider(Client, Prefix, Start, ownedClient: null);
 }

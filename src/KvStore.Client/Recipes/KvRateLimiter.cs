@@ -29,8 +29,8 @@ namespace KvStore.Client.Recipes;
 /// </example>
 public sealed class KvRateLimiter
 {
-    private readonly KvClient _client;
-    private readonly KvKeyspace _keyspace;
+    private readonly IKvClient _client;
+    private readonly RecipeEnvironment _environment;
     private readonly string _key;
     /// <summary>One request of this object at a time, so that they do not swap against each other.</summary>
     private readonly SemaphoreSlim _gate = new(1, 1);
@@ -44,16 +44,23 @@ public sealed class KvRateLimiter
     /// <param name="window">The length of a window, from <see cref="KvLeases.TimeToLiveMin"/> to
     /// <see cref="KvLeases.TimeToLiveMax"/>.</param>
     /// <exception cref="KvInvalidArgumentException">An argument is outside its limits.</exception>
-    public KvRateLimiter(KvClient client, string name, int permits, TimeSpan window)
+    public KvRateLimiter(IKvClient client, string name, int permits, TimeSpan window)
     {
         ArgumentNullException.ThrowIfNull(client);
+        _environment = new RecipeEnvironment(client);
         if (permits < 1)
             throw new KvInvalidArgumentException($"A rate limiter needs at least 1 permit, but {permits} were given.");
         if (window < KvLeases.TimeToLiveMin || window > KvLeases.TimeToLiveMax)
             throw new KvInvalidArgumentException(
                 $"The window is {window}; it must be from {KvLeases.TimeToLiveMin} to {KvLeases.TimeToLiveMax}.");
         (_client, Name, Permits, Window) = (client, RecipeNames.Part(name, "rate limiter name"), permits, window);
-        (_keyspace, _key) = (client.Keyspace(client.Options.DefaultKeyspace), $"limits/{name}");
+        _key = $"limits/{name}";
+    }
+
+    /// <inheritdoc cref="KvRateLimiter(IKvClient, string, int, TimeSpan)"/>
+    public KvRateLimiter(KvClient client, string name, int permits, TimeSpan window)
+        : this((IKvClient)client, name, permits, window)
+    {
     }
 
     /// <summary>The limiter's name.</summary>
@@ -104,14 +111,14 @@ public sealed class KvRateLimiter
             var limit = await TryAcquireAsync(permits, cancellationToken).ConfigureAwait(false);
             if (limit.Granted) return;
             // Not all at the same moment.
-            await Task.Delay(limit.RetryAfter + _client.Dispatcher.Pause(refusals), _client.Options.TimeProvider,
+            await Task.Delay(limit.RetryAfter + _environment.Pause(refusals), _environment.Time,
                 cancellationToken).ConfigureAwait(false);
         }
     }
 
     private async Task<KvRateLimit> TakeAsync(int permits, CancellationToken cancellationToken)
     {
-        _seen ??= await _keyspace.GetAsync(_key, cancellationToken: cancellationToken).ConfigureAwait(false);
+        _seen ??= await _client.GetAsync(_key, cancellationToken: cancellationToken).ConfigureAwait(false);
         while (true)
         {
             if (_seen is { } entry && WindowCount.Read(entry) is var count)
@@ -127,7 +134,7 @@ public sealed class KvRateLimiter
                 {
                     // Only what is stored now can say no.
                     var now =
-                        await _keyspace.GetAsync(_key, cancellationToken: cancellationToken).ConfigureAwait(false);
+                        await _client.GetAsync(_key, cancellationToken: cancellationToken).ConfigureAwait(false);
                     if (now?.ModRevision == entry.ModRevision)
                         return new(false, Math.Max(0, Permits - count.Given), remaining);
                     _seen = now;
@@ -139,7 +146,7 @@ public sealed class KvRateLimiter
             var expected = _seen is { } last ? KvExpectation.ModRevision(last.ModRevision) : KvExpectation.Absent;
             var window =
                 await _client.Leases.GrantUnattendedAsync(Window,
-                    new KvLeaseOptions { NearKey = _key, Keyspace = _keyspace.Name }, cancellationToken)
+                    new KvLeaseOptions { NearKey = _key }, cancellationToken)
                     .ConfigureAwait(false);
             if (await SwapAsync(expected, new WindowCount(window, permits), cancellationToken).ConfigureAwait(false))
                 return new(true, Permits - permits, default);
@@ -150,7 +157,7 @@ public sealed class KvRateLimiter
     {
         var value = count.Value;
         var result =
-            await _keyspace.CompareAndSwapAsync(_key, expected, value, cancellationToken: cancellationToken)
+            await _client.CompareAndSwapAsync(_key, expected, value, cancellationToken: cancellationToken)
                 .ConfigureAwait(false);
         _seen = result.Swapped ? new KvEntry(_key, value, 0, result.Revision, 0, default) : result.Current;
         return result.Swapped;

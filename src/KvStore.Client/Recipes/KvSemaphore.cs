@@ -31,7 +31,7 @@ public sealed class KvSemaphore
     /// <summary>The maximum number of permits of a semaphore.</summary>
     public const int PermitsMax = 100;
 
-    private readonly KvClient _client;
+    private readonly IKvClient _client;
     private readonly TimeProvider _time;
 
     /// <summary>Creates a semaphore.</summary>
@@ -40,14 +40,20 @@ public sealed class KvSemaphore
     /// <c>semaphore/NAME/gate</c>, <c>semaphore/NAME/0</c>, <c>semaphore/NAME/1</c> and so on.</param>
     /// <param name="permits">The number of permits, from 1 to <see cref="PermitsMax"/>.</param>
     /// <exception cref="KvInvalidArgumentException">An argument is outside its limits.</exception>
-    public KvSemaphore(KvClient client, string name, int permits)
+    public KvSemaphore(IKvClient client, string name, int permits)
     {
         ArgumentNullException.ThrowIfNull(client);
         if (permits is < 1 or > PermitsMax)
             throw new KvInvalidArgumentException(
                 $"The number of permits is {permits}; it must be from 1 to {PermitsMax}.");
-        (_client, _time, Name, Permits) = (client, client.Options.TimeProvider,
+        (_client, _time, Name, Permits) = (client, new RecipeEnvironment(client).Time,
             RecipeNames.Part(name, "semaphore name"), permits);
+    }
+
+    /// <inheritdoc cref="KvSemaphore(IKvClient, string, int)"/>
+    public KvSemaphore(KvClient client, string name, int permits)
+        : this((IKvClient)client, name, permits)
+    {
     }
 
     /// <summary>The semaphore's name.</summary>

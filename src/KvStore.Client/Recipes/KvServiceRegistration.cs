@@ -1,4 +1,5 @@
 using KvStore.Client.Internal;
+using KvStore.Client.Internal.Recipes;
 using KvStore.Client.Leases;
 
 namespace KvStore.Client.Recipes;
@@ -6,8 +7,8 @@ namespace KvStore.Client.Recipes;
 /// <summary>The registration of a service instance, which lasts until it is disposed. Thread-safe.</summary>
 public sealed class KvServiceRegistration : IAsyncDisposable
 {
-    private readonly KvClient _client;
-    private readonly KvKeyspace _keyspace;
+    private readonly IKvClient _client;
+    private readonly RecipeEnvironment _environment;
     private readonly string _key;
     private readonly TimeSpan _timeToLive;
     private readonly SemaphoreSlim _gate = new(1, 1);
@@ -19,10 +20,11 @@ public sealed class KvServiceRegistration : IAsyncDisposable
     private Task _keeping = Task.CompletedTask;
     private int _disposed;
 
-    internal KvServiceRegistration(KvClient client, KvKeyspace keyspace, string key, string instance, string address,
-        TimeSpan timeToLive) =>
-        (_client, _keyspace, _key, Instance, Address, _timeToLive) = (client, keyspace, key, instance, address,
-            timeToLive);
+    internal KvServiceRegistration(IKvClient client, string key, string instance, string address, TimeSpan timeToLive)
+    {
+        (_client, _environment) = (client, new RecipeEnvironment(client));
+        (_key, Instance, Address, _timeToLive) = (key, instance, address, timeToLive);
+    }
 
     /// <summary>The instance's name.</summary>
     public string Instance { get; }
@@ -78,7 +80,7 @@ public sealed class KvServiceRegistration : IAsyncDisposable
         }
         catch
         {
-            if (_lease is not null) await _client.Locks.LetGoAsync(_lease, _key).ConfigureAwait(false);
+            if (_lease is not null) await _environment.LetGoAsync(_lease, _key).ConfigureAwait(false);
             throw;
         }
         using (ExecutionContext.SuppressFlow()) _keeping = Task.Run(KeepAsync, CancellationToken.None);
@@ -88,14 +90,14 @@ public sealed class KvServiceRegistration : IAsyncDisposable
     private async Task KeepAsync()
     {
         var failures = 0;
-        while (!_stop.IsCancellationRequested && !_client.IsDisposed)
+        while (!_stop.IsCancellationRequested && !_environment.IsClosed)
         {
             // After a failure the new lease may be alive while the key is still missing.
             if (failures == 0)
             {
                 using var either =
                     CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, Volatile.Read(ref _lease)!.Lost);
-                await Task.Delay(Timeout.InfiniteTimeSpan, _client.Options.TimeProvider, either.Token).ConfigureAwait(
+                await Task.Delay(Timeout.InfiniteTimeSpan, _environment.Time, either.Token).ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing);
             }
             try
@@ -117,8 +119,8 @@ public sealed class KvServiceRegistration : IAsyncDisposable
             }
             catch (Exception e) when (e is KvException or ObjectDisposedException)
             {
-                Log.RecipeRetry(_client.Dispatcher.Log, _key, e.Message);
-                await Task.Delay(_client.Dispatcher.Pause(failures++), _client.Options.TimeProvider, _stop.Token)
+                Log.RecipeRetry(_environment.Log, _key, e.Message);
+                await Task.Delay(_environment.Pause(failures++), _environment.Time, _stop.Token)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -137,13 +139,13 @@ public sealed class KvServiceRegistration : IAsyncDisposable
                 var old = _lease;
                 Volatile.Write(ref _lease,
                     await _client.Leases.GrantAsync(_timeToLive,
-                        new KvLeaseOptions { NearKey = _key, Keyspace = _keyspace.Name }, cancellationToken)
+                        new KvLeaseOptions { NearKey = _key }, cancellationToken)
                         .ConfigureAwait(false));
-                if (old is not null) await _client.Locks.LetGoAsync(old, _key).ConfigureAwait(false);
+                if (old is not null) await _environment.LetGoAsync(old, _key).ConfigureAwait(false);
             }
             try
             {
-                await _keyspace.PutAsync(_key, KvServiceInstance.ValueOf(_health, Address),
+                await _client.PutAsync(_key, KvServiceInstance.ValueOf(_health, Address),
                     new KvWriteOptions { Lease = _lease!.Id }, cancellationToken).ConfigureAwait(false);
                 return;
             }

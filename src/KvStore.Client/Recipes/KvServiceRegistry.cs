@@ -28,8 +28,7 @@ public sealed class KvServiceRegistry
     /// <summary>The default time for which an instance stays registered without renewing its lease: 10 s.</summary>
     public static readonly TimeSpan DefaultTimeToLive = TimeSpan.FromSeconds(10);
 
-    private readonly KvClient _client;
-    private readonly KvKeyspace _keyspace;
+    private readonly IKvClient _client;
     private readonly string _prefix;
 
     /// <summary>Creates a registry.</summary>
@@ -37,11 +36,16 @@ public sealed class KvServiceRegistry
     /// <param name="prefix">The prefix of all keys, which must end with <c>/</c>.</param>
     /// <exception cref="KvInvalidArgumentException">The prefix does not end with <c>/</c>, starts with <c>/</c>, or is
     /// longer than 2,000 bytes.</exception>
-    public KvServiceRegistry(KvClient client, string prefix = "services/")
+    public KvServiceRegistry(IKvClient client, string prefix = "services/")
     {
         ArgumentNullException.ThrowIfNull(client);
         (_client, _prefix) = (client, RecipeNames.Prefix(prefix));
-        _keyspace = client.Keyspace(client.Options.DefaultKeyspace);
+    }
+
+    /// <inheritdoc cref="KvServiceRegistry(IKvClient, string)"/>
+    public KvServiceRegistry(KvClient client, string prefix = "services/")
+        : this((IKvClient)client, prefix)
+    {
     }
 
     /// <summary>
@@ -66,7 +70,7 @@ public sealed class KvServiceRegistry
         ArgumentNullException.ThrowIfNull(address);
         var key = PrefixOf(service) + RecipeNames.Part(instance, "instance name");
         var registration =
-            new KvServiceRegistration(_client, _keyspace, key, instance, address, timeToLive ?? DefaultTimeToLive);
+            new KvServiceRegistration(_client, key, instance, address, timeToLive ?? DefaultTimeToLive);
         await registration.StartAsync(health, cancellationToken).ConfigureAwait(false);
         return registration;
     }
@@ -81,7 +85,7 @@ public sealed class KvServiceRegistry
     {
         var prefix = PrefixOf(service);
         return Sorted(service, prefix,
-            await PrefixStates.ReadAsync(_keyspace, prefix, cancellationToken).ConfigureAwait(false));
+            await PrefixStates.ReadAsync(_client, prefix, cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>
@@ -96,7 +100,7 @@ public sealed class KvServiceRegistry
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var prefix = PrefixOf(service);
-        await foreach (var state in PrefixStates.FollowAsync(_keyspace, prefix, cancellationToken)
+        await foreach (var state in PrefixStates.FollowAsync(_client, prefix, cancellationToken)
             .ConfigureAwait(false))
             yield return Sorted(service, prefix, state);
     }

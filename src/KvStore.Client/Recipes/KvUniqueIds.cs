@@ -48,8 +48,8 @@ public sealed class KvUniqueIds : IAsyncDisposable
     /// <summary>The time from which the timestamps in ids are counted.</summary>
     public static readonly DateTimeOffset Epoch = new(2025, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    private readonly KvClient _client;
-    private readonly KvKeyspace _keyspace;
+    private readonly IKvClient _client;
+    private readonly RecipeEnvironment _environment;
     private readonly TimeProvider _time;
     private readonly KvLockOptions _lockOptions;
     private readonly int _workers;
@@ -69,15 +69,21 @@ public sealed class KvUniqueIds : IAsyncDisposable
     /// <param name="workers">The maximum number of concurrent generators, from 1 to <see cref="WorkersMax"/>.</param>
     /// <param name="options">The options of the worker number's lock, or null for the defaults.</param>
     /// <exception cref="KvInvalidArgumentException">An argument is outside its limits.</exception>
-    public KvUniqueIds(KvClient client, string name, int workers = WorkersMax, KvLockOptions? options = null)
+    public KvUniqueIds(IKvClient client, string name, int workers = WorkersMax, KvLockOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(client);
+        _environment = new RecipeEnvironment(client);
         if (workers is < 1 or > WorkersMax)
             throw new KvInvalidArgumentException(
                 $"The number of workers is {workers}; it must be from 1 to {WorkersMax}.");
-        (_client, _time, _workers, _lockOptions, Name) = (client, client.Options.TimeProvider, workers,
+        (_client, _time, _workers, _lockOptions, Name) = (client, _environment.Time, workers,
             options ?? new(), RecipeNames.Part(name, "generator name"));
-        _keyspace = client.Keyspace(client.Options.DefaultKeyspace);
+    }
+
+    /// <inheritdoc cref="KvUniqueIds(IKvClient, string, int, KvLockOptions?)"/>
+    public KvUniqueIds(KvClient client, string name, int workers = WorkersMax, KvLockOptions? options = null)
+        : this((IKvClient)client, name, workers, options)
+    {
     }
 
     /// <summary>The name within which the ids are unique.</summary>
@@ -145,7 +151,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
         if (_held is null || _held.SafeFor == TimeSpan.Zero)
             await TakeWorkerAsync(cancellationToken).ConfigureAwait(false);
         var key = NameOf(_worker);
-        var stored = await _keyspace.GetAsync(key, cancellationToken: cancellationToken).ConfigureAwait(false);
+        var stored = await _client.GetAsync(key, cancellationToken: cancellationToken).ConfigureAwait(false);
         // What this generator still has left is behind it as well: the reserved times of a number never overlap.
         var start = Math.Max(EndOf(stored), NowMilliseconds);
         var end = start + ReservedMilliseconds;
@@ -157,13 +163,13 @@ public sealed class KvUniqueIds : IAsyncDisposable
         {
             var expected = stored is { } there ? KvExpectation.ModRevision(there.ModRevision) : KvExpectation.Absent;
             var reserved =
-                await _keyspace.CompareAndSwapAsync(key, expected, end.ToString(CultureInfo.InvariantCulture),
+                await _client.CompareAndSwapAsync(key, expected, end.ToString(CultureInfo.InvariantCulture),
                     new KvWriteOptions { Fence = _held!.Fence }, cancellationToken).ConfigureAwait(false);
             if (reserved.Swapped) lock (_gate) _clock.Reserve(_worker, start, end);
         }
         catch (KvFencedException e)
         {
-            Log.RecipeRetry(_client.Dispatcher.Log, key, e.Message);
+            Log.RecipeRetry(_environment.Log, key, e.Message);
             await LetGoAsync().ConfigureAwait(false);
         }
     }
@@ -181,8 +187,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
             // A number that somebody has just lost or given back is free as soon as his last token is refused
             // everywhere.
             var wait = number.PendingGroups.Count > 0 ? RemovalWait : TimeSpan.Zero;
-            if (await _client.Locks.ClaimAsync(NameOf(worker), _lockOptions, wait, cancellationToken)
-                .ConfigureAwait(false) is not { } held)
+            if (await ClaimAsync(NameOf(worker), wait, cancellationToken).ConfigureAwait(false) is not { } held)
                 continue;
             // No time of another number is left to be used with this one.
             lock (_gate)
@@ -193,6 +198,23 @@ public sealed class KvUniqueIds : IAsyncDisposable
             return;
         }
         throw new KvResourceExhaustedException($"All {_workers} worker numbers of '{Name}' are in use.");
+    }
+
+    /// <summary>Returns null if the lock was still held after the wait.</summary>
+    private async Task<KvLock?> ClaimAsync(string name, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        if (_client.Locks is KvLocks locks)
+            return await locks.ClaimAsync(name, _lockOptions, wait, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            return await _client.Locks.AcquireAsync(name, _lockOptions with { Wait = wait }, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (KvTimeoutException)
+        {
+            // The interface reports a lock that stays held in the same way as a cluster that does not respond.
+            return null;
+        }
     }
 
     private async Task LetGoAsync()

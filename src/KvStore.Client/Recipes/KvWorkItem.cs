@@ -10,12 +10,12 @@ namespace KvStore.Client.Recipes;
 /// </summary>
 public sealed class KvWorkItem : IAsyncDisposable
 {
-    private readonly KvKeyspace _keyspace;
+    private readonly IKvClient _client;
     private readonly KvBytes _key;
     private readonly KvLock _held;
 
-    internal KvWorkItem(KvKeyspace keyspace, string id, KvEntry entry, KvLock held, long attempt) =>
-        (_keyspace, _key, _held, Id, Payload, Attempt) = (keyspace, entry.Key, held, id, entry.Value, attempt);
+    internal KvWorkItem(IKvClient client, string id, KvEntry entry, KvLock held, long attempt) =>
+        (_client, _key, _held, Id, Payload, Attempt) = (client, entry.Key, held, id, entry.Value, attempt);
 
     /// <summary>The job's id within its queue: 20 digits that sort in order of arrival.</summary>
     public string Id { get; }
@@ -49,7 +49,7 @@ public sealed class KvWorkItem : IAsyncDisposable
     /// will be delivered again.</exception>
     public async Task CompleteAsync(CancellationToken cancellationToken = default)
     {
-        await _keyspace.DeleteAsync(_key, new KvWriteOptions { Fence = Fence }, cancellationToken)
+        await _client.DeleteAsync(_key, new KvWriteOptions { Fence = Fence }, cancellationToken)
             .ConfigureAwait(false);
         await _held.DisposeAsync().ConfigureAwait(false);
     }
@@ -76,7 +76,7 @@ public sealed class KvWorkItem : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(effects);
         var transaction =
-            _keyspace.Transaction().When(KvCompare.Exists(_key)).Then(effects.Append(KvOperation.Delete(_key)));
+            _client.Transaction().When(KvCompare.Exists(_key)).Then(effects.Append(KvOperation.Delete(_key)));
         var result = await CommitAsync(transaction, cancellationToken).ConfigureAwait(false);
         if (!result.Succeeded) throw new KvNotFoundException($"complete job {Id}: the job was deleted from the queue");
         await _held.DisposeAsync().ConfigureAwait(false);
@@ -90,8 +90,9 @@ public sealed class KvWorkItem : IAsyncDisposable
     private async Task<KvTransactionResult> CommitAsync(KvTransaction transaction, CancellationToken cancellationToken)
     {
         var fenced = new KvWriteOptions { Fence = Fence };
-        var version = new ClusterVersionCheck(_keyspace.Client);
-        if (!version.IsKnownToPass)
+        // Another implementation does not reveal the cluster version, so the commit across ranges has to find out.
+        var own = _client as KvClient;
+        if (own is null || !new ClusterVersionCheck(own).IsKnownToPass)
         {
             try
             {
@@ -100,8 +101,8 @@ public sealed class KvWorkItem : IAsyncDisposable
             catch (KvNotColocatedException)
             {
                 // The cluster may have been upgraded since the client last fetched the map.
-                if (!await version.PassesAsync($"complete job {Id}", _keyspace.Client.Options.Timeout,
-                    cancellationToken).ConfigureAwait(false))
+                if (own is not null && !await new ClusterVersionCheck(own)
+                    .PassesAsync($"complete job {Id}", own.Options.Timeout, cancellationToken).ConfigureAwait(false))
                     throw;
             }
         }

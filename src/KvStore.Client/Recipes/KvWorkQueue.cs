@@ -36,8 +36,8 @@ namespace KvStore.Client.Recipes;
 /// </example>
 public sealed class KvWorkQueue
 {
-    private readonly KvClient _client;
-    private readonly KvKeyspace _keyspace;
+    private readonly IKvClient _client;
+    private readonly RecipeEnvironment _environment;
     private readonly string _prefix;
     private readonly string _sequenceKey;
 
@@ -46,12 +46,18 @@ public sealed class KvWorkQueue
     /// <param name="name">The queue's name, 1 to 500 bytes without <c>/</c>. The keys and locks of its jobs are named
     /// <c>queue/NAME/jobs/ID</c>.</param>
     /// <exception cref="KvInvalidArgumentException">The name is invalid.</exception>
-    public KvWorkQueue(KvClient client, string name)
+    public KvWorkQueue(IKvClient client, string name)
     {
         ArgumentNullException.ThrowIfNull(client);
+        _environment = new RecipeEnvironment(client);
         (_client, Name) = (client, RecipeNames.Part(name, "queue name"));
-        _keyspace = client.Keyspace(client.Options.DefaultKeyspace);
         (_prefix, _sequenceKey) = ($"queue/{Name}/jobs/", $"queue/{Name}/sequence");
+    }
+
+    /// <inheritdoc cref="KvWorkQueue(IKvClient, string)"/>
+    public KvWorkQueue(KvClient client, string name)
+        : this((IKvClient)client, name)
+    {
     }
 
     /// <summary>The queue's name.</summary>
@@ -67,16 +73,16 @@ public sealed class KvWorkQueue
     public async Task<string> EnqueueAsync(KvBytes payload, CancellationToken cancellationToken = default)
     {
         var id = RecipeNames.DecimalKey(
-            (await _keyspace.IncrementAsync(_sequenceKey, cancellationToken: cancellationToken)
+            (await _client.IncrementAsync(_sequenceKey, cancellationToken: cancellationToken)
                 .ConfigureAwait(false)).Value);
-        await _keyspace.PutAsync(_prefix + id, payload, cancellationToken: cancellationToken).ConfigureAwait(false);
+        await _client.PutAsync(_prefix + id, payload, cancellationToken: cancellationToken).ConfigureAwait(false);
         return id;
     }
 
     /// <summary>Counts the jobs that are not completed, including those in progress.</summary>
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public Task<long> CountAsync(CancellationToken cancellationToken = default) =>
-        _keyspace.CountAsync(KvRange.Prefix(_prefix), cancellationToken: cancellationToken);
+        _client.CountAsync(KvRange.Prefix(_prefix), cancellationToken: cancellationToken);
 
     /// <summary>Takes the first job that no worker holds, without waiting.</summary>
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
@@ -86,7 +92,7 @@ public sealed class KvWorkQueue
     public async Task<KvWorkItem?> TryTakeAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        await foreach (var entry in _keyspace.ScanAsync(KvRange.Prefix(_prefix), new KvScanOptions { PageSize = 16 },
+        await foreach (var entry in _client.ScanAsync(KvRange.Prefix(_prefix), new KvScanOptions { PageSize = 16 },
             cancellationToken).ConfigureAwait(false))
         {
             var name = entry.KeyText;
@@ -112,9 +118,9 @@ public sealed class KvWorkQueue
         CancellationToken cancellationToken = default)
     {
         options ??= new();
-        var (time, started) = (_client.Options.TimeProvider, _client.Options.TimeProvider.GetTimestamp());
+        var (time, started) = (_environment.Time, _environment.Time.GetTimestamp());
         if (await TryTakeAsync(options, cancellationToken).ConfigureAwait(false) is { } there) return there;
-        using var arrivals = new ArrivalBell(_keyspace, _prefix, time, cancellationToken);
+        using var arrivals = new ArrivalBell(_client, _prefix, time, cancellationToken);
         while (true)
         {
             var left = options.Wait is { } whole ? whole - time.GetElapsedTime(started) : options.TimeToLive;
@@ -140,17 +146,17 @@ public sealed class KvWorkQueue
             while (item is null && there is { } job)
             {
                 var counted =
-                    await _keyspace.CompareAndSwapAsync(job.Key, KvExpectation.ModRevision(job.ModRevision), job.Value,
+                    await _client.CompareAndSwapAsync(job.Key, KvExpectation.ModRevision(job.ModRevision), job.Value,
                         new KvWriteOptions { Fence = held.Fence }, cancellationToken).ConfigureAwait(false);
                 if (counted.Swapped)
-                    item = new KvWorkItem(_keyspace, job.KeyText[_prefix.Length..], job, held, (long)job.Version);
+                    item = new KvWorkItem(_client, job.KeyText[_prefix.Length..], job, held, (long)job.Version);
                 else there = counted.Current;
             }
             return item;
         }
         catch (KvFencedException e)
         {
-            Internal.Log.RecipeRetry(_client.Dispatcher.Log, held.Name, e.Message);
+            Internal.Log.RecipeRetry(_environment.Log, held.Name, e.Message);
             return null;
         }
         finally

@@ -108,9 +108,10 @@ public sealed class KvTransaction
     private ValueTask<KvTransactionResult> SendAsync(KvKeyspace keyspace, KvWriteOptions? options,
         CancellationToken cancellationToken)
     {
-        var key = FirstKey(_request)
+        var request = keyspace.Prefix.Add(_request);
+        var key = FirstKey(request)
             ?? throw new KvInvalidArgumentException("The transaction must contain at least one key.");
-        var bytes = _request.ToByteArray();
+        var bytes = request.ToByteArray();
         if (bytes.Length > BytesMax)
             throw new KvInvalidArgumentException($"The transaction has {bytes.Length} bytes; the limit is {BytesMax}.");
         var usesTtl = UsesTtl(_request);

@@ -9,6 +9,12 @@ namespace KvStore.Protocol.Tls;
 /// <param name="Key">The certificate's key; empty: it stands in the same file.</param>
 internal sealed record CredentialFiles(string Authority, string Certificate, string Key)
 {
+    /// <summary>Certificates that take the place of files, or null.</summary>
+    public LoadedCertificates? Loaded { get; init; }
+
+    /// <summary>What messages call the certificate.</summary>
+    public string CertificateName => Loaded?.Certificate is { } own ? $"The certificate '{own.Subject}'" : Certificate;
+
     public string KeyOrCertificate => Key.Length > 0 ? Key : Certificate;
 
     /// <exception cref="UnreadableException">One cannot be read.</exception>

@@ -103,7 +103,7 @@ internal sealed class CredentialSource : IDisposable
         if (now < certificate.NotAfter - (part < WarningMax ? part : WarningMax)) return;
         _warnedAt = now;
         var ends = certificate.NotAfter.ToUniversalTime();
-        if (certificate.Equals(credentials.Certificate)) TlsLog.Ends(_logger, _files.Certificate, ends);
+        if (certificate.Equals(credentials.Certificate)) TlsLog.Ends(_logger, _files.CertificateName, ends);
         else TlsLog.AuthorityEnds(_logger, certificate.Subject, _files.Certificate, ends);
     }
 }

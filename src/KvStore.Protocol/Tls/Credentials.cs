@@ -19,12 +19,21 @@ internal sealed class Credentials
     private Credentials(CredentialFiles files, CredentialTexts texts, CredentialUse use, DateTimeOffset now)
     {
         if (files.Authority.Length > 0) _authorities = CertificatesOf(texts.Authority, files.Authority);
-        if (files.Certificate.Length == 0) return;
-        var chain = CertificatesOf(texts.Certificate, files.Certificate);
-        Certificate = WithKey(texts, files);
+        else if (files.Loaded?.Authorities is { } authorities) _authorities = Copy(authorities);
+        X509Certificate2Collection chain;
+        if (files.Loaded?.Certificate is { } loaded)
+        {
+            (Certificate, chain) = (new X509Certificate2(loaded), Copy(files.Loaded.Intermediates ?? []));
+        }
+        else
+        {
+            if (files.Certificate.Length == 0) return;
+            chain = CertificatesOf(texts.Certificate, files.Certificate);
+            Certificate = WithKey(texts, files);
+            chain.RemoveAt(0);
+        }
         Identity = CertificateIdentity.Of(Certificate);
-        chain.RemoveAt(0);
-        Check(Certificate, files.Certificate, use, now);
+        Check(Certificate, files.CertificateName, use, now);
         // A client's may come from another authority than the nodes'.
         FirstToEnd = use.HasFlag(CredentialUse.Server) && _authorities.Count > 0
             ? WayToAuthority(Certificate, chain, files).MinBy(link => link.NotAfter) : Certificate;
@@ -65,6 +74,10 @@ internal sealed class Credentials
     /// <summary>Whether the CA file covers a chain that was valid when its connection was opened.</summary>
     public bool Trusts(IReadOnlyList<ChainLink> chain) =>
         (_trusted ??= new TrustedAuthorities(_authorities)).Refusal(chain) is null;
+
+    /// <summary>Copies stay usable after the application has disposed its own certificates.</summary>
+    private static X509Certificate2Collection Copy(X509Certificate2Collection certificates) =>
+        [.. certificates.Select(certificate => new X509Certificate2(certificate))];
 
     private static void Check(X509Certificate2 certificate, string file, CredentialUse use, DateTimeOffset now)
     {

@@ -17,6 +17,7 @@ cat >snippets.csproj <<END
     <ProjectReference Include="$root/src/KvStore.Backup/KvStore.Backup.csproj" />
     <ProjectReference Include="$root/src/KvStore.Client/KvStore.Client.csproj" />
     <ProjectReference Include="$root/src/KvStore.Server/KvStore.Server.csproj" />
+    <ProjectReference Include="$root/src/KvStore.Testing/KvStore.Testing.csproj" />
     <PackageReference Include="OpenTelemetry.Extensions.Hosting" Version="1.21.0" />
     <PackageReference Include="OpenTelemetry.Exporter.Console" Version="1.21.0" />
   </ItemGroup>
@@ -27,12 +28,16 @@ END
 cat >Context.cs <<'END'
 global using KvStore.Backup;
 global using KvStore.Client;
+global using KvStore.Client.Recipes;
 global using KvStore.Client.Transactions;
 global using KvStore.Server;
+global using KvStore.Testing;
 global using Microsoft.Extensions.DependencyInjection;
 global using Microsoft.Extensions.Hosting;
 global using OpenTelemetry.Metrics;
 global using OpenTelemetry.Trace;
+global using System.Text.Json;
+global using System.Text.Json.Serialization;
 global using static Context;
 
 internal static class Context
@@ -48,6 +53,8 @@ count=0 calls="" as_user=""
 for page in README.md $(find docs -name '*.md' ! -name recipes.md | sort) src/*/README.md; do
   while IFS= read -r -d '' snippet; do
     count=$((count + 1))
+    # A piece that declares a public type is compiled as a file of its own, so that other pieces can use the type.
+    if grep -q '^public ' <<<"$snippet"; then echo "$snippet" >"$1/Snippet$count.cs"; continue; fi
     { echo "// $page"
       echo "internal static class Snippet$count { public static async Task RunAsync(string[] args) {"
       # There is one cluster here: it takes its own data.

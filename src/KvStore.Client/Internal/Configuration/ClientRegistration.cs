@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -19,10 +20,22 @@ internal sealed class ClientRegistration(string name, Action<IServiceProvider, K
 
     public KvClient Create(IServiceProvider provider) => KvClient.Create([], OptionsOf(provider));
 
-    /// <exception cref="KvInvalidArgumentException">A setting is malformed.</exception>
+    /// <summary>A client without endpoints takes its connection string from the application's configuration.</summary>
+    /// <exception cref="KvInvalidArgumentException">A setting is malformed, or there is no endpoint.</exception>
     public KvClientOptions OptionsOf(IServiceProvider provider)
     {
-        var options = new KvClientOptions { LoggerFactory = provider.GetService<ILoggerFactory>() };
+        var options = Configure(provider, new KvClientOptions());
+        if (options.Endpoints.Count > 0) return options;
+        var key = name.Length > 0 ? name : ConnectionString.DefaultName;
+        return provider.GetService<IConfiguration>()?.GetConnectionString(key) is { Length: > 0 } text
+            ? Configure(provider, KvClientOptions.Parse(text))
+            : throw new KvInvalidArgumentException(
+                $"No endpoint was given. Specify at least one node as HOST:PORT, or set ConnectionStrings:{key}.");
+    }
+
+    private KvClientOptions Configure(IServiceProvider provider, KvClientOptions options)
+    {
+        options.LoggerFactory = provider.GetService<ILoggerFactory>();
         foreach (var step in provider.GetServices<IConfigureOptions<KvClientOptions>>())
         {
             if (step is IConfigureNamedOptions<KvClientOptions> named) named.Configure(name, options);

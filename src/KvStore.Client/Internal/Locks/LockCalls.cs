@@ -26,7 +26,8 @@ internal sealed class LockCalls(KvClient client)
     private readonly TimeProvider _time = client.Options.TimeProvider;
 
     /// <summary>A lease of the lock's own group.</summary>
-    public static KvLeaseOptions Near(string name) => new() { NearKey = KeyOf(name), Keyspace = Keyspace };
+    public static KvLeaseOptions Near(string name) =>
+        new() { NearKey = KeyOf(name), Keyspace = Keyspace, IgnoresPrefix = true };
 
     /// <exception cref="KvInvalidArgumentException">A limit is broken.</exception>
     public static void Check(string name, KvBytes value)

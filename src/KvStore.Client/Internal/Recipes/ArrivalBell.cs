@@ -3,7 +3,7 @@ namespace KvStore.Client.Internal.Recipes;
 /// <summary>Tells of keys that come into being below a prefix. One waits at a time.</summary>
 internal sealed class ArrivalBell : IDisposable
 {
-    private readonly KvKeyspace _keyspace;
+    private readonly IKvOperations _keyspace;
     private readonly string _prefix;
     private readonly TimeProvider _time;
     private readonly CancellationTokenSource _stop;
@@ -11,7 +11,7 @@ internal sealed class ArrivalBell : IDisposable
     private readonly Task _listening;
     private TaskCompletionSource _rung = New();
 
-    public ArrivalBell(KvKeyspace keyspace, string prefix, TimeProvider time, CancellationToken cancellationToken)
+    public ArrivalBell(IKvOperations keyspace, string prefix, TimeProvider time, CancellationToken cancellationToken)
     {
         (_keyspace, _prefix, _time, _cancelled) = (keyspace, prefix, time, cancellationToken);
         _stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

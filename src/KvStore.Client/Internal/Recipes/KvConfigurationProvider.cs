@@ -4,9 +4,10 @@ using Microsoft.Extensions.Configuration;
 namespace KvStore.Client.Internal.Recipes;
 
 /// <summary>Follows a prefix and shows its newest state as settings.</summary>
-internal sealed class KvConfigurationProvider(KvConfigurationSource source) : ConfigurationProvider, IDisposable
+internal sealed class KvConfigurationProvider(IKvClient client, string prefix, KvConfigurationStart start,
+    IDisposable? ownedClient) : ConfigurationProvider, IDisposable
 {
-    private readonly KvClient _client = source.Client;
+    private readonly RecipeEnvironment _environment = new(client);
     private readonly CancellationTokenSource _stop = new();
     /// <summary>Completed with the first state or failed with the first error.</summary>
     private readonly TaskCompletionSource _first = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -20,18 +21,22 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source) : Co
         {
             _first.Task.GetAwaiter().GetResult();
         }
-        catch (KvException e) when (source.Start == KvConfigurationStart.Optional)
+        catch (KvException e) when (start == KvConfigurationStart.Optional)
         {
-            Log.RecipeRetry(_client.Dispatcher.Log, source.Prefix, e.Message);
+            Log.RecipeRetry(_environment.Log, prefix, e.Message);
         }
         catch
         {
-            _stop.Cancel();
+            Dispose();
             throw;
         }
     }
 
-    public void Dispose() => _stop.Cancel();
+    public void Dispose()
+    {
+        _stop.Cancel();
+        ownedClient?.Dispose();
+    }
 
     /// <summary>
     /// The settings that keys make, which do not distinguish case. A key that ends with '/' is a folder, as some tools
@@ -49,14 +54,14 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source) : Co
 
     private async Task FollowAsync()
     {
-        for (var failures = 0; !_stop.IsCancellationRequested && !_client.IsDisposed; failures++)
+        for (var failures = 0; !_stop.IsCancellationRequested && !_environment.IsClosed; failures++)
         {
             try
             {
-                await foreach (var state in PrefixStates.FollowAsync(_client.Keyspace(_client.Options.DefaultKeyspace),
-                    source.Prefix, _stop.Token).ConfigureAwait(false))
+                await foreach (var state in PrefixStates.FollowAsync(client, prefix, _stop.Token)
+                    .ConfigureAwait(false))
                 {
-                    Show(SettingsOf(source.Prefix, state.Values));
+                    Show(SettingsOf(prefix, state.Values));
                     failures = 0;
                 }
             }
@@ -66,8 +71,8 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source) : Co
             }
             catch (Exception e) when (e is KvException or ObjectDisposedException)
             {
-                if (!_first.TrySetException(e)) Log.RecipeRetry(_client.Dispatcher.Log, source.Prefix, e.Message);
-                await Task.Delay(_client.Dispatcher.Pause(failures), _client.Options.TimeProvider, _stop.Token)
+                if (!_first.TrySetException(e)) Log.RecipeRetry(_environment.Log, prefix, e.Message);
+                await Task.Delay(_environment.Pause(failures), _environment.Time, _stop.Token)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -88,7 +93,7 @@ internal sealed class KvConfigurationProvider(KvConfigurationSource source) : Co
         catch (Exception e)
         {
             // Change callbacks and options binding run here. Later changes must arrive even if these fail.
-            Log.CallbackFailed(_client.Dispatcher.Log, $"reload of configuration '{source.Prefix}'", e);
+            Log.CallbackFailed(_environment.Log, $"reload of configuration '{prefix}'", e);
         }
     }
 }

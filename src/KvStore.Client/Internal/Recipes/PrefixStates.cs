@@ -9,8 +9,8 @@ namespace KvStore.Client.Internal.Recipes;
 internal static class PrefixStates
 {
     /// <summary>For ever. States that were replaced quickly may be left out; one may be given twice.</summary>
-    public static async IAsyncEnumerable<Dictionary<string, KvEntry>> FollowAsync(KvKeyspace keyspace, string prefix,
-        [EnumeratorCancellation] CancellationToken cancellationToken)
+    public static async IAsyncEnumerable<Dictionary<string, KvEntry>> FollowAsync(IKvOperations keyspace,
+        string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -28,7 +28,7 @@ internal static class PrefixStates
     }
 
     /// <summary>All entries by key.</summary>
-    public static async Task<Dictionary<string, KvEntry>> ReadAsync(KvKeyspace keyspace, string prefix,
+    public static async Task<Dictionary<string, KvEntry>> ReadAsync(IKvOperations keyspace, string prefix,
         CancellationToken cancellationToken)
     {
         var state = new Dictionary<string, KvEntry>(StringComparer.Ordinal);

@@ -16,6 +16,8 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
 
     public KvResumeToken ResumeToken { get; }
 
+    public IKvSerializer Serializer => _keyspace.Serializer;
+
     /// <summary>The covered intervals in key order, each within one range.</summary>
     public IReadOnlyList<WatchPosition> Parts => _positions.Entries;
 

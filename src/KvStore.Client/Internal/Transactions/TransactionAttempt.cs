@@ -16,6 +16,8 @@ internal sealed class TransactionAttempt(KvKeyspace keyspace, int number, TimeSp
 
     public int Attempt => number;
 
+    public IKvSerializer Serializer => keyspace.Serializer;
+
     /// <summary>Other classes may use it only after <see cref="Close"/>.</summary>
     public ReadSet Reads { get; } = new();
 

@@ -43,11 +43,30 @@ internal sealed class SignInHandler(Account account, Func<CallInvoker> invoker) 
         lock (_gate) return _signingIn is { IsCompleted: false } running ? running : _signingIn = SignInAsync();
     }
 
-    private async Task<string> SignInAsync() =>
-        account.Keep(
+    private async Task<string> SignInAsync()
+    {
+        var request = await RequestAsync().ConfigureAwait(false);
+        return account.Keep(
             await new Protocol.V1.Users.UsersClient(invoker())
-                .SignInAsync(account.Request, deadline: DateTime.UtcNow + Patience).ResponseAsync
-                .ConfigureAwait(false));
+                .SignInAsync(request, deadline: DateTime.UtcNow + Patience).ResponseAsync.ConfigureAwait(false));
+    }
+
+    /// <summary>A password source may fail temporarily, so its failure is retried like an unavailable node.</summary>
+    private async Task<SignInRequest> RequestAsync()
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        var token = patience.Token;
+        try
+        {
+            // The source may block, and may ignore the token.
+            return await Task.Run(() => account.RequestAsync(token), token).WaitAsync(token).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            var reason = token.IsCancellationRequested ? $"it took more than {Patience.TotalSeconds} s" : e.Message;
+            throw new RpcException(new Status(StatusCode.Unavailable, $"obtaining the password failed: {reason}"));
+        }
+    }
 
     private static bool RefusesToken(HttpResponseMessage response) =>
         response.Headers.NonValidated.TryGetValues(FailureReader.ErrorTrailer, out var error)

@@ -1,0 +1,21 @@
+using KvStore.Client.Transactions;
+
+namespace KvStore.Client.Internal.Keys;
+
+/// <summary>A running transaction of a client that has a prefix.</summary>
+internal sealed class PrefixedTransactionContext(IKvTransactionContext stored, KeyPrefix prefix)
+    : PrefixedReader(stored, prefix), IKvTransactionContext
+{
+    public int Attempt => stored.Attempt;
+
+    public void Put(KvBytes key, KvBytes value, KvWriteOptions? options = null) =>
+        stored.Put(Prefix.Add(key), value, options);
+
+    public void Delete(KvBytes key) => stored.Delete(Prefix.Add(key));
+
+    public void Delete(KvRange range) => stored.Delete(Prefix.Add(range));
+
+    public ValueTask<long> IncrementAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        stored.IncrementAsync(Prefix.Add(key), delta, options, cancellationToken);
+}

@@ -1,0 +1,98 @@
+using System.Globalization;
+using System.Text;
+
+namespace KvStore.Client.Internal.Keys;
+
+/// <summary>
+/// The order-preserving text of a key element, as docs/guide/typed-data.md specifies it. Applications store this text,
+/// so it must never change. Every character sorts above the '#' that terminates an element, so a shorter value sorts
+/// before the values that extend it.
+/// </summary>
+internal static class TupleEncoding
+{
+    /// <summary>A letter for the type, and a colon.</summary>
+    public const int TagLength = 2;
+
+    /// <summary>This character and all below it are escaped, which keeps their order.</summary>
+    private const char Escape = '%';
+    private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'";
+    private const ulong SignBit = 1UL << 63;
+    private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
+
+    public static string Encode(object value) => value switch
+    {
+        bool boolean => boolean ? "b:true" : "b:false",
+        double number => "f:" + SortableBits(number).ToString("x16", Invariant),
+        Guid guid => "g:" + guid.ToString("D"),
+        Int128 integer => "i:" + EncodeInteger(integer),
+        DateTimeOffset time => "t:" + time.ToString(TimeFormat, Invariant),
+        byte[] bytes => "x:" + Convert.ToHexString(bytes),
+        _ => "s:" + EncodeString((string)value),
+    };
+
+    /// <summary>Returns null unless the text is exactly what <see cref="Encode"/> returns for some value.</summary>
+    public static object? Decode(string encoded)
+    {
+        if (encoded is not [var tag, ':', .. var text]) return null;
+        object? value = tag switch
+        {
+            'b' => text == "true",
+            'f' => DecodeDouble(text),
+            'g' => Guid.TryParseExact(text, "D", out var guid) ? guid : null,
+            'i' => DecodeInteger(text),
+            's' => Uri.UnescapeDataString(text),
+            't' => DateTimeOffset.TryParseExact(text, TimeFormat, Invariant, DateTimeStyles.AssumeUniversal,
+                out var time) ? time : null,
+            'x' => text.Length % 2 == 0 && text.All(char.IsAsciiHexDigit) ? Convert.FromHexString(text) : null,
+            _ => null,
+        };
+        return value is not null && Encode(value) == encoded ? value : null;
+    }
+
+    private static string EncodeString(string value)
+    {
+        var text = new StringBuilder(value.Length);
+        foreach (var character in value)
+        {
+            if (character > Escape) text.Append(character);
+            else text.Append(Invariant, $"{Escape}{(int)character:X2}");
+        }
+        return text.ToString();
+    }
+
+    /// <summary>
+    /// A letter for the number of digits comes first: 'a' upwards, or 'Z' downwards for negative numbers. The digits of
+    /// a negative number are complemented, so that a greater magnitude sorts earlier.
+    /// </summary>
+    private static string EncodeInteger(Int128 value)
+    {
+        var digits = Int128.Abs(value).ToString(Invariant);
+        return value >= 0
+            ? (char)('a' + digits.Length - 1) + digits : (char)('Z' - digits.Length + 1) + Complement(digits);
+    }
+
+    private static Int128? DecodeInteger(string text)
+    {
+        if (text is not [var length, .. var digits]) return null;
+        var isNegative = length < 'a';
+        if (!ulong.TryParse(isNegative ? Complement(digits) : digits, NumberStyles.None, Invariant, out var magnitude))
+            return null;
+        var value = isNegative ? -(Int128)magnitude : magnitude;
+        return value >= long.MinValue ? value : null;
+    }
+
+    private static string Complement(string digits) => string.Concat(digits.Select(digit => (char)('0' + '9' - digit)));
+
+    private static ulong SortableBits(double value)
+    {
+        var bits = BitConverter.DoubleToUInt64Bits(value);
+        return bits >= SignBit ? ~bits : bits | SignBit;
+    }
+
+    private static double? DecodeDouble(string text)
+    {
+        if (!ulong.TryParse(text, NumberStyles.AllowHexSpecifier, Invariant, out var bits)) return null;
+        var value = BitConverter.UInt64BitsToDouble(bits >= SignBit ? bits ^ SignBit : ~bits);
+        return double.IsNaN(value) || (value == 0 && double.IsNegative(value)) ? null : value;
+    }
+}

@@ -1,0 +1,40 @@
+using KvStore.Client.Leases;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace KvStore.Client.Internal.Recipes;
+
+/// <summary>
+/// The clock, the logger and the retry delays of a recipe. They are those of the client if it is a
+/// <see cref="KvClient"/>, and the defaults for any other implementation of <see cref="IKvClient"/>.
+/// </summary>
+internal sealed class RecipeEnvironment(IKvClient client)
+{
+    private static readonly KvClientOptions Defaults = new();
+    private static readonly Backoff DefaultBackoff = new(Defaults.BackoffMin, Defaults.BackoffMax, TimeProvider.System);
+
+    private readonly KvClient? _client = client as KvClient;
+
+    public TimeProvider Time => _client?.Options.TimeProvider ?? TimeProvider.System;
+
+    public ILogger Log => _client?.Dispatcher.Log ?? (ILogger)NullLogger.Instance;
+
+    /// <summary>Whether the client is known to be disposed.</summary>
+    public bool IsClosed => _client?.IsDisposed ?? false;
+
+    /// <summary>The delay before a retry, with jitter. Attempts count from 0.</summary>
+    public TimeSpan Pause(int attempt) => _client?.Dispatcher.Pause(attempt) ?? DefaultBackoff.After(attempt);
+
+    /// <summary>Revokes a lease, or leaves it to expire if the cluster is unreachable.</summary>
+    public async Task LetGoAsync(KvLease lease, string name)
+    {
+        try
+        {
+            await lease.DisposeAsync().ConfigureAwait(false);
+        }
+        catch (KvException e)
+        {
+            Internal.Log.LeaseLeft(Log, name, e.Message);
+        }
+    }
+}

@@ -1,0 +1,58 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace KvStore.Client;
+
+/// <summary>Stores typed values as UTF-8 JSON, with System.Text.Json. Thread-safe.</summary>
+public sealed class KvJsonSerializer : IKvSerializer
+{
+    private const string Guarded = "Trimming and Native AOT disable JsonSerializer.IsReflectionEnabledByDefault.";
+
+    private readonly JsonSerializerOptions _options;
+
+    /// <summary>Creates a serializer with a copy of the given options.</summary>
+    public KvJsonSerializer(JsonSerializerOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        _options = new JsonSerializerOptions(options);
+        _options.TypeInfoResolver ??= ReflectionIfEnabled();
+        _options.MakeReadOnly();
+    }
+
+    /// <summary>
+    /// Creates a serializer that needs no reflection, for trimmed and Native AOT applications. It uses the options of
+    /// the context. Declare <c>[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]</c> on the context to write
+    /// the same JSON as <see cref="Default"/>.
+    /// </summary>
+    /// <param name="context">A source-generated context that lists every type of value.</param>
+    public KvJsonSerializer(JsonSerializerContext context)
+    {
+        ArgumentNullException.ThrowIfNull(context);
+        _options = context.Options;
+    }
+
+    /// <summary>
+    /// The serializer that clients use by default. It uses reflection and <see cref="JsonSerializerDefaults.Web"/>, so
+    /// it writes property names in camel case and reads them in any case.
+    /// </summary>
+    public static KvJsonSerializer Default { get; } = new(new JsonSerializerOptions(JsonSerializerDefaults.Web));
+
+    /// <inheritdoc/>
+    public KvBytes Serialize<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, TypeInfo<T>());
+
+    /// <inheritdoc/>
+    public T? Deserialize<T>(KvBytes bytes) => JsonSerializer.Deserialize(bytes.Span, TypeInfo<T>());
+
+    private JsonTypeInfo<T> TypeInfo<T>() => _options.TryGetTypeInfo(typeof(T), out var info)
+        ? (JsonTypeInfo<T>)info
+        : throw new NotSupportedException(
+            $"The serializer has no JSON metadata for {typeof(T)}. Add [JsonSerializable] for that type to a "
+            + "JsonSerializerContext, and set KvClientOptions.Serializer to a KvJsonSerializer with that context.");
+
+    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Guarded)]
+    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = Guarded)]
+    private static IJsonTypeInfoResolver ReflectionIfEnabled() => JsonSerializer.IsReflectionEnabledByDefault
+        ? new DefaultJsonTypeInfoResolver() : JsonTypeInfoResolver.Combine();
+}

@@ -1,0 +1,50 @@
+using System.Runtime.CompilerServices;
+using KvStore.Client.Internal;
+using KvStore.Client.Internal.Values;
+using KvStore.Client.Transactions;
+
+namespace KvStore.Client;
+
+/// <summary>Typed values in snapshots and in the body of <c>RunAsync</c>.</summary>
+public static class KvReaderValueExtensions
+{
+    // A target-typed `new()` means options, although a cancellation token would accept it too.
+    private const int Last = -1;
+
+    /// <inheritdoc cref="KvValueExtensions.GetAsync{T}(IKvOperations, KvBytes, KvReadOptions?, CancellationToken)"/>
+    public static ValueTask<KvEntry<T>?> GetAsync<T>(this IKvReader reader, KvBytes key,
+        CancellationToken cancellationToken = default) =>
+        TypedValues.ReadAsync<T>(reader.Serializer, reader.GetAsync(key, cancellationToken));
+
+    /// <inheritdoc cref="KvValueExtensions.GetValueAsync"/>
+    public static ValueTask<T?> GetValueAsync<T>(this IKvReader reader, KvBytes key,
+        CancellationToken cancellationToken = default) =>
+        TypedValues.ReadValueAsync<T>(reader.Serializer, reader.GetAsync(key, cancellationToken));
+
+    /// <inheritdoc cref="KvValueExtensions.ScanAsync{T}(IKvOperations, KvRange, KvScanOptions?, CancellationToken)"/>
+    public static IAsyncEnumerable<KvEntry<T>> ScanAsync<T>(this IKvReader reader, KvRange range,
+        KvScanOptions? options = null, CancellationToken cancellationToken = default) =>
+        reader.ScanAsync(range, TypedValues.RequireValues(options), cancellationToken)
+            .Map(entry => TypedValues.Deserialize<T>(reader.Serializer, entry), CancellationToken.None);
+
+    /// <inheritdoc cref="ScanAsync{T}(IKvReader, KvRange, KvScanOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(Last)]
+    public static IAsyncEnumerable<KvEntry<T>> ScanAsync<T>(this IKvReader reader, KvRange range,
+        CancellationToken cancellationToken) => reader.ScanAsync<T>(range, null, cancellationToken);
+
+    /// <inheritdoc cref="ScanAsync{T}(IKvReader, KvRange, KvScanOptions?, CancellationToken)"/>
+    public static IAsyncEnumerable<KvEntry<T>> ScanAsync<T>(this IKvReader reader, KvBytes prefix,
+        KvScanOptions? options = null, CancellationToken cancellationToken = default) =>
+        reader.ScanAsync<T>(KvRange.Prefix(prefix), options, cancellationToken);
+
+    /// <inheritdoc cref="ScanAsync{T}(IKvReader, KvRange, KvScanOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(Last)]
+    public static IAsyncEnumerable<KvEntry<T>> ScanAsync<T>(this IKvReader reader, KvBytes prefix,
+        CancellationToken cancellationToken) => reader.ScanAsync<T>(KvRange.Prefix(prefix), null, cancellationToken);
+
+    /// <summary>Serializes a value immediately, and writes it when the transaction commits.</summary>
+    /// <exception cref="KvSerializationException">The serializer failed.</exception>
+    public static void Put<T>(this IKvTransactionContext transaction, KvBytes key, T value,
+        KvWriteOptions? options = null) =>
+        transaction.Put(key, TypedValues.Serialize(transaction.Serializer, key, value), options);
+}

@@ -1,0 +1,86 @@
+namespace KvStore.Client.Tests;
+
+public sealed class TupleKeyTests
+{
+    private static readonly DateTimeOffset Noon = new(2026, 3, 1, 13, 0, 0, TimeSpan.FromHours(1));
+
+    /// <summary>Values in ascending order, with the text that applications have stored.</summary>
+    private static readonly (KvKeyPart Value, string Text)[] Ascending =
+    [
+        (false, "b:false"), (true, "b:true"),
+        (double.NegativeInfinity, "f:000fffffffffffff"), (-1.5, "f:4007ffffffffffff"), (-0.0, "f:8000000000000000"),
+        (1.5, "f:bff8000000000000"),
+        (new Guid("7fffffff-0000-0000-0000-00000000000a"), "g:7fffffff-0000-0000-0000-00000000000a"),
+        (new Guid("80000000-0000-0000-0000-000000000000"), "g:80000000-0000-0000-0000-000000000000"),
+        (long.MinValue, "i:H0776627963145224191"), (-10, "i:Y89"), (-9, "i:Z0"), (-1, "i:Z8"), (0, "i:a0"),
+        (9u, "i:a9"), (10L, "i:b10"), (ulong.MaxValue, "i:t18446744073709551615"),
+        ("", "s:"), ("\0", "s:%00"), ("a", "s:a"), ("a b", "s:a%20b"), ("a#", "s:a%23"), ("a%23", "s:a%2523"),
+        ("a-b", "s:a-b"), ("a/b", "s:a/b"), ("é", "s:é"), ("\U0001F600", "s:\U0001F600"),
+        (DateTimeOffset.MinValue, "t:0001-01-01T00:00:00.0000000Z"), (Noon, "t:2026-03-01T12:00:00.0000000Z"),
+        (Array.Empty<byte>(), "x:"), (new byte[] { 0 }, "x:00"), (new byte[] { 0, 255 }, "x:00FF"),
+    ];
+
+    [Fact]
+    public void The_encoding_is_stable_ordered_and_reversible()
+    {
+        var keys = Ascending.Select(each => KvKey.Of("n", each.Value)).ToList();
+        Assert.Equal(Ascending.Select(each => $"n/{each.Text}#"), keys.Select(key => key.ToString()));
+        Assert.Equal(keys, Enumerable.Reverse(keys).Order());
+        Assert.Equal(Ascending.Select(each => each.Value), keys.Select(key => KvKey.Parse(key)[1]));
+        Assert.Equal(keys.Select(key => key[1].Kind).Order(), keys.Select(key => key[1].Kind));
+    }
+
+    [Fact]
+    public void Random_tuples_sort_by_value_and_a_prefix_matches_only_its_extensions()
+    {
+        var random = new Random(39);
+        const string alphabet = "\0 !#$%&/09Aa~é";
+        var tuples = Enumerable.Range(0, 2000).Select(_ => (
+            Text: new string(random.GetItems(alphabet.AsSpan(), random.Next(3))),
+            Number: random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(64),
+            Real: (random.NextDouble() - 0.5) * Math.Pow(10, random.Next(-300, 300)))).ToList();
+        var keys = tuples.Select(each => KvKey.Of("n", each.Text, each.Number, each.Real)).Order().ToList();
+        Assert.Equal(
+            tuples.OrderBy(each => each.Text, StringComparer.Ordinal).ThenBy(each => each.Number)
+                .ThenBy(each => each.Real),
+            keys.Select(key => KvKey.Parse(key))
+                .Select(key => (key[1].AsString(), key[2].AsInt64(), key[3].AsDouble())));
+        Assert.Equal(tuples.Count(each => each.Text == "a"),
+            keys.Count(key => key.Bytes.Span.StartsWith(KvKey.Of("n", "a").Bytes.Span)));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("orders")]
+    [InlineData("/s:a#")]
+    [InlineData("n/17")]
+    [InlineData("n/s:a")]
+    [InlineData("n/#")]
+    [InlineData("n/q:a#")]
+    [InlineData("n/b:yes#")]
+    [InlineData("n/i:#")]
+    [InlineData("n/i:b07#")]
+    [InlineData("n/i:Z9#")]
+    [InlineData("n/i:H0000000000000000000#")]
+    [InlineData("n/s:%41#")]
+    [InlineData("n/s:%#")]
+    [InlineData("n/x:0#")]
+    [InlineData("n/f:7fffffffffffffff#")]
+    [InlineData("n/f:ffffffffffffffff#")]
+    public void Only_the_exact_encoding_of_a_tuple_is_decoded(string text) =>
+        Assert.Contains($"'{text}'", Assert.Throws<KvInvalidArgumentException>(() => KvKey.Parse(text)).Message);
+
+    [Fact]
+    public void Misuse_is_reported()
+    {
+        Assert.False(KvKey.TryParse(new byte[] { 0xFF, (byte)'/' }, out _));
+        Assert.Throws<KvInvalidArgumentException>(() => KvKey.Of("a/b"));
+        Assert.Throws<KvInvalidArgumentException>(() => KvKey.Of(""));
+        Assert.Throws<KvInvalidArgumentException>(() => KvKey.Of("n", double.NaN));
+        Assert.Throws<KvInvalidArgumentException>(() => KvKey.Of("n", "\ud800"));
+        var key = KvKey.Of("n", "a").Append(long.MaxValue);
+        Assert.Contains("String, not Integer", Assert.Throws<InvalidOperationException>(() => key[1].AsInt64()).Message);
+        Assert.Throws<OverflowException>(() => key[2].AsInt32());
+        Assert.Throws<ArgumentOutOfRangeException>(() => key[3]);
+    }
+}
