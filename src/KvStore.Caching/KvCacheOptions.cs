@@ -1,0 +1,18 @@
+namespace KvStore.Caching;
+
+/// <summary>Options of a <see cref="KvDistributedCache"/>.</summary>
+public sealed class KvCacheOptions
+{
+    /// <summary>The prefix of all keys, which must end with <c>/</c>. The default is <c>cache/</c>.</summary>
+    public string Prefix { get; set; } = "cache/";
+
+    /// <summary>The name of a client that <c>AddKeyedKvStoreClient</c> added, or null for the unnamed client.</summary>
+    public string? ClientName { get; set; }
+
+    /// <summary>
+    /// The fraction of its sliding expiration by which an entry may outlive it, from 0 to 1. The default is 0.05.
+    /// Extending an entry is a replicated write, and a read skips that write while the extra time lasts. With 0, every
+    /// read of a sliding entry writes.
+    /// </summary>
+    public double SlidingExpirationTolerance { get; set; } = 0.05;
+}

@@ -1,0 +1,33 @@
+using KvStore.DataProtection.Internal;
+using KvStore.Shared;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace KvStore.DataProtection;
+
+/// <summary>Configures ASP.NET Core Data Protection to use KvStore.</summary>
+public static class KvStoreDataProtection
+{
+    /// <summary>
+    /// Stores the key ring in KvStore, so that all instances of an application share it. The keys are stored
+    /// unencrypted unless a method such as <c>ProtectKeysWithCertificate</c> is also called. The client must be
+    /// registered separately, with <c>AddKvStoreClient</c>.
+    /// </summary>
+    /// <param name="builder">The builder that <c>AddDataProtection()</c> returns.</param>
+    /// <param name="configure">An optional callback that sets the options.</param>
+    public static IDataProtectionBuilder PersistKeysToKvStore(this IDataProtectionBuilder builder,
+        Action<KvDataProtectionOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.Services.AddOptions<KvDataProtectionOptions>().Configure(options => configure?.Invoke(options));
+        builder.Services.AddOptions<KeyManagementOptions>().Configure<IServiceProvider>((keyRing, provider) =>
+        {
+            var options = provider.GetRequiredService<IOptions<KvDataProtectionOptions>>().Value;
+            keyRing.XmlRepository =
+                new KeyRingRepository(provider.GetKvClient(options.ClientName), KeyPrefix.Validate(options.Prefix));
+        });
+        return builder;
+    }
+}

@@ -1,0 +1,24 @@
+using System.Globalization;
+using KvStore.Client;
+using KvStore.Client.Transactions;
+
+namespace KvStore.Orleans.Internal;
+
+/// <summary>An Orleans ETag is the revision of a key's latest write. A missing key has revision 0.</summary>
+internal static class ETag
+{
+    /// <summary>The cluster never reaches this revision.</summary>
+    private const ulong NoRevision = long.MaxValue;
+
+    public static string Of(ulong revision) => revision.ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>No ETag matches only a missing key, and an ETag of another provider matches nothing.</summary>
+    public static KvCompare Matches(KvBytes key, string? etag) => KvCompare.ModRevision(key).EqualTo(RevisionOf(etag));
+
+    private static ulong RevisionOf(string? etag)
+    {
+        if (string.IsNullOrEmpty(etag)) return 0;
+        return ulong.TryParse(etag, NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
+            ? revision : NoRevision;
+    }
+}

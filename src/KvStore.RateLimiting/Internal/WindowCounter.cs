@@ -1,0 +1,63 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using KvStore.Client;
+
+namespace KvStore.RateLimiting.Internal;
+
+/// <summary>The state of a window after a request.</summary>
+/// <param name="Granted">Whether the requested permits were granted.</param>
+/// <param name="Available">The number of permits that remain.</param>
+/// <param name="Remaining">The time until the window closes, or null if the request did not read it.</param>
+internal readonly record struct WindowState(bool Granted, long Available, TimeSpan? Remaining);
+
+/// <summary>
+/// Counts the permits of the current window in one key. The write that creates the key sets its TTL and later writes
+/// keep the deadline, so the key's expiry closes the window. The count exceeds the limit only when no permit is left.
+/// </summary>
+internal sealed class WindowCounter(IKvOperations keys, string name, string partition, KvFixedWindowOptions options)
+{
+    private const int PartitionBytesMax = 256;
+
+    private readonly KvReadOptions _read = new() { Timeout = options.Timeout };
+    private readonly KvWriteOptions _write =
+        new() { Timeout = options.Timeout, TimeToLive = options.Window, KeepTimeToLive = true };
+
+    public KvBytes Key { get; } = KeyOf(options.Prefix + Uri.EscapeDataString(name), partition);
+
+    public async Task<WindowState> TakeAsync(int permits, CancellationToken cancellationToken)
+    {
+        // An increment cannot conflict with other instances. It is safe only for a single permit, because a larger
+        // request that is rejected would use up the permits that remain.
+        if (permits == 1)
+        {
+            var count = (await keys.IncrementAsync(Key, 1, _write, cancellationToken).ConfigureAwait(false)).Value;
+            if (count <= options.PermitLimit) return new(true, options.PermitLimit - count, null);
+        }
+        while (true)
+        {
+            var entry = await keys.GetAsync(Key, _read, cancellationToken).ConfigureAwait(false);
+            var count = entry is { } found ? CountOf(found) : 0;
+            var available = Math.Max(0, options.PermitLimit - count);
+            // A request for no permits asks whether any are left.
+            if (available < Math.Max(1, permits)) return new(false, available, entry?.TimeToLive ?? options.Window);
+            if (permits == 0) return new(true, available, entry?.TimeToLive);
+            var result = await keys.CompareAndSwapAsync(Key, KvExpectation.ModRevision(entry?.ModRevision ?? 0),
+                (count + permits).ToString(CultureInfo.InvariantCulture), _write, cancellationToken)
+                .ConfigureAwait(false);
+            if (result.Swapped) return new(true, available - permits, entry?.TimeToLive);
+        }
+    }
+
+    private static long CountOf(KvEntry entry) =>
+        long.TryParse(entry.Value.Span, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+            ? count
+            : throw new KvPreconditionFailedException(
+                $"The key '{entry.KeyText}' contains no counter. Delete it, or give the rate limiter another prefix.");
+
+    /// <summary>A partition often comes from a request, so no text may produce an invalid key.</summary>
+    private static byte[] KeyOf(string limiter, string partition) => Encoding.UTF8.GetBytes(
+        Encoding.UTF8.GetByteCount(partition) <= PartitionBytesMax
+            ? $"{limiter}/{partition}"
+            : $"{limiter}#{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(partition)))}");
+}

@@ -1,0 +1,84 @@
+using System.Net;
+using System.Security.Claims;
+using System.Security.Cryptography;
+using System.Xml.Linq;
+using KvStore.Client;
+using KvStore.DataProtection;
+using KvStore.Integrations.Tests.Support;
+using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.AspNetCore.DataProtection.Repositories;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace KvStore.Integrations.Tests;
+
+public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedNode>
+{
+    [Fact]
+    public async Task A_cookie_from_one_instance_is_valid_on_the_other()
+    {
+        await using var first = await StartInstanceAsync("dataprotection/");
+        await using var second = await StartInstanceAsync("dataprotection/");
+        await using var unrelated = await StartInstanceAsync("dataprotection/unrelated/");
+        using var browser = new Browser();
+        Assert.Equal(HttpStatusCode.Unauthorized, (await browser.VisitAsync(second, "/me")).StatusCode);
+        await browser.ReadAsync(first, "/sign-in");
+        Assert.Equal("ada", await browser.ReadAsync(second, "/me"));
+        Assert.Equal(HttpStatusCode.Unauthorized, (await browser.VisitAsync(unrelated, "/me")).StatusCode);
+        Assert.Single(second.Services.GetRequiredService<IKeyManager>().GetAllKeys());
+    }
+
+    [Fact]
+    public void A_revocation_reaches_other_instances_and_revoked_keys_can_be_deleted()
+    {
+        using var first = Ring("revoked/");
+        var secret = first.GetDataProtector("test").Protect("secret");
+        var keys = (XmlKeyManager)first.GetRequiredService<IKeyManager>();
+        var revoked = Assert.Single(keys.GetAllKeys());
+        keys.RevokeKey(revoked.KeyId, "It has leaked.");
+
+        using var second = Ring("revoked/");
+        var error = Assert.Throws<CryptographicException>(() => second.GetDataProtector("test").Unprotect(secret));
+        Assert.Contains("revoked", error.Message);
+
+        Assert.True(keys.DeleteKeys(key => key.IsRevoked));
+        var successor = Assert.Single(second.GetRequiredService<IKeyManager>().GetAllKeys());
+        Assert.NotEqual(revoked.KeyId, successor.KeyId);
+    }
+
+    [Fact]
+    public async Task Elements_are_never_overwritten_and_an_unreadable_one_fails_the_whole_read()
+    {
+        await using var services = Ring("elements/");
+        IXmlRepository repository = services.GetRequiredService<IOptions<KeyManagementOptions>>().Value.XmlRepository!;
+        repository.StoreElement(new XElement("a"), "same/name");
+        repository.StoreElement(new XElement("b"), "same/name");
+        Assert.Equal(["a", "b"], repository.GetAllElements().Select(element => element.Name.LocalName).Order());
+
+        await node.Client.PutAsync("elements/truncated", "<revocation");
+        Assert.Contains("'elements/truncated'",
+            Assert.Throws<KvPreconditionFailedException>(repository.GetAllElements).Message);
+    }
+
+    private ServiceProvider Ring(string prefix) =>
+        node.CreateServices(services => services.AddDataProtection().PersistKeysToKvStore(ring => ring.Prefix = prefix));
+
+    private async Task<WebApplication> StartInstanceAsync(string prefix)
+    {
+        var builder = node.CreateBuilder();
+        ManualSnippets.DataProtection(builder);
+        builder.Services.Configure<KvDataProtectionOptions>(ring => ring.Prefix = prefix);
+        builder.Services.AddAuthentication().AddCookie();
+        var app = builder.Build();
+        app.MapGet("/sign-in", context =>
+            context.SignInAsync(new ClaimsPrincipal(new ClaimsIdentity([new Claim(ClaimTypes.Name, "ada")], "test"))));
+        app.MapGet("/me", (ClaimsPrincipal user) =>
+            user.Identity?.Name is { } name ? Results.Text(name) : Results.Unauthorized());
+        await app.StartAsync();
+        return app;
+    }
+}

@@ -1,0 +1,143 @@
+using KvStore.Client;
+using KvStore.Client.Recipes;
+using KvStore.Integrations.Tests.Support;
+using KvStore.ServiceDiscovery;
+using KvStore.Testing;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.ServiceDiscovery;
+
+namespace KvStore.Integrations.Tests;
+
+public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<SharedNode>
+{
+    private KvServiceRegistry Registry => new(node.Client);
+
+    [Fact]
+    public async Task An_HttpClient_follows_instances_as_they_come_and_go()
+    {
+        var builder = node.CreateBuilder();
+        ManualSnippets.ServiceDiscovery(builder);
+        await using var caller = builder.Build();
+        var http = caller.Services.GetRequiredService<IHttpClientFactory>().CreateClient("billing");
+
+        await using var first = await StartInstanceAsync("first", all => all
+            .AddKvStoreServiceRegistration("billing", services => services.GetRequiredService<IServer>().Features
+                .GetRequiredFeature<IServerAddressesFeature>().Addresses.Single()));
+        Assert.Equal("first", await http.GetStringAsync("/"));
+
+        // Another host registers the second instance, which can therefore still answer after its deregistration.
+        await using var second = await StartInstanceAsync("second", _ => { });
+        builder = node.CreateBuilder();
+        builder.Services.AddKvStoreClient(node.Cluster.ConnectionString);
+        ManualSnippets.ServiceRegistration(builder, second.Urls.Single());
+        await using var registrar = builder.Build();
+        await registrar.StartAsync();
+        await UntilServedByAsync(http, "first", "second");
+
+        await registrar.StopAsync();
+        await UntilServedByAsync(http, "first");
+
+        await first.StopAsync();
+        Assert.Empty(await Registry.ListAsync("billing"));
+    }
+
+    [Fact]
+    public async Task Only_serving_instances_with_the_preferred_scheme_are_resolved()
+    {
+        await using var plain = await Registry.RegisterAsync("shop", "plain", "http://plain.test:1");
+        await using var again = await Registry.RegisterAsync("shop", "restarted", "http://plain.test:1");
+        await using var secure = await Registry.RegisterAsync("shop", "secure", "https://secure.test:2");
+        await using var invalid = await Registry.RegisterAsync("shop", "invalid", "not an address");
+        await using var admin = await Registry.RegisterAsync("_admin.shop", "one", "127.0.0.1:3");
+        await using var services = node.CreateServices(all => all.AddKvStoreServiceEndpointProvider());
+        var resolver = services.GetRequiredService<ServiceEndpointResolver>();
+        Assert.Equal(["http://plain.test:1/"], await ResolveAsync(resolver, "http://shop"));
+        Assert.Equal(["https://secure.test:2/"], await ResolveAsync(resolver, "https+http://shop"));
+        Assert.Equal(["127.0.0.1:3"], await ResolveAsync(resolver, "http://_admin.shop"));
+        Assert.Empty(await ResolveAsync(resolver, "http://unknown"));
+
+        await AfterChangeAsync(resolver, "https+http://shop", () => secure.SetHealthAsync(KvServiceHealth.NotServing));
+        Assert.Equal(["http://plain.test:1/"], await ResolveAsync(resolver, "https+http://shop"));
+    }
+
+    [Fact]
+    public async Task Configuration_precedes_the_registry_and_pass_through_follows_it()
+    {
+        await using var overridden = await Registry.RegisterAsync("overridden", "one", "http://registry.test:1");
+        await using var listed = await Registry.RegisterAsync("listed", "one", "http://registry.test:2");
+        await using var dotted = await Registry.RegisterAsync("host.test", "one", "http://registry.test:3");
+        var configuration = new ConfigurationBuilder()
+            .AddInMemoryCollection([new("Services:overridden:http", "http://configured.test:4")]).Build();
+        await using var services = node.CreateServices(all =>
+            all.AddSingleton<IConfiguration>(configuration).AddServiceDiscovery().AddKvStoreServiceEndpointProvider());
+        var resolver = services.GetRequiredService<ServiceEndpointResolver>();
+        Assert.Equal(["http://configured.test:4/"], await ResolveAsync(resolver, "http://overridden"));
+        Assert.Equal(["http://registry.test:2/"], await ResolveAsync(resolver, "http://listed"));
+        Assert.Contains("host.test", Assert.Single(await ResolveAsync(resolver, "http://host.test")));
+        Assert.Contains("late", Assert.Single(await ResolveAsync(resolver, "http://late")));
+
+        await AfterChangeAsync(resolver, "http://late",
+            () => node.Client.PutAsync("services/late/one", "serving http://registry.test:5").AsTask());
+        Assert.Equal(["http://registry.test:5/"], await ResolveAsync(resolver, "http://late"));
+    }
+
+    [Fact]
+    public async Task The_last_instances_are_kept_during_an_outage_and_followed_again_after_it()
+    {
+        await using var cluster = await KvTestCluster.StartAsync();
+        await cluster.Client.PutAsync("services/stock/one", "serving 127.0.0.1:1");
+        await using var services = node.CreateServices(all =>
+            all.AddSingleton<IKvClient>(cluster.Client).AddKvStoreServiceEndpointProvider());
+        var resolver = services.GetRequiredService<ServiceEndpointResolver>();
+        Assert.Equal(["127.0.0.1:1"], await ResolveAsync(resolver, "http://stock"));
+
+        await cluster.Nodes[0].KillAsync();
+        Assert.Equal(["127.0.0.1:1"], await ResolveAsync(resolver, "http://stock"));
+
+        await cluster.Nodes[0].RestartAsync();
+        await AfterChangeAsync(resolver, "http://stock",
+            () => cluster.Client.PutAsync("services/stock/one", "serving 127.0.0.1:2").AsTask());
+        Assert.Equal(["127.0.0.1:2"], await ResolveAsync(resolver, "http://stock"));
+    }
+
+    [Fact]
+    public void A_name_that_no_URL_can_resolve_is_refused() =>
+        Assert.Contains("lower case", Assert.Throws<ArgumentException>(
+            () => new ServiceCollection().AddKvStoreServiceRegistration("Billing", "127.0.0.1:1")).Message);
+
+    private static async Task<IEnumerable<string?>> ResolveAsync(ServiceEndpointResolver resolver, string name) =>
+        (await resolver.GetEndpointsAsync(name, default)).Endpoints.Select(endpoint => endpoint.EndPoint.ToString());
+
+    private static async Task AfterChangeAsync(ServiceEndpointResolver resolver, string name, Func<Task> change)
+    {
+        var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var registration = (await resolver.GetEndpointsAsync(name, default)).ChangeToken
+            .RegisterChangeCallback(_ => changed.TrySetResult(), null);
+        await change();
+        await changed.Task.WaitAsync(Wait.Limit);
+    }
+
+    /// <summary>The handler has no event for a new list. It uses round robin, so a few requests show its list.</summary>
+    private static async Task UntilServedByAsync(HttpClient http, params string[] expected)
+    {
+        using var limit = new CancellationTokenSource(Wait.Limit);
+        var answers = new List<string>();
+        while (answers.Count < 6 || !answers.TakeLast(6).ToHashSet().SetEquals(expected))
+            answers.Add(await http.GetStringAsync("/", limit.Token));
+    }
+
+    private async Task<WebApplication> StartInstanceAsync(string name, Action<IServiceCollection> configure)
+    {
+        var builder = node.CreateBuilder();
+        configure(builder.Services.AddKvStoreClient(node.Cluster.ConnectionString));
+        var app = builder.Build();
+        app.MapGet("/", () => name);
+        await app.StartAsync();
+        return app;
+    }
+}
