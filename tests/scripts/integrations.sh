@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Installs the integration packages from a local feed into a project outside the checkout, with warnings as errors, and runs
+# the tests of tests/integrations there. KV_FEED and KV_FEED_VERSION name a feed that is already packed.
+set -euo pipefail
+. "$(dirname "$0")/../../tools/lib.sh"
+need_sdk
+directory=$(mktemp -d)
+feed=${KV_FEED:-$directory/feed} version=${KV_FEED_VERSION:-0.0.1-integrations.$$}
+cleanup() {
+  rm -rf "$directory"
+  [ -n "${KV_FEED:-}" ] || rm -rf "$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: //')"/kvstore.*/"$version"
+}
+trap cleanup EXIT
+
+# quietly COMMAND...: prints the command's output only if it fails.
+quietly() { "$@" >"$directory/log" 2>&1 || { echo "failed: $*"; cat "$directory/log"; exit 1; }; }
+
+# offline COMMAND...: runs the command in a network namespace that has only a loopback interface, where that is possible.
+offline() {
+  local PATH=$PATH:/usr/sbin:/sbin
+  if command -v ip >/dev/null && unshare --map-root-user --net true 2>/dev/null; then
+    unshare --map-root-user --net sh -c 'ip link set lo up && exec "$@"' sh "$@"
+  else
+    "$@"
+  fi
+}
+
+[ -n "${KV_FEED:-}" ] ||
+  quietly dotnet pack "$root/src/Packages.slnf" -c $configuration -p:PackageVersion="$version" -p:RunAnalyzers=false -o "$feed" -v q -nologo
+
+# The copy has the repository's package versions, analyzers and style rules, but none of its sources.
+tar c -C "$root" --exclude=bin --exclude=obj .editorconfig global.json Directory.Build.props Directory.Packages.props \
+  tests/Directory.Build.props tests/Shared tests/integrations docs/integrations | tar x -C "$directory"
+cd "$directory"
+quietly dotnet build tests/integrations -c $configuration -p:KvStorePackageVersion="$version" \
+  -p:RestoreAdditionalProjectSources="$feed" -p:RunAnalyzers=true -warnaserror -o out -v q -nologo
+quietly offline dotnet test out/KvStore.Integrations.Tests.dll --nologo --logger "console;verbosity=minimal"
+# This also fails if no test was found.
+passed=$(grep -oP 'Passed: +\K[1-9][0-9]*' "$directory/log")
+echo "= $passed tests of the integration packages"
