@@ -56,7 +56,7 @@ public static class KvStoreAspireHosting
         return builder;
     }
 
-    /// <summary>Runs an installed server, such as the native program of a release, instead of the bundled one.</summary>
+    /// <summary>Runs an installed server, such as a release's native program, instead of the bundled one.</summary>
     /// <param name="builder">The resource.</param>
     /// <param name="command">The path of <c>KvStore.Server</c>, or its name if it is on the <c>PATH</c>.</param>
     public static IResourceBuilder<KvStoreResource> WithServerExecutable(this IResourceBuilder<KvStoreResource> builder,

@@ -87,7 +87,8 @@ public static class KvStoreOrleans
         var options = provider.GetRequiredService<IOptionsMonitor<KvGrainStorageOptions>>().Get(name);
         var serializer = options.GrainStorageSerializer ?? provider.GetKeyedService<IGrainStorageSerializer>(name)
             ?? provider.GetRequiredService<IGrainStorageSerializer>();
-        return new(ServiceKeys.Create(provider, options), serializer, provider.GetRequiredService<IActivatorProvider>());
+        return new(ServiceKeys.Create(provider, options), serializer,
+            provider.GetRequiredService<IActivatorProvider>());
     }
 
     private static T OptionsOf<T>(IServiceProvider provider) where T : class =>

@@ -118,7 +118,8 @@ public sealed class CachingTests(SharedNode node) : IClassFixture<SharedNode>
         await Cache.SetAsync("raced", [1], new() { SlidingExpiration = Hour });
         await node.Client.SetTimeToLiveAsync("cache/raced", 30 * Minute);
         // The cache reads the clock between its read and its extension.
-        var racing = new KvDistributedCache(node.Client, null, new ClockWithAction(() => Cache.Set("raced", [2], Forever)));
+        var clock = new ClockWithAction(() => Cache.Set("raced", [2], Forever));
+        var racing = new KvDistributedCache(node.Client, null, clock);
         Assert.Equal([1], await racing.GetAsync("raced"));
         Assert.Null((await StoredAsync("raced")).TimeToLive);
         Assert.Equal([2], await Cache.GetAsync("raced"));

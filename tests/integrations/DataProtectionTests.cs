@@ -65,7 +65,7 @@ public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedN
     }
 
     private ServiceProvider Ring(string prefix) =>
-        node.CreateServices(services => services.AddDataProtection().PersistKeysToKvStore(ring => ring.Prefix = prefix));
+        node.CreateServices(all => all.AddDataProtection().PersistKeysToKvStore(ring => ring.Prefix = prefix));
 
     private async Task<WebApplication> StartInstanceAsync(string prefix)
     {

@@ -176,9 +176,9 @@ public sealed class OrleansProviderTests : IClassFixture<SharedNode>, IDisposabl
         uint[] bounds = [0, hashes[0], hashes[2] - 1, hashes[2], hashes[4], uint.MaxValue];
         foreach (var (begin, end) in bounds.SelectMany(_ => bounds, (begin, end) => (begin, end)))
         {
-            var found = (await Reminders.ReadRows(begin, end)).Reminders.Select(row => row.GrainId.GetUniformHashCode());
+            var found = (await Reminders.ReadRows(begin, end)).Reminders;
             Assert.Equal(hashes.Where(hash => begin < end ? hash > begin && hash <= end : hash > begin || hash <= end),
-                found.Order());
+                found.Select(row => row.GrainId.GetUniformHashCode()).Order());
         }
         await Reminders.TestOnlyClearTable();
         Assert.Empty((await Reminders.ReadRows(0, 0)).Reminders);

@@ -77,7 +77,8 @@ public sealed class RateLimitingTests(SharedNode node) : IClassFixture<SharedNod
     {
         var granted = await Task.WhenAll(Enumerable.Range(0, 60).Select(async request =>
         {
-            await using var limiter = new KvFixedWindowRateLimiter(node.Client, "sizes", Five with { PermitLimit = 20 });
+            await using var limiter =
+                new KvFixedWindowRateLimiter(node.Client, "sizes", Five with { PermitLimit = 20 });
             var permits = request % 3 + 1;
             return (await limiter.AcquireAsync(permits)).IsAcquired ? permits : 0;
         }));

@@ -122,7 +122,7 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
         await changed.Task.WaitAsync(Wait.Limit);
     }
 
-    /// <summary>The handler has no event for a new list. It uses round robin, so a few requests show its list.</summary>
+    /// <summary>The handler reports no changes, but it uses round robin, so a few requests show its list.</summary>
     private static async Task UntilServedByAsync(HttpClient http, params string[] expected)
     {
         using var limit = new CancellationTokenSource(Wait.Limit);

@@ -14,7 +14,8 @@ internal sealed record ServiceKeys(IKvOperations Keys, string Prefix)
     public static ServiceKeys Create(IServiceProvider provider, KvOrleansOptions options)
     {
         var service = provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
-        return new(provider.GetKvClient(options.ClientName), $"{KeyPrefix.Validate(options.Prefix)}{Segment(service)}/");
+        return new(provider.GetKvClient(options.ClientName),
+            $"{KeyPrefix.Validate(options.Prefix)}{Segment(service)}/");
     }
 
     /// <summary>The two segments that identify a grain. Its type and key are arbitrary bytes.</summary>

@@ -10,7 +10,8 @@ internal sealed class Decision : RateLimitLease
     public static readonly Decision Undecided =
         new("The limit is stored in KvStore, so only AcquireAsync can grant permits.", null);
 
-    public static readonly Decision Unavailable = new("The KvStore cluster that stores the limit is unavailable.", null);
+    public static readonly Decision Unavailable =
+        new("The KvStore cluster that stores the limit is unavailable.", null);
 
     /// <summary>The reason for a rejection, or null if the permits were granted.</summary>
     private readonly string? _reason;

@@ -88,7 +88,8 @@ internal sealed class MembershipTable(ServiceKeys service, string clusterId) : I
     public Task<MembershipTableData> ReadRow(SiloAddress key) => ReadRowAsync(key);
 
     [Obsolete(Superseded)]
-    public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) => InsertRowAsync(entry, tableVersion);
+    public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) =>
+        InsertRowAsync(entry, tableVersion);
 
     [Obsolete(Superseded)]
     public Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>

@@ -29,7 +29,8 @@ internal sealed record SiloRow(string Address, SiloStatus Status, int ProxyPort,
             FaultZone = row.FaultZone,
             StartTime = row.StartTime,
             IAmAliveTime = alive > row.AliveTime ? alive : row.AliveTime,
-            SuspectTimes = [.. row.Votes.Select(vote => Tuple.Create(SiloAddress.FromParsableString(vote.By), vote.At))],
+            SuspectTimes =
+                [.. row.Votes.Select(vote => Tuple.Create(SiloAddress.FromParsableString(vote.By), vote.At))],
         };
     }
 

@@ -25,8 +25,9 @@ internal sealed class ReminderTable(ServiceKeys service) : IReminderTable
     {
         var all = KvRange.Prefix(_prefix);
         var (afterBegin, afterEnd) = (KvRange.Prefix(PrefixOf(begin)).End, KvRange.Prefix(PrefixOf(end)).End);
-        return ScanAsync(begin < end ? [new(afterBegin, afterEnd)] : [new(afterBegin, all.End), new(all.Start, afterEnd)],
-            cancellationToken);
+        KvRange[] intervals =
+            begin < end ? [new(afterBegin, afterEnd)] : [new(afterBegin, all.End), new(all.Start, afterEnd)];
+        return ScanAsync(intervals, cancellationToken);
     }
 
     public Task<ReminderEntry?> ReadRow(GrainId grainId, string reminderName) =>
