@@ -73,6 +73,7 @@ public sealed class BackupLibraryTests(SingleNode node) : IClassFixture<SingleNo
     {
         await using var client = await node.ConnectAsync();
         await client.PutAsync("a", "1");
+        await client.PutAsync("z", "1");
         using var store = new KvBackupStore(Backups);
         var options = new KvBackupOptions { Parallelism = 1, Progress = new FileDeleter(Backups) };
         var error = await Assert.ThrowsAsync<KvBackupException>(() => store.CreateBackupAsync(client, options));

@@ -39,7 +39,7 @@ internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long Fir
         var reached =
             await log.SearchAsync(needed.Number, last, segment => HasReached(segment, full), cancellationToken)
                 .ConfigureAwait(false);
-        return new RecoveryWindow(backup, log, needed.Number, last, reached.Ranges.Max(range => range.Second) + 1);
+        return new RecoveryWindow(backup, log, needed.Number, last, reached.Latest + 1);
 
         IEnumerable<(LogRange Log, BackupRange Full)> Pairs(LogSegment segment) => segment.Ranges.Zip(full.Ranges);
 

@@ -73,7 +73,10 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
         foreach (var range in ranges)
         {
             var mark = await cluster.History.BeginAsync(range, hold, cancellationToken).ConfigureAwait(false);
-            starts.Add(new LogRange(range.Id, range.Keyspace, mark.Revision, mark.Revision, mark.Second));
+            starts.Add(new LogRange(range.Id, range.Keyspace, mark.Revision, mark.Revision, mark.Second)
+            {
+                LatestSecond = mark.LatestSecond,
+            });
         }
         var (now, key) = (time.GetUtcNow(), userKey is null ? null : BackupKey.Generate(userKey));
         var origin = new LogSegment(BackupFormat.Current, map.ClusterId, hold.Name, hold.Log, now, key?.Wrapped,

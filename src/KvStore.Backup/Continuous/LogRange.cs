@@ -5,5 +5,15 @@ namespace KvStore.Backup.Continuous;
 /// <param name="Keyspace">The name of the range's keyspace.</param>
 /// <param name="After">The segment has every write after this revision.</param>
 /// <param name="Through">The last revision in the segment.</param>
-/// <param name="Second">All writes before this second are stored, and no write of a later one. 0 if unknown.</param>
-internal sealed record LogRange(ulong Range, string Keyspace, ulong After, ulong Through, long Second);
+/// <param name="Second">All writes before this second are stored. 0 if unknown.</param>
+internal sealed record LogRange(ulong Range, string Keyspace, ulong After, ulong Through, long Second)
+{
+    /// <summary>
+    /// No write up to <see cref="Through"/> is later than the greater of this second and <see cref="Second"/>. Absent
+    /// in format 1.
+    /// </summary>
+    public long LatestSecond { get; init; }
+
+    /// <summary>No stored write after this second belongs to a transaction across ranges. 0 if none does.</summary>
+    public long TransactionSecond { get; init; }
+}

@@ -32,10 +32,17 @@ internal sealed record LogSegment(int Format, string ClusterId, string Name, ulo
     [JsonIgnore]
     public long Until => Math.Min(Ranges.Min(range => range.Second), Written.ToUnixTimeSeconds());
 
+    /// <summary>No write in this segment or in earlier ones is later than this second.</summary>
+    [JsonIgnore]
+    public long Latest => Ranges.Max(range => Math.Max(range.Second, range.LatestSecond));
+
     public bool IsWellFormed() =>
         PromisedSeconds >= 0 && PromisedSeconds <= KvPruneOptions.KeepForMax.TotalSeconds && File.IsWellFormed()
         && Ranges.Count > 0
-        && Ranges.TrueForAll(range => range is { Second: >= 0 and <= SecondMax, Through: <= long.MaxValue });
+        && Ranges.TrueForAll(range => range is
+        {
+            Second: >= 0 and <= SecondMax, LatestSecond: >= 0 and <= SecondMax, Through: <= long.MaxValue,
+        });
 
     public bool Follows(LogSegment previous) =>
         Log == previous.Log

@@ -108,9 +108,10 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
                 await cluster.History.AdvanceAsync(_places[saved.Range], log.Hold,
                     new(saved.Through, HasFullBackup ? Math.Min(saved.Second, asked) : 0), cancellationToken)
                     .ConfigureAwait(false);
-            var off = Math.Max(asked - mark.Second, mark.Second - time.GetUtcNow().ToUnixTimeSeconds());
+            var dated = Math.Max(mark.Second, mark.LatestSecond);
+            var off = Math.Max(asked - dated, dated - time.GetUtcNow().ToUnixTimeSeconds());
             if (mark.Second > 0 && off > ClockSkewSecondsMax && !Interlocked.Exchange(ref _hasWarnedOfClock, true))
-                warn($"range {saved.Range} dates its writes {RecoveryPoints.Format(mark.Second)}, which differs from "
+                warn($"range {saved.Range} dates its writes {RecoveryPoints.Format(dated)}, which differs from "
                     + $"this machine's clock by {off} s. Recovery points are only as accurate as the nodes' clocks.");
             return mark;
         }
@@ -130,7 +131,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
                 cluster.History.ReadAsync(_places[copy.Range.Range], copy.Range.After, end.Revision, cancellationToken);
             await foreach (var change in changes.ConfigureAwait(false))
             {
-                copy.Add(change);
+                copy.Add(change, end);
                 if (copy.Bytes + copy.Writes * LineBytes >= RangeBytesMax) return true;
             }
             copy.End(end);

@@ -21,10 +21,11 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file, HashSet
 
     public long Bytes { get; private set; }
 
+    /// <summary>Adds the next of the writes that were requested up to the mark.</summary>
     /// <exception cref="KvBackupException">A revision is missing.</exception>
-    public void Add(KvChange change)
+    public void Add(KvChange change, KvHistoryMark mark)
     {
-        if (_open is [var first, ..] && first.Entry.ModRevision != change.Entry.ModRevision) Close();
+        if (_open is [var first, ..] && first.Entry.ModRevision != change.Entry.ModRevision) Close(mark);
         RequireSaved(change.Entry.ModRevision - 1);
         _open.Add(change);
     }
@@ -33,12 +34,16 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file, HashSet
     /// <exception cref="KvBackupException">A revision is missing.</exception>
     public void End(KvHistoryMark mark)
     {
-        if (_open.Count > 0) Close();
+        if (_open.Count > 0) Close(mark);
         RequireSaved(mark.Revision);
-        Range = Range with { Second = mark.Second };
+        Range = Range with
+        {
+            Second = Math.Max(Range.Second, mark.Second),
+            LatestSecond = Math.Max(Range.LatestSecond, mark.LatestSecond),
+        };
     }
 
-    private void Close()
+    private void Close(KvHistoryMark mark)
     {
         var now = time.GetUtcNow();
         foreach (var change in _open)
@@ -48,7 +53,15 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file, HashSet
             Bytes += change.Entry.Key.Length + change.Entry.Value.Length;
         }
         Writes += _open.Count;
-        Range = Range with { Through = _open[0].Entry.ModRevision, Second = _open[0].Second };
+        var closed = _open[0];
+        // A transaction may follow later writes, and one that is still open is not among the requested writes at all.
+        var complete = Math.Min(closed.EarliestSecond > 0 ? closed.EarliestSecond : closed.Second, mark.Second);
+        Range = Range with
+        {
+            Through = closed.Entry.ModRevision, Second = Math.Max(Range.Second, complete),
+            LatestSecond = Math.Max(Range.LatestSecond, closed.Second),
+            TransactionSecond = Math.Max(Range.TransactionSecond, closed.MaySpanRanges ? closed.Second : 0),
+        };
         _open.Clear();
     }
 

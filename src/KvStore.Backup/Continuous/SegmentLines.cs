@@ -1,6 +1,7 @@
 using System.Text.Json;
 using KvStore.Backup.Encryption;
 using KvStore.Backup.Files;
+using KvStore.Backup.Restores;
 using KvStore.Client;
 using KvStore.Client.History;
 
@@ -43,24 +44,28 @@ internal sealed class SegmentLines
         file.EndLine();
     }
 
-    /// <summary>Reads what happened after a full backup and before the given second.</summary>
+    /// <summary>Reads the writes of a cut that follow a full backup, and the users before the given second.</summary>
     /// <exception cref="KvBackupException">The content is invalid.</exception>
-    public static SegmentLines Read(BackupFileContent content, BackupKey? key, BackupManifest full, long before)
+    public static SegmentLines Read(BackupFileContent content, BackupKey? key, BackupManifest full, RecoveryCut cut,
+        long usersBefore)
     {
         var ranges = full.Ranges.ToDictionary(range => range.Range);
         var lines = new SegmentLines();
-        foreach (var write in content.ReadLines(key, json => lines.ReadLine(json, ranges, before)))
+        foreach (var write in content.ReadLines(key, json => lines.ReadLine(json, ranges, cut, usersBefore)))
             if (write is { } entry) lines.Writes[(entry.Keyspace, entry.Key)] = entry;
         return lines;
     }
 
     /// <summary>Returns the line's write if it applies. Lines with leases and users are recorded directly.</summary>
-    private BackupEntry? ReadLine(JsonElement json, Dictionary<ulong, BackupRange> ranges, long before)
+    private BackupEntry? ReadLine(JsonElement json, Dictionary<ulong, BackupRange> ranges, RecoveryCut cut,
+        long usersBefore)
     {
         if (json.TryGetProperty("alive", out var lease)) Leases.Add(BackupLease.Read(lease));
-        else if (json.GetProperty("second").GetInt64() >= before) return null;
-        else if (json.TryGetProperty("users", out var users)) Users = users.GetBytesFromBase64();
-        else
+        else if (json.TryGetProperty("users", out var users))
+        {
+            if (json.GetProperty("second").GetInt64() < usersBefore) Users = users.GetBytesFromBase64();
+        }
+        else if (cut.Includes(json.GetProperty("second").GetInt64()))
         {
             var range = ranges[json.GetProperty("range").GetUInt64()];
             if (json.GetProperty("revision").GetUInt64() > range.Revision)

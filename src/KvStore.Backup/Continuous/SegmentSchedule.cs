@@ -32,7 +32,7 @@ internal sealed class SegmentSchedule(TimeSpan idleInterval, TimeProvider time)
         // A window begins only after a segment in which every range has a date.
         if (hasWrites || stored.HasUsers || _isRequested || previous.Until == 0)
             _wantedRecoveryPoint = Math.Max(_wantedRecoveryPoint,
-                stored.Ranges.Max(range => range.Second) + (hasWrites ? SecondsAfterWrites : 1));
+                stored.Latest + (hasWrites ? SecondsAfterWrites : 1));
         (_isRequested, _lastStored) = (false, time.GetTimestamp());
     }
 }

@@ -21,6 +21,12 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
     /// <summary>The newest lease id of each group, which only the nodes interpret. Absent in format 1.</summary>
     public List<ulong>? NewestLeases { get; init; }
 
+    /// <summary>
+    /// If all ranges are read from one snapshot, the id of the hold that retains its history. Absent if each range has
+    /// its own snapshot, as in format 1 and below cluster version 3.
+    /// </summary>
+    public ulong? Snapshot { get; init; }
+
     /// <summary>The nodes accept the lease counter of format 1 in place of an id.</summary>
     [JsonIgnore]
     public IEnumerable<KvLeaseId> KnownLeases => (NewestLeases ?? [LeaseNumber]).Select(id => new KvLeaseId(id));

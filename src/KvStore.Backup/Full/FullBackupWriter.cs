@@ -1,18 +1,28 @@
 using System.Collections.Concurrent;
+using System.Security.Cryptography;
 using KvStore.Backup.Catalog;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 using KvStore.Client;
+using KvStore.Client.History;
 
 namespace KvStore.Backup.Full;
 
-/// <summary>Takes a full backup: the ranges in parallel, then the leases, the users and the manifest.</summary>
+/// <summary>
+/// Takes a full backup: the keys and leases, then the users and the manifest. From cluster version 3 on, all ranges are
+/// read from one snapshot. Below that version, each range has its own.
+/// </summary>
 internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage storage, byte[]? userKey,
     KvBackupOptions options, TimeProvider time, Notices notices)
 {
     private const int LeasesPerBatch = 64;
+    private const int SnapshotsClusterVersion = 3;
+    private const int SnapshotsMax = 3;
+
+    /// <summary>The time for which the cluster retains history for a backup that was interrupted.</summary>
+    public static readonly TimeSpan HoldTimeToLive = TimeSpan.FromMinutes(10);
 
     /// <summary>Takes a backup on a user's request, after checking that the location suits the cluster.</summary>
     /// <exception cref="KvBackupException">The location belongs to another cluster, or an option is wrong.</exception>
@@ -60,10 +70,13 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         if (backup.Manifest.Files.Count > 0) notices.Inform($"resuming {backup.Folder.Path}");
         try
         {
-            await WriteRangesAsync(backup, ranges, survey, cancellationToken).ConfigureAwait(false);
+            var isOneSnapshot = map.ClusterVersion >= SnapshotsClusterVersion;
+            await (isOneSnapshot ? WriteSnapshotAsync(backup, ranges, survey, cancellationToken)
+                : WriteRangesAsync(backup, ranges, survey, cancellationToken)).ConfigureAwait(false);
             BackupFile?[] files =
             [
-                await WriteLeasesAsync(backup, cancellationToken).ConfigureAwait(false),
+                isOneSnapshot ? backup.Manifest.LeasesFile
+                    : await WriteLeasesAsync(backup, cancellationToken).ConfigureAwait(false),
                 ranges.Count < map.Ranges.Count ? null
                     : await WriteUsersAsync(backup, cancellationToken).ConfigureAwait(false),
             ];
@@ -75,6 +88,49 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         {
             notices.Inform($"{backup.Folder.Path} is unfinished. Run the same backup within an hour to resume it.");
             throw;
+        }
+    }
+
+    /// <summary>
+    /// Stores the leases and keys of one snapshot. After a failure the hold is left to expire, so that the backup can
+    /// be resumed at the same revisions.
+    /// </summary>
+    private async Task WriteSnapshotAsync(PendingBackup backup, List<KvRangePlace> ranges, ClusterSurvey survey,
+        CancellationToken cancellationToken)
+    {
+        var scope = new KvSnapshotScope([.. backup.Manifest.Keyspaces], KvRange.All) { IsBackup = true };
+        for (var attempt = 1; ; attempt++)
+        {
+            var resumed = attempt == 1 ? backup.Manifest.Snapshot : null;
+            var id = resumed ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) >> 1;
+            await using var hold = await KvSnapshotHold
+                .PlaceAsync(cluster.History, scope, id, HoldTimeToLive, time, notices.Warn, cancellationToken)
+                .ConfigureAwait(false);
+            if (resumed is null)
+            {
+                var snapshot = await cluster.History.SnapshotAsync(scope, cancellationToken).ConfigureAwait(false);
+                await backup.BeginSnapshotAsync(id,
+                    snapshot.ToDictionary(taken => taken.Range.Id, taken => taken.Revision), cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            if (backup.Manifest.LeasesFile is null
+                && await WriteLeasesAsync(backup, cancellationToken).ConfigureAwait(false) is { } leases)
+                backup.RecordLeases(leases);
+            try
+            {
+                await WriteRangesAsync(backup, ranges, survey, cancellationToken).ConfigureAwait(false);
+                await hold.ReleaseAsync().ConfigureAwait(false);
+                return;
+            }
+            catch (KvCompactedException e)
+            {
+                await hold.ReleaseAsync().ConfigureAwait(false);
+                if (attempt == SnapshotsMax)
+                    throw new KvBackupException(KvBackupError.Failed,
+                        $"the cluster discarded {SnapshotsMax} snapshots before they were read, because too much was "
+                        + "written meanwhile. Raise the backup's rate, or BackupHistoryMebibytesMax on the nodes.", e);
+                notices.Warn("the cluster no longer has the backup's snapshot, so all keys are read from a new one");
+            }
         }
     }
 
@@ -107,7 +163,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         }
     }
 
-    /// <summary>Runs after the ranges, so that the lease of every key is stored unless it has ended.</summary>
+    /// <summary>Runs after the last snapshot, so that the lease of every key is stored unless it has ended.</summary>
     private async Task<BackupFile?> WriteLeasesAsync(PendingBackup backup, CancellationToken cancellationToken)
     {
         using var writer = new BackupFileWriter(backup.Folder, backup.Key);

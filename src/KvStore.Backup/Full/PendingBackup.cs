@@ -14,7 +14,7 @@ namespace KvStore.Backup.Full;
 /// </summary>
 internal sealed class PendingBackup : IAsyncDisposable
 {
-    /// <summary>After a longer interruption, the snapshots of the ranges would be too far apart in time.</summary>
+    /// <summary>After a longer interruption, the snapshots that were begun are too old to be worth completing.</summary>
     public static readonly TimeSpan ResumableFor = TimeSpan.FromHours(1);
 
     /// <summary>
@@ -106,6 +106,32 @@ internal sealed class PendingBackup : IAsyncDisposable
         foreach (var file in discarded)
             await Folder.DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);
     }
+
+    /// <summary>Discards all that was stored, so that every range is read from the given snapshot.</summary>
+    /// <param name="hold">The id of the snapshot's hold.</param>
+    /// <param name="revisions">The snapshot's revision of each range, by range id.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    public async Task BeginSnapshotAsync(ulong hold, Dictionary<ulong, ulong> revisions,
+        CancellationToken cancellationToken)
+    {
+        var (discarded, now) = (_manifest.Files, _time.GetUtcNow());
+        _manifest = _manifest with
+        {
+            Snapshot = hold, Files = [], Updated = now,
+            // A range that was never written is empty, and a read at revision 0 would return its newest state.
+            Ranges = _manifest.Ranges.ConvertAll(range => range with
+            {
+                Revision = revisions[range.Range], At = now, Complete = revisions[range.Range] == 0,
+            }),
+        };
+        // This write must succeed, because an earlier progress file may list a lease file that is about to be replaced.
+        await Folder.WriteProgressAsync(_manifest, Key, cancellationToken).ConfigureAwait(false);
+        foreach (var file in discarded)
+            await Folder.DeleteFileAsync(file.Name, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Records the leases of the snapshot, before any range is read.</summary>
+    public void RecordLeases(BackupFile file) => _manifest = _manifest with { Files = [.. _manifest.Files, file] };
 
     /// <summary>Writes the manifest, after all ranges are complete.</summary>
     /// <exception cref="KvBackupException">A file that was stored earlier has disappeared.</exception>

@@ -7,7 +7,8 @@ namespace KvStore.Backup.Full;
 
 /// <summary>
 /// Copies the snapshot of one range into data files. An interrupted copy resumes at the same revision after the last
-/// stored key. If the cluster has compacted that revision, the range is copied again from a new snapshot.
+/// stored key. If the cluster has compacted that revision, a range with its own snapshot is copied again from a new
+/// one. If all ranges share a snapshot, the error is passed on, because all of them must be copied again.
 /// </summary>
 internal sealed class RangeSnapshotWriter(IBackupCluster cluster, PendingBackup backup, ProgressMeter meter,
     TimeProvider time)
@@ -23,7 +24,7 @@ internal sealed class RangeSnapshotWriter(IBackupCluster cluster, PendingBackup 
             {
                 await CopyAsync(range, place, cancellationToken).ConfigureAwait(false);
             }
-            catch (KvCompactedException)
+            catch (KvCompactedException) when (backup.Manifest.Snapshot is null)
             {
                 await backup.RestartAsync(range, cancellationToken).ConfigureAwait(false);
             }

@@ -23,7 +23,7 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     /// <summary>The segments to apply, oldest first.</summary>
     public List<LogSegment> Segments { get; init; } = [];
 
-    /// <summary>The recovery point: writes before this second are restored. Null selects all stored writes.</summary>
+    /// <summary>The recovery point: writes before this second are restored. Null selects the newest data.</summary>
     public long? At { get; init; }
 
     /// <summary>The highest revision that the source cluster is known to have issued, at any time.</summary>
@@ -35,10 +35,13 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     /// <summary>The second before which all writes are restored, or null for a full backup alone.</summary>
     public long? RecoveryPoint => At ?? Segments.LastOrDefault()?.Until;
 
+    /// <summary>The logged writes to restore. There must be at least one segment.</summary>
+    public RecoveryCut Cut => At is { } at ? new RecoveryCut(at) : RecoveryCut.Newest(Segments[^1].Ranges);
+
     /// <summary>Reads what one of the segments adds to the full backup, up to the recovery point.</summary>
     public async Task<SegmentLines> ReadAsync(LogSegment segment, CancellationToken cancellationToken) =>
         SegmentLines.Read(await Log!.Files.ReadFileAsync(segment.File, cancellationToken).ConfigureAwait(false), LogKey,
-            Full, At ?? long.MaxValue);
+            Full, Cut, At ?? long.MaxValue);
 
     /// <summary>Reads the users and roles as of the recovery point. The result is empty if there were none.</summary>
     public async Task<byte[]> ReadUsersAsync(CancellationToken cancellationToken)

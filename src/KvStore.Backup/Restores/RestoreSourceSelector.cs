@@ -11,6 +11,9 @@ namespace KvStore.Backup.Restores;
 /// </summary>
 internal sealed class RestoreSourceSelector
 {
+    /// <summary>The ranges of a healthy cluster are stored up to times that differ by less than this.</summary>
+    private const int OmittedSecondsMax = 10;
+
     private static readonly TimeSpan ClockSkewMax = TimeSpan.FromMinutes(5);
 
     private readonly BackupCatalog _backups;
@@ -45,6 +48,7 @@ internal sealed class RestoreSourceSelector
         var selector = new RestoreSourceSelector(backups, logs, userKey, notices);
         var source = await selector.OpenFirstIntactAsync(candidates, at, cancellationToken).ConfigureAwait(false);
         if (at is null) selector.CheckForLaterWrites(source);
+        if (at is null) selector.WarnOfOmittedWrites(source);
         selector.WarnOfDoubts(source, now);
         return source;
     }
@@ -137,6 +141,14 @@ internal sealed class RestoreSourceSelector
                 _notices.Warn($"{log.Files.Path} continues until {RecoveryPoints.Format(last.Written)}, but its writes "
                     + "are not restored, because no intact full backup belongs to them");
         }
+    }
+
+    private void WarnOfOmittedWrites(RestoreSource source)
+    {
+        if (source.Segments is not [.., var last] || last.Latest - source.Cut.Before <= OmittedSecondsMax) return;
+        _notices.Warn($"the writes from {RecoveryPoints.Format(source.Cut.Before)} to "
+            + $"{RecoveryPoints.Format(last.Latest)} are not restored, because they may contain parts of transactions: "
+            + $"range {last.Ranges.MinBy(range => range.Second)!.Range} is not stored beyond the first of these times");
     }
 
     private void WarnOfDoubts(RestoreSource source, DateTimeOffset now)

@@ -32,7 +32,7 @@ internal sealed class Restorer
     /// <summary>The lease in the target cluster that replaces each lease of the source cluster.</summary>
     private readonly Dictionary<string, KvLeaseId> _granted = [];
 
-    /// <summary>Null for a full backup alone, in which each range has its own snapshot time.</summary>
+    /// <summary>Null for a full backup alone, which has a snapshot time for each range.</summary>
     private DateTimeOffset? _recoveryPoint;
 
     public Restorer(IBackupCluster cluster, RestoreTarget target, TimeProvider time, Notices notices)
@@ -96,8 +96,9 @@ internal sealed class Restorer
             var content = await source.Folder.ReadFileAsync(file, cancellationToken).ConfigureAwait(false);
             var entries = content.ReadLines(source.Key, json => BackupEntry.Read(json, keyspace).AsOf(restoredTime))
                 .Where(entry => !_decided.Contains((keyspace, entry.Key)))
-                // A log records the deletions of expired keys itself.
-                .Where(entry => _recoveryPoint is not null || !ExpiredDuringBackup(entry));
+                // A log records the deletions of expired keys itself, and one snapshot of all ranges is restored whole.
+                .Where(entry =>
+                    _recoveryPoint is not null || source.Full.Snapshot is not null || !ExpiredDuringBackup(entry));
             await WriteAsync(entries, source.Folder.PathOf(file.Name), cancellationToken).ConfigureAwait(false);
             await meter.AddAsync(file.Bytes, cancellationToken).ConfigureAwait(false);
         }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using KvStore.Cli.Exchange;
 using KvStore.Cli.Local;
 using KvStore.Client;
+using KvStore.Client.History;
 
 namespace KvStore.Cli.Commands;
 
@@ -30,8 +31,8 @@ internal static class ExportCommand
         };
         var command =
             CommandBuilder.New("export",
-                "Prints keys and values as JSON Lines, one key per line, in the format that kvctl import reads. Each "
-                + "range is read from one snapshot.", "kvctl export user/");
+                "Prints keys and values as JSON Lines, one key per line, in the format that kvctl import reads. All "
+                + "keys are read from one snapshot.", "kvctl export user/");
         command.Add(prefix);
         command.Add(all);
         command.Add(file);
@@ -68,20 +69,13 @@ internal static class ExportCommand
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         var output = new BufferedStream(destination, 1 << 16);
         using var lines = new EntryLineWriter(output, context.Keys);
-        if (keyspaces == Keyspaces.One) await WriteAsync(client, null).ConfigureAwait(false);
-        else
-        {
-            var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-            foreach (var name in map.Ranges.Select(place => place.Keyspace).Distinct())
-                await WriteAsync(client.Keyspace(name), name).ConfigureAwait(false);
-        }
+        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var scope = new KvSnapshotScope(keyspaces == Keyspaces.One
+            ? [context.Keyspace] : [.. map.Ranges.Select(place => place.Keyspace).Distinct()], range);
+        await new ExportReader(client, context.Console.Error).ReadAsync(scope, map,
+            (name, entry) => lines.Write(keyspaces == Keyspaces.One ? null : name, entry), cancellationToken)
+            .ConfigureAwait(false);
         await output.FlushAsync(cancellationToken).ConfigureAwait(false);
         return ExitCode.Ok;
-
-        async Task WriteAsync(IKvOperations keys, string? name)
-        {
-            await foreach (var entry in keys.ScanAsync(range, cancellationToken).ConfigureAwait(false))
-                lines.Write(name, entry);
-        }
     }
 }

@@ -38,4 +38,27 @@ public interface IKvHistory
     /// <summary>Releases the retention holds of a backup on all ranges.</summary>
     /// <returns>False if no hold had that name.</returns>
     Task<bool> ReleaseAsync(string name, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Takes one snapshot of several ranges and keyspaces. It includes every write that was acknowledged before the
+    /// call, and every transaction entirely or not at all.
+    /// </summary>
+    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
+    Task<IReadOnlyList<KvRangeRevision>> SnapshotAsync(KvSnapshotScope scope,
+        CancellationToken cancellationToken = default) => throw NoSnapshots();
+
+    /// <summary>
+    /// Keeps the current and all later revisions of the scope's ranges readable for a time. A call with the id of an
+    /// existing hold renews it, and a time of zero releases it. <see cref="KvSnapshotHold"/> does both.
+    /// </summary>
+    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
+    Task HoldSnapshotAsync(KvSnapshotScope scope, ulong id, TimeSpan timeToLive,
+        CancellationToken cancellationToken = default) => throw NoSnapshots();
+
+    /// <summary>Reads those of the given keys that lie in one range of a snapshot, in key order.</summary>
+    /// <exception cref="KvCompactedException">The revision has been compacted.</exception>
+    IAsyncEnumerable<KvEntry> ScanAsync(KvRangeRevision snapshot, KvRange keys,
+        CancellationToken cancellationToken = default) => throw NoSnapshots();
+
+    private NotSupportedException NoSnapshots() => new($"{GetType().Name} does not implement snapshots.");
 }

@@ -5,7 +5,7 @@ namespace KvStore.Client.History;
 /// <summary>A write to one key.</summary>
 /// <param name="Entry">The entry after the write. Its version is 0 if the key was deleted.</param>
 /// <param name="Second">The time at which the write was proposed, in Unix seconds by the leader's clock. It never
-/// decreases within a range.</param>
+/// decreases for one key, and all writes of a transaction have the same time.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct KvChange(KvEntry Entry, long Second)
 {
@@ -13,4 +13,13 @@ public readonly record struct KvChange(KvEntry Entry, long Second)
     /// If the write set a TTL that had elapsed when the change was read: how long ago it elapsed. Otherwise zero.
     /// </summary>
     public TimeSpan Overdue { get; init; }
+
+    /// <summary>
+    /// The lowest <see cref="Second"/> of this write and the later writes that were requested with it. It is 0 if the
+    /// node predates transactions across ranges, in which case no later write has a lower time than this one.
+    /// </summary>
+    public long EarliestSecond { get; init; }
+
+    /// <summary>If false, the write is certainly not part of a transaction across ranges.</summary>
+    public bool MaySpanRanges { get; init; }
 }

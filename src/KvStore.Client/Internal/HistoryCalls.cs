@@ -9,6 +9,7 @@ namespace KvStore.Client.Internal;
 internal sealed class HistoryCalls(KvClient client) : IKvHistory
 {
     private readonly RepeatedCalls _calls = new(client);
+    private readonly HeldSnapshotCalls _snapshots = new(client);
 
     public Task<KvHistoryMark> BeginAsync(KvRangePlace range, KvHistoryHold hold,
         CancellationToken cancellationToken = default)
@@ -41,6 +42,7 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
                 yield return new KvChange(KvEntry.From(kv), (long)change.Second)
                 {
                     Overdue = KeyTtl.FromMilliseconds(change.OverdueMs) ?? TimeSpan.Zero,
+                    EarliestSecond = (long)change.EarliestSecond, MaySpanRanges = change.MaySpanRanges,
                 };
             }
             more = page.More;
@@ -52,6 +54,16 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
             (node, options) => node.ReleaseHistoryAsync(new ReleaseHistoryRequest { Name = name }, options),
             cancellationToken).ConfigureAwait(false)).Released;
 
+    public Task<IReadOnlyList<KvRangeRevision>> SnapshotAsync(KvSnapshotScope scope,
+        CancellationToken cancellationToken = default) => _snapshots.TakeAsync(scope, cancellationToken);
+
+    public Task HoldSnapshotAsync(KvSnapshotScope scope, ulong id, TimeSpan timeToLive,
+        CancellationToken cancellationToken = default) =>
+        _snapshots.HoldAsync(scope, id, timeToLive, cancellationToken);
+
+    public IAsyncEnumerable<KvEntry> ScanAsync(KvRangeRevision snapshot, KvRange keys,
+        CancellationToken cancellationToken = default) => _snapshots.ScanAsync(snapshot, keys, cancellationToken);
+
     private async Task<KvHistoryMark> HoldAsync(KvRangePlace range, KvHistoryHold hold, HoldHistoryRequest request,
         CancellationToken cancellationToken)
     {
@@ -60,7 +72,7 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
         var answer =
             await CallAsync("hold", $"hold history of range {range.Id}", range.Group,
                 (node, options) => node.HoldHistoryAsync(request, options), cancellationToken).ConfigureAwait(false);
-        return new KvHistoryMark(answer.Revision, (long)answer.Second);
+        return new KvHistoryMark(answer.Revision, (long)answer.Second) { LatestSecond = (long)answer.LatestSecond };
     }
 
     private static Route RouteOf(KvRangePlace range)

@@ -7,6 +7,7 @@ using KvStore.Client.History;
 using KvStore.Node;
 using KvStore.Node.Backups;
 using KvStore.Node.Calls;
+using KvStore.Node.Reads.Snapshots;
 using KvStore.Raft;
 using KvStore.Simulation.World;
 using KvStore.StateMachine.Commands;
@@ -38,8 +39,11 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     /// <summary>A range whose holds get no answer.</summary>
     public ulong Unreachable { get; set; }
 
-    /// <summary>Runs after a full backup has read all ranges and before it lists the leases.</summary>
+    /// <summary>Runs after a full backup has taken its snapshot and before it lists the leases.</summary>
     public Action? BeforeListingLeases { get; set; }
+
+    /// <summary>Runs before a range is read at the revision of a snapshot.</summary>
+    public Action<KvRangePlace>? BeforeReadingSnapshot { get; set; }
 
     public List<KvRangePlace> Ranges { get; } = [.. world.Map.Ranges.Select(range =>
         new KvRangePlace(range.Id.Value, range.Epoch, range.Group.Value,
@@ -54,7 +58,11 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         [.. Ranges.Where(range => range.Keyspace == keyspace).SelectMany(range => Read(range, 0, default).Entries)];
 
     public IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision, KvBytes start,
-        CancellationToken cancellationToken) => AsyncEnumerable.Repeat(Read(range, revision, start), 1);
+        CancellationToken cancellationToken)
+    {
+        if (revision != 0) BeforeReadingSnapshot?.Invoke(range);
+        return AsyncEnumerable.Repeat(Read(range, revision, start), 1);
+    }
 
     public IAsyncEnumerable<KvLeaseId> ListLeasesAsync(CancellationToken cancellationToken)
     {
@@ -161,6 +169,24 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
 
     public Task<bool> ReleaseAsync(string name, CancellationToken cancellationToken) =>
         Step(node => new NodeBackups(node).ReleaseAsync(name, Deadline));
+
+    public Task<IReadOnlyList<KvRangeRevision>> SnapshotAsync(KvSnapshotScope scope,
+        CancellationToken cancellationToken)
+    {
+        var taken = Ask(node => new NodeSnapshots(node).TakeAsync(ScopeOf(scope), Deadline));
+        return Task.FromResult<IReadOnlyList<KvRangeRevision>>([.. taken.Select(part =>
+            new KvRangeRevision(Ranges.Single(range => range.Id == part.Range.Id.Value), part.Revision.Value))]);
+    }
+
+    public Task HoldSnapshotAsync(KvSnapshotScope scope, ulong id, TimeSpan timeToLive,
+        CancellationToken cancellationToken) => Step(async node =>
+    {
+        await new NodeSnapshots(node).HoldAsync(ScopeOf(scope), id, timeToLive, holdsMax: 100, Deadline);
+        return true;
+    });
+
+    private SnapshotScope ScopeOf(KvSnapshotScope scope) =>
+        new([.. scope.Keyspaces.Select(name => world.Map.FindKeyspace(name)!.Id)], []);
 
     private MonotonicTime Deadline => world.Clock.Now + AttemptTime;
 

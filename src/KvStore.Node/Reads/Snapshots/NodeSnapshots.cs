@@ -68,7 +68,7 @@ internal sealed class NodeSnapshots(KvNode node)
         }, deadline)));
     }
 
-    private Task HoldAsync(RangeDescriptor range, HoldSnapshot hold, MonotonicTime deadline)
+    private async Task HoldAsync(RangeDescriptor range, HoldSnapshot hold, MonotonicTime deadline)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Propose(range.Group, new GroupCommand { HoldSnapshot = hold }, deadline, CallRetry.UntilAnswered,
@@ -78,7 +78,8 @@ internal sealed class NodeSnapshots(KvNode node)
                 else if (result.Status == CommandStatus.Ok) done.SetResult();
                 else done.SetException(HoldRefusal(range, hold, result.Status));
             });
-        return done.Task;
+        // Task.WhenAll would continue this task on the thread pool, where the simulator cannot schedule it.
+        await done.Task;
     }
 
     private static NodeException HoldRefusal(RangeDescriptor range, HoldSnapshot hold, CommandStatus status) =>

@@ -1,0 +1,29 @@
+using KvStore.Backup.Continuous;
+
+namespace KvStore.Backup.Restores;
+
+/// <summary>Selects the logged writes that a restore applies to its full backup.</summary>
+/// <remarks>
+/// All writes of a transaction have one timestamp, which is not before that of any write that the transaction read or
+/// overwrote. The writes before a second therefore contain whole transactions and their causes, whatever the clocks
+/// showed, provided that every range has stored all its writes before that second. The snapshot of a full backup has
+/// the same property, and so has the union of both.
+/// </remarks>
+/// <param name="Before">Writes with this Unix second or a later one are left out.</param>
+internal readonly record struct RecoveryCut(long Before)
+{
+    public static readonly RecoveryCut Everything = new(long.MaxValue);
+
+    public bool Includes(long second) => second < Before;
+
+    /// <summary>
+    /// Returns the cut for the newest data. Ranges are stored up to different times, so all stored writes can be
+    /// restored only if no transaction across ranges is among the writes that some ranges may lack.
+    /// </summary>
+    /// <param name="ranges">The ranges of the last segment.</param>
+    public static RecoveryCut Newest(IReadOnlyList<LogRange> ranges)
+    {
+        var complete = new RecoveryCut(ranges.Min(range => range.Second));
+        return ranges.All(range => complete.Includes(range.TransactionSecond)) ? Everything : complete;
+    }
+}

@@ -1,0 +1,93 @@
+using System.ComponentModel;
+
+namespace KvStore.Client.History;
+
+/// <summary>
+/// Keeps the history of a snapshot readable by renewing its hold in the background. Disposing it stops the renewals,
+/// and the hold then expires. <see cref="ReleaseAsync"/> removes the hold at once.
+/// </summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class KvSnapshotHold : IAsyncDisposable
+{
+    /// <summary>Several renewals in a row can fail before the hold expires.</summary>
+    private const int RenewalsPerTimeToLive = 6;
+
+    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly Func<TimeSpan, CancellationToken, Task> _hold;
+    private readonly Action<string> _warn;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly Task _renewals;
+
+    private KvSnapshotHold(Func<TimeSpan, CancellationToken, Task> hold, TimeSpan timeToLive, TimeProvider time,
+        Action<string> warn)
+    {
+        (_hold, _warn) = (hold, warn);
+        _renewals = RenewAsync(timeToLive, time);
+    }
+
+    /// <summary>Places a hold, or takes over the hold with this id. Take the snapshot afterwards.</summary>
+    /// <param name="history">The history of the cluster.</param>
+    /// <param name="scope">The keys of the snapshot.</param>
+    /// <param name="id">A random number that identifies the hold.</param>
+    /// <param name="timeToLive">How long the hold lasts after its last renewal, at most one hour.</param>
+    /// <param name="time">The clock that schedules the renewals.</param>
+    /// <param name="warn">Receives a message when a renewal or the release fails.</param>
+    /// <param name="cancellationToken">Cancels the call, which may still place the hold.</param>
+    public static async Task<KvSnapshotHold> PlaceAsync(IKvHistory history, KvSnapshotScope scope, ulong id,
+        TimeSpan timeToLive, TimeProvider time, Action<string> warn, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(history);
+        ArgumentNullException.ThrowIfNull(time);
+        ArgumentNullException.ThrowIfNull(warn);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
+        await history.HoldSnapshotAsync(scope, id, timeToLive, cancellationToken).ConfigureAwait(false);
+        return new KvSnapshotHold((duration, token) => history.HoldSnapshotAsync(scope, id, duration, token),
+            timeToLive, time, warn);
+    }
+
+    /// <summary>Removes the hold. A failure is only a warning, because the hold also expires.</summary>
+    public async Task ReleaseAsync()
+    {
+        await DisposeAsync().ConfigureAwait(false);
+        using var timeout = new CancellationTokenSource(ReleaseTimeout);
+        try
+        {
+            await _hold(TimeSpan.Zero, timeout.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is KvException or OperationCanceledException)
+        {
+            _warn($"the snapshot's retention hold could not be released and will expire instead: {e.Message}");
+        }
+    }
+
+    /// <summary>Stops the renewals.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (_stop.IsCancellationRequested) return;
+        _stop.Cancel();
+        await _renewals.ConfigureAwait(false);
+        _stop.Dispose();
+    }
+
+    private async Task RenewAsync(TimeSpan timeToLive, TimeProvider time)
+    {
+        using var timer = new PeriodicTimer(timeToLive / RenewalsPerTimeToLive, time);
+        using var registration = _stop.Token.Register(timer.Dispose);
+        while (await timer.WaitForNextTickAsync().ConfigureAwait(false))
+        {
+            try
+            {
+                await _hold(timeToLive, _stop.Token).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (_stop.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (KvException e)
+            {
+                _warn($"the snapshot's retention hold could not be renewed: {e.Message}; trying again");
+            }
+        }
+    }
+}

@@ -1,0 +1,84 @@
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Client.History;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Internal;
+
+/// <summary>Takes, holds and reads the snapshots of exports and full backups.</summary>
+internal sealed class HeldSnapshotCalls(KvClient client)
+{
+    private readonly RepeatedCalls _calls = new(client);
+
+    public async Task<IReadOnlyList<KvRangeRevision>> TakeAsync(KvSnapshotScope scope,
+        CancellationToken cancellationToken)
+    {
+        var request = RequestOf(scope);
+        var response = await CallAsync("snapshot", "snapshot", group: 0,
+            (node, options) => scope.IsBackup ? new Backup.BackupClient(node).SnapshotAsync(request, options)
+                : new Kv.KvClient(node).SnapshotAsync(request, options), cancellationToken).ConfigureAwait(false);
+        return [.. response.Ranges.Select(taken => new KvRangeRevision(PlaceOf(taken.Range), taken.Revision))];
+    }
+
+    public Task HoldAsync(KvSnapshotScope scope, ulong id, TimeSpan timeToLive, CancellationToken cancellationToken)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(timeToLive, TimeSpan.Zero);
+        var request = new HoldSnapshotRequest
+        {
+            Snapshot = RequestOf(scope), Id = id,
+            TimeToLiveMs = (uint)Math.Min(Math.Ceiling(timeToLive.TotalMilliseconds), uint.MaxValue),
+        };
+        return CallAsync("hold_snapshot", "hold snapshot", group: 0,
+            (node, options) => scope.IsBackup ? new Backup.BackupClient(node).HoldSnapshotAsync(request, options)
+                : new Kv.KvClient(node).HoldSnapshotAsync(request, options), cancellationToken);
+    }
+
+    public async IAsyncEnumerable<KvEntry> ScanAsync(KvRangeRevision snapshot, KvRange keys,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(snapshot);
+        var (range, revision) = snapshot;
+        var start = keys.Start.Span.SequenceCompareTo(range.Keys.Start.Span) > 0 ? keys.Start : range.Keys.Start;
+        var end = IsBefore(keys.End, range.Keys.End) && keys.End.Length > 0 ? keys.End : range.Keys.End;
+        if (revision == 0 || !IsBefore(start, end)) yield break;
+        var request = new ScanRequest
+        {
+            Keyspace = range.Keyspace, Start = ByteString.CopyFrom(start.Span), End = ByteString.CopyFrom(end.Span),
+            Route = new Route { RangeId = range.Id, Epoch = range.Epoch }, Revision = revision,
+        };
+        do
+        {
+            var page = await CallAsync("scan", $"scan range {range.Id}", range.Group,
+                (node, options) => new Kv.KvClient(node).ScanAsync(request, options), cancellationToken)
+                .ConfigureAwait(false);
+            foreach (var kv in page.Kvs) yield return KvEntry.From(kv);
+            request.Resume = page.Next;
+        }
+        while (!request.Resume.IsEmpty);
+    }
+
+    /// <summary>An empty end is the end of the keyspace.</summary>
+    private static bool IsBefore(KvBytes key, KvBytes end) =>
+        end.Length == 0 || key.Span.SequenceCompareTo(end.Span) < 0;
+
+    private static KvRangePlace PlaceOf(RangeDescriptor range) => new(range.RangeId, range.Epoch, range.Group,
+        range.Keyspace, new KvRange(range.Start.Memory, range.End.Memory));
+
+    private static SnapshotRequest RequestOf(KvSnapshotScope scope)
+    {
+        ArgumentNullException.ThrowIfNull(scope);
+        if (scope.Keyspaces.Count == 0) throw new ArgumentException("The scope has no keyspace.", nameof(scope));
+        var (start, end) = (ByteString.CopyFrom(scope.Keys.Start.Span), ByteString.CopyFrom(scope.Keys.End.Span));
+        return new SnapshotRequest
+        {
+            Keyspace = scope.Keyspaces[0], FurtherKeyspaces = { scope.Keyspaces.Skip(1) },
+            Intervals = { new KeyInterval { Key = start, End = end } },
+        };
+    }
+
+    private Task<T> CallAsync<T>(string operation, string what, ulong group,
+        Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken) =>
+        _calls.CallAsync($"history.{operation}", what, group, client.Options.Timeout,
+            (node, options) => send(node, options).ResponseAsync, cancellationToken);
+}
