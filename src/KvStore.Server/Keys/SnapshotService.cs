@@ -28,10 +28,9 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
     private readonly NodeSnapshots _snapshots = new(node);
 
     /// <summary>Returns the names of the request's keyspaces.</summary>
-    /// <exception cref="NodeException">The request is missing or exceeds a limit.</exception>
-    public static List<string> KeyspacesOf(SnapshotRequest? request) => request switch
+    /// <exception cref="NodeException">The request exceeds a limit.</exception>
+    public static List<string> KeyspacesOf(SnapshotRequest request) => request switch
     {
-        null => throw Invalid("snapshot: the field is required"),
         { Intervals.Count: > IntervalsMax and var count } =>
             throw Invalid($"intervals: there are {count}; the limit is {IntervalsMax}. Use fewer, wider intervals"),
         { FurtherKeyspaces.Count: > KeyspacesMax and var count } =>
@@ -62,7 +61,7 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
     {
         try
         {
-            await _snapshots.HoldAsync(ScopeOf(request.Snapshot), request.Id,
+            await _snapshots.HoldAsync(ScopeOf(request.Snapshot ?? new()), request.Id,
                 TimeSpan.FromMilliseconds(request.TimeToLiveMs), holdsMax, CallTime.Deadline(context, time))
                 .ConfigureAwait(false);
             return new HoldSnapshotResponse();

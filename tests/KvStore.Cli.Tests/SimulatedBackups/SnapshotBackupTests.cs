@@ -1,0 +1,134 @@
+using KvStore.Backup;
+using KvStore.Backup.Full;
+using KvStore.Client;
+using KvStore.Node.Calls;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Protos.Commands;
+using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
+
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+/// <summary>A full backup reads one snapshot, on a cluster that keeps only two revisions unless they are held.</summary>
+public sealed class SnapshotBackupTests
+{
+    [Fact]
+    public void Writes_during_the_backup_are_in_no_range_and_its_hold_ends_with_it()
+    {
+        using var scene = NewScene();
+        var round = 0;
+        scene.Cluster.BeforeReadingSnapshot = _ => Overwrite(scene, $"{++round}");
+        var backup = Done(scene.CreateAsync(scene.Cluster));
+        Assert.Equal(["first", "first"], Restore(scene));
+        Assert.Empty(scene.Told);
+        scene.Pass(1);
+        Assert.True(CompactRevision(scene) > backup.Manifest.Ranges[0].Revision);
+    }
+
+    [Fact]
+    public void An_interrupted_backup_resumes_at_its_snapshot()
+    {
+        using var scene = NewScene();
+        Interrupt(scene);
+        Overwrite(scene, "second");
+        Done(scene.CreateAsync(scene.Cluster));
+        Assert.Equal(["first", "first"], Restore(scene));
+    }
+
+    [Fact]
+    public void The_hold_of_an_interrupted_backup_expires_and_all_ranges_are_then_read_again()
+    {
+        using var scene = NewScene();
+        Interrupt(scene);
+        Overwrite(scene, "second");
+        var held = CompactRevision(scene);
+        scene.World.RunFor(FullBackupWriter.HoldTimeToLive - TimeSpan.FromSeconds(10));
+        Assert.Equal(held, CompactRevision(scene));
+        scene.Pass(11);
+        Assert.True(CompactRevision(scene) > held);
+        Done(scene.CreateAsync(scene.Cluster));
+        Assert.Contains("all keys are read from a new one", Assert.Single(scene.Told), StringComparison.Ordinal);
+        Assert.Equal(["second", "second"], Restore(scene));
+    }
+
+    [Fact]
+    public void A_backup_that_loses_every_snapshot_fails_with_the_remedy()
+    {
+        using var scene = NewScene(heldBytesMax: 1);
+        scene.Cluster.BeforeReadingSnapshot = _ => Overwrite(scene, "again");
+        var error = Assert.Throws<KvBackupException>(() => Done(scene.CreateAsync(scene.Cluster)));
+        Assert.Contains("BackupHistoryMebibytesMax", error.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_key_that_moves_to_another_lease_is_kept_although_its_old_lease_is_revoked(bool beforeLeasesAreRead)
+    {
+        using var scene = NewScene();
+        var old = PutWithNewLease("first");
+        if (beforeLeasesAreRead) scene.Cluster.BeforeListingLeases = Move;
+        else
+            scene.Cluster.BeforeReadingSnapshot = range =>
+            {
+                if (range.Keys.Start == "t") Move();
+            };
+        Done(scene.CreateAsync(scene.Cluster));
+        Assert.Equal(["first", "first"], Restore(scene));
+
+        KvLeaseId PutWithNewLease(string value)
+        {
+            var lease = Done(scene.Cluster.GrantAsync(TimeSpan.FromHours(1), "default", "b/kept", default));
+            Done(scene.Cluster.PutAsync("default", "b/kept", value, new KvWriteOptions { Lease = lease }, default));
+            return lease;
+        }
+
+        void Move()
+        {
+            PutWithNewLease("second");
+            var revoke = new GroupCommand { RevokeLease = new RevokeLease { Lease = old.Value } };
+            scene.World.Nodes[0].Node.Propose(new LeaseId(old.Value).Owner, revoke, scene.World.SoonEnough,
+                CallRetry.UntilAnswered, static (_, _, _) => { });
+            scene.Pass(1);
+            Assert.Null(Done(scene.Cluster.FindLeaseAsync(old, default)));
+        }
+    }
+
+    private static BackupScene NewScene(long heldBytesMax = 1 << 30)
+    {
+        var scene = new BackupScene(1, heldBytesMax: heldBytesMax);
+        scene.Options = scene.Options with { FullBackup = new KvBackupOptions { Parallelism = 1 } };
+        Overwrite(scene, "first");
+        return scene;
+    }
+
+    /// <summary>Writes the first and the last range often enough that the leaders want to compact them.</summary>
+    private static void Overwrite(BackupScene scene, string value)
+    {
+        for (var i = 0; i < 5; i++)
+            foreach (var key in (string[])["b/kept", "z/kept"])
+                Done(scene.Cluster.PutAsync("default", key, value, null, default));
+        scene.Pass(0.2);
+    }
+
+    private static void Interrupt(BackupScene scene)
+    {
+        scene.Cluster.BeforeReadingSnapshot = range =>
+        {
+            if (range.Keys.Start == "t") throw new IOException("killed");
+        };
+        Assert.Throws<IOException>(() => Done(scene.CreateAsync(scene.Cluster)));
+        scene.Cluster.BeforeReadingSnapshot = null;
+    }
+
+    private static ulong CompactRevision(BackupScene scene) =>
+        scene.World.Nodes[0].Node.CompactRevisionOf(scene.World.RangeOf("b/kept").Id)!.Value.Value;
+
+    private static List<string> Restore(BackupScene scene)
+    {
+        using var world = scene.NewCluster();
+        var target = new SimulatedCluster(world, scene.Life);
+        Done(scene.RestoreAsync(target, at: null));
+        return [.. target.Entries("default").Where(entry => entry.KeyText.EndsWith("/kept", StringComparison.Ordinal))
+            .Select(entry => entry.ValueText)];
+    }
+}
