@@ -1,8 +1,16 @@
 // Reads, writes, swaps, counts and scans. Run it against tools/up:  dotnet run --project docs/sample -- http://127.0.0.1:7101
+// With "bank" as the second argument, it runs concurrent money transfers (Bank.cs) until Enter is pressed.
 // The tests compile it and run it against a node of their own.
 using KvStore.Client;
 
-await using var client = await KvClient.ConnectAsync(args.Length > 0 ? args[0] : "http://127.0.0.1:7101");
+await using var client = await KvClient.ConnectAsync(args.Length > 0 ? args[0] : "http://127.0.0.1:7101",
+    new KvClientOptions { Timeout = TimeSpan.FromMinutes(1) });
+
+if (args is [_, "bank"])
+{
+    await new Sample.Bank(client).RunAsync(stop: Task.Run(Console.ReadLine), Console.Out);
+    return;
+}
 
 // A put returns the revision of the write; the SDK retries by itself and the write applies once.
 var put = await client.PutAsync("sample/greeting", "hello");

@@ -14,7 +14,7 @@ internal static class Errors
     public static Error ToProto(NodeError error) => new()
     {
         Code = (ErrorCode)error.Code,
-        Message = error.Message,
+        Message = MessageOf(error),
         OutcomeUnknown = error.OutcomeUnknown,
         RetryAfterMs = (uint)Math.Clamp(error.RetryAfter.TotalMilliseconds, 0, uint.MaxValue),
         Range = error.Range is { } range ? ToProto(range, error.Keyspace) : null,
@@ -39,12 +39,18 @@ internal static class Errors
     };
 
     public static RpcException ToRpc(NodeError error) =>
-        new(new Status(StatusOf(error.Code), error.Message), TrailersOf(error));
+        new(new Status(StatusOf(error.Code), MessageOf(error)), TrailersOf(error));
 
     public static Metadata TrailersOf(NodeError error) => new() { { Trailer, ToProto(error).ToByteArray() } };
 
     /// <summary>Returns the trailer's value in its wire encoding, Base64.</summary>
     public static string TextOf(NodeError error) => Convert.ToBase64String(ToProto(error).ToByteArray());
+
+    /// <summary>The remedy is added here, because the text of a refusal is part of the replicated state.</summary>
+    private static string MessageOf(NodeError error) => error.Code == NodeErrorCode.NotColocated
+        ? $"{error.Message}. From cluster version 3 on, allow any keys with AcrossRanges() in the SDK, "
+            + "--across-ranges in kvctl txn, or the request field across_ranges"
+        : error.Message;
 
     private static StatusCode StatusOf(NodeErrorCode code) => code switch
     {

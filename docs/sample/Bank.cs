@@ -1,0 +1,88 @@
+using System.Globalization;
+using KvStore.Client;
+
+namespace Sample;
+
+/// <summary>
+/// Runs the README's transfer from 64 concurrent callers over accounts in all ranges, and audits the total with
+/// snapshots. At the end, it checks that every transfer was applied exactly once.
+/// </summary>
+public sealed class Bank(KvClient client)
+{
+    private const int Callers = 64;
+    private const int Accounts = 400;
+    private const long OpeningBalance = 100;
+    private const long Amount = 30;
+
+    /// <summary>One name for each range of the default keyspace.</summary>
+    private static readonly string[] Owners = ["ann", "ian", "pat", "zoe"];
+
+    private static readonly string[] Keys =
+        [.. Enumerable.Range(0, Accounts).Select(i => $"{Owners[i % Owners.Length]}{i}/balance")];
+
+    /// <summary>The balances that follow from the transfers that have returned.</summary>
+    private readonly long[] _expected = [.. Enumerable.Repeat(OpeningBalance, Accounts)];
+
+    /// <summary>Opens the accounts and transfers money until a task completes.</summary>
+    /// <exception cref="InvalidDataException">A total or a balance is wrong.</exception>
+    public async Task RunAsync(Task stop, TextWriter output)
+    {
+        await client.RunAsync(tx =>
+        {
+            foreach (var key in Keys) tx.Put(key, $"{OpeningBalance}");
+            return Task.CompletedTask;
+        });
+        await output.WriteLineAsync($"opened {Accounts} accounts with a total of {Accounts * OpeningBalance}");
+
+        var callers = Task.WhenAll(Enumerable.Range(0, Callers).Select(_ => TransferUntilAsync(stop)));
+        var audits = 0;
+        for (; !callers.IsCompleted; audits++)
+        {
+            var total = (await ReadBalancesAsync()).Sum();
+            if (total != Accounts * OpeningBalance)
+                throw new InvalidDataException($"A snapshot has a total of {total}.");
+        }
+        var transfers = (await callers).Sum();
+        if (!(await ReadBalancesAsync()).SequenceEqual(_expected))
+            throw new InvalidDataException("The balances do not match the transfers that were acknowledged.");
+        await output.WriteLineAsync($"{transfers} transfers applied exactly once, {audits} snapshots audited");
+    }
+
+    private async Task<int> TransferUntilAsync(Task stop)
+    {
+        var transfers = 0;
+        while (!stop.IsCompleted)
+        {
+            var (from, to) = (Random.Shared.Next(Accounts), Random.Shared.Next(Accounts));
+            try
+            {
+                await TransferAsync(Keys[from], Keys[to]);
+            }
+            catch (InvalidOperationException e) when (e.Message == "Insufficient funds.")
+            {
+                // Nothing was written, so the caller picks another pair of accounts.
+                continue;
+            }
+            Interlocked.Add(ref _expected[from], -Amount);
+            Interlocked.Add(ref _expected[to], Amount);
+            transfers++;
+        }
+        return transfers;
+    }
+
+    private Task TransferAsync(string from, string to) =>
+        client.RunAsync(async tx =>
+        {
+            if (await tx.IncrementAsync(from, -Amount) < 0)
+                throw new InvalidOperationException("Insufficient funds.");
+            await tx.IncrementAsync(to, Amount);
+        });
+
+    private async Task<long[]> ReadBalancesAsync()
+    {
+        var snapshot = await client.SnapshotAsync();
+        var values = new Dictionary<string, string>();
+        await foreach (var entry in snapshot.ScanAsync(KvRange.All)) values[entry.KeyText] = entry.ValueText;
+        return [.. Keys.Select(key => long.Parse(values[key], CultureInfo.InvariantCulture))];
+    }
+}
