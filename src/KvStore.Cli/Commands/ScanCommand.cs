@@ -7,7 +7,10 @@ namespace KvStore.Cli.Commands;
 
 internal static class ScanCommand
 {
-    internal sealed record Options(KvRange Range, KvScanOptions Scan, ScanOutput Output);
+    internal sealed record Options(KvRange Range, KvScanOptions Scan, ScanOutput Output)
+    {
+        public bool FromSnapshot { get; init; }
+    }
 
     internal enum ScanOutput
     {
@@ -30,12 +33,16 @@ internal static class ScanCommand
         var keysOnly = new Option<bool>("--keys-only") { Description = "Print keys without their values" };
         var count = new Option<bool>("--count") { Description = "Print only the number of keys" };
         var reverse = new Option<bool>("--reverse") { Description = "Scan in descending key order" };
+        var snapshot = new Option<bool>("--snapshot")
+        {
+            Description = "Read all ranges from one consistent snapshot; requires cluster version 3",
+        };
         var flags = new ReadFlags();
         var command =
             CommandBuilder.New("scan", "Prints keys and values in key order, separated by a tab.",
                 "kvctl scan user/ --limit 10");
         command.Add(prefix);
-        foreach (var option in (Option[])[start, end, limit, keysOnly, count, reverse]) command.Add(option);
+        foreach (var option in (Option[])[start, end, limit, keysOnly, count, reverse, snapshot]) command.Add(option);
         flags.AddTo(command);
         command.Validators.Add(result =>
         {
@@ -47,6 +54,9 @@ internal static class ScanCommand
         return builder.Runs(command, (parsed, context, token) =>
         {
             var (consistency, staleness) = flags.Read(parsed);
+            if (parsed.GetValue(snapshot) && consistency != KvConsistency.Linearizable)
+                throw new CommandException(ExitCode.Usage,
+                    "--snapshot is always linearizable and cannot be combined with another consistency level");
             var scan = new KvScanOptions
             {
                 Consistency = consistency,
@@ -59,8 +69,9 @@ internal static class ScanCommand
                 ? KvRange.Prefix(context.Keys.Read(p))
                 : new KvRange(context.Keys.Read(parsed.GetValue(start) ?? ""),
                     context.Keys.Read(parsed.GetValue(end) ?? ""));
-            return RunAsync(new Options(range, scan, parsed.GetValue(count) ? ScanOutput.Count : ScanOutput.Entries),
-                context, token);
+            var output = parsed.GetValue(count) ? ScanOutput.Count : ScanOutput.Entries;
+            return RunAsync(new Options(range, scan, output) { FromSnapshot = parsed.GetValue(snapshot) }, context,
+                token);
         });
     }
 
@@ -68,9 +79,12 @@ internal static class ScanCommand
         CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        var snapshot = options.FromSnapshot
+            ? await client.SnapshotAsync(options.Range, cancellationToken).ConfigureAwait(false) : null;
         if (options.Output == ScanOutput.Count)
         {
-            var count = await client.CountAsync(options.Range, options.Scan, cancellationToken).ConfigureAwait(false);
+            var count = await (snapshot?.CountAsync(options.Range, cancellationToken)
+                ?? client.CountAsync(options.Range, options.Scan, cancellationToken)).ConfigureAwait(false);
             context.Print(
                 new CommandResult
                 {
@@ -78,7 +92,8 @@ internal static class ScanCommand
                 });
             return ExitCode.Ok;
         }
-        var entries = client.ScanAsync(options.Range, options.Scan, cancellationToken);
+        var entries = snapshot?.ScanAsync(options.Range, options.Scan, cancellationToken)
+            ?? client.ScanAsync(options.Range, options.Scan, cancellationToken);
         if (context.Format == OutputFormat.Text)
             await StreamAsync(entries, options.Scan.Content, context).ConfigureAwait(false);
         else context.Print(await CollectAsync(entries, options.Scan.Content, context.Keys).ConfigureAwait(false));

@@ -12,7 +12,7 @@ internal static class TransactionCommand
 {
     private const string Does = """
         Runs an atomic transaction: evaluates comparisons, then executes one of two lists of operations.
-        All keys must share their prefix up to the first '/'.
+        Without --across-ranges, all keys must share their prefix up to the first '/'.
         Exits with code 0 if all comparisons were true, and with code 4 if the else branch was executed.
         Without --when, --then or --else, the transaction is read from standard input in three parts,
         separated by empty lines: the comparisons, the then branch and the else branch.
@@ -26,7 +26,10 @@ internal static class TransactionCommand
         Lines that start with # are comments.
         """;
 
-    internal sealed record Options(string[] When, string[] Then, string[] Else, KvWriteOptions Write);
+    internal sealed record Options(string[] When, string[] Then, string[] Else, KvWriteOptions Write)
+    {
+        public bool AcrossRanges { get; init; }
+    }
 
     public static Command Build(CommandBuilder builder)
     {
@@ -34,17 +37,23 @@ internal static class TransactionCommand
         var then = Lines("--then", "OPERATION", "An operation to execute if all comparisons are true; may be repeated");
         var otherwise = Lines("--else", "OPERATION",
             "An operation to execute if any comparison is false; may be repeated");
+        var acrossRanges = new Option<bool>("--across-ranges")
+        {
+            Description = "Allow any keys of the keyspace; requires cluster version 3",
+        };
         var command =
             CommandBuilder.New("txn", Does,
                 """kvctl txn --when "missing(job/1)" --then "put job/1 mine" --else "get job/1" """.TrimEnd());
         command.Add(when);
         command.Add(then);
         command.Add(otherwise);
+        command.Add(acrossRanges);
         var fence = FenceOption.On(command);
         return builder.Runs(command, (parsed, context, token) =>
             RunAsync(
                 new Options(parsed.GetValue(when) ?? [], parsed.GetValue(then) ?? [], parsed.GetValue(otherwise) ?? [],
-                    new KvWriteOptions { Fence = fence.Read(parsed) }), context, token));
+                    new KvWriteOptions { Fence = fence.Read(parsed) }) { AcrossRanges = parsed.GetValue(acrossRanges) },
+                context, token));
     }
 
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
@@ -52,9 +61,9 @@ internal static class TransactionCommand
     {
         var script = await ReadAsync(options, context, cancellationToken).ConfigureAwait(false);
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var result =
-            await client.Transaction().When(script.Compares).Then(script.Then).Else(script.Else)
-                .CommitAsync(options.Write, cancellationToken).ConfigureAwait(false);
+        var transaction = client.Transaction().When(script.Compares).Then(script.Then).Else(script.Else);
+        if (options.AcrossRanges) transaction.AcrossRanges();
+        var result = await transaction.CommitAsync(options.Write, cancellationToken).ConfigureAwait(false);
         context.Print(Describe(result, context.Keys, new TerminalText(context.Console)));
         return result.Succeeded ? ExitCode.Ok : ExitCode.CompareFailed;
     }
