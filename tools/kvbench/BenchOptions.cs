@@ -14,6 +14,8 @@ internal enum LoadKind
     Put,
     Get,
     Txn64,
+    Transfer,
+    HotPair,
 }
 
 /// <summary>One measurement.</summary>
@@ -25,6 +27,8 @@ internal sealed record BenchOptions
         kvbench --target session|unary|etcd|dotnext --endpoints 127.0.0.1:7101,127.0.0.1:7102 [options]
 
           --op put|get|txn64     txn64 (etcd only): transactions of 64 puts, counted as puts (default put)
+          --op transfer          transactions that compare and write two keys, which only their caller uses
+          --op hotpair           (KvStore only) all callers transfer between the same two keys with RunAsync
           --callers N            calls at once (default 64)
           --keys N               different keys (default 10000)
           --fill yes|no          write them all before gets (default yes)
@@ -85,6 +89,11 @@ internal sealed record BenchOptions
         if ((long)options.Keys * options.KeyBytes > Array.MaxLength)
             throw new UsageException(
                 $"--keys {options.Keys} of --key-bytes {options.KeyBytes} are more than {Array.MaxLength} bytes");
+        if (options.Load == LoadKind.Transfer && options.Keys < options.Callers * TransferAccounts.KeysPerCaller)
+            throw new UsageException(
+                $"--op transfer needs {TransferAccounts.KeysPerCaller} keys per caller; raise --keys");
+        if (options is { Load: LoadKind.HotPair, Target: TargetKind.Etcd or TargetKind.DotNext })
+            throw new UsageException("--op hotpair needs --target session or unary");
         return options.Load == LoadKind.Txn64 && options.Target != TargetKind.Etcd
             ? throw new UsageException("--op txn64 is for --target etcd only") : options;
     }

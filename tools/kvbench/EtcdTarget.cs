@@ -14,6 +14,7 @@ internal sealed class EtcdTarget : ITarget
     private readonly KV.KVClient[] _clients;
     private readonly ByteString[] _keys;
     private readonly ByteString _value;
+    private readonly TransferAccounts _accounts;
 
     public EtcdTarget(BenchOptions options)
     {
@@ -25,6 +26,7 @@ internal sealed class EtcdTarget : ITarget
         var keys = new BenchKeys(options);
         _keys = [.. Enumerable.Range(0, keys.Count).Select(i => UnsafeByteOperations.UnsafeWrap(keys[i]))];
         _value = UnsafeByteOperations.UnsafeWrap(BenchKeys.Value(options));
+        _accounts = new TransferAccounts(options.Callers, keys, CommitAsync);
     }
 
     public int OperationsPerCall => _options.Load == LoadKind.Txn64 ? PutsPerTransaction : 1;
@@ -33,6 +35,7 @@ internal sealed class EtcdTarget : ITarget
     {
         LoadKind.Get => GetAsync(caller, index),
         LoadKind.Put => FillAsync(caller, index),
+        LoadKind.Transfer => _accounts.TransferAsync(caller),
         _ => TransactAsync(caller, index),
     };
 
@@ -63,6 +66,23 @@ internal sealed class EtcdTarget : ITarget
                     RequestPut = new PutRequest { Key = _keys[(index + i) % _keys.Length], Value = _value },
                 });
         await ClientOf(caller).TxnAsync(request);
+    }
+
+    private async ValueTask<bool> CommitAsync(int caller, BalanceChange[] changes)
+    {
+        var request = new TxnRequest();
+        foreach (var (account, before, after) in changes)
+        {
+            var key = UnsafeByteOperations.UnsafeWrap(account);
+            var put = new PutRequest { Key = key, Value = ByteString.CopyFromUtf8(after) };
+            request.Success.Add(new RequestOp { RequestPut = put });
+            if (before is null) continue;
+            request.Compare.Add(new Compare
+            {
+                Target = Compare.Types.CompareTarget.Value, Key = key, Value = ByteString.CopyFromUtf8(before),
+            });
+        }
+        return (await ClientOf(caller).TxnAsync(request)).Succeeded;
     }
 
     private KV.KVClient ClientOf(int caller) => _clients[caller % _clients.Length];

@@ -8,6 +8,8 @@ internal static class Targets
     {
         if (options.Target is TargetKind.Etcd or TargetKind.DotNext) return new EtcdTarget(options);
         var transport = options.Target == TargetKind.Session ? KvTransport.Session : KvTransport.Unary;
-        return new SdkTarget(options, await options.Cluster.ConnectAsync(transport).ConfigureAwait(false));
+        var client = await options.Cluster.ConnectAsync(transport).ConfigureAwait(false);
+        return options.Load is LoadKind.Transfer or LoadKind.HotPair
+            ? new TransactionTarget(options, client) : new SdkTarget(options, client);
     }
 }

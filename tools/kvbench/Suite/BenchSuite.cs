@@ -14,7 +14,14 @@ internal static class BenchSuite
         using var workspace = new Workspace(checkout, options, interrupted.Token);
         switch (options.Kind)
         {
-            case SuiteKind.Etcd: new EtcdComparison(workspace).Run(output); break;
+            case SuiteKind.Etcd:
+                new EtcdComparison(workspace).Run(output);
+                new TransactionBench(workspace).Run(output);
+                break;
+            case SuiteKind.Transactions:
+                new TransactionBench(workspace).Run(output);
+                if (options.OtherCheckout is { } other) new CheckoutComparison(workspace, new(other)).Run(output);
+                break;
             case SuiteKind.Tls: new TlsComparison(workspace).Run(output); break;
             case SuiteKind.Restart: RestartBench.Run(workspace, output); break;
             case SuiteKind.Checkout: new CheckoutComparison(workspace, new(options.OtherCheckout!)).Run(output); break;

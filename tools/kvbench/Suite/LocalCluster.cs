@@ -62,7 +62,7 @@ internal sealed class LocalCluster : IDisposable
     private Command Kvctl(params object[] arguments) => new(_checkout.Kvctl, [.. _access, .. arguments]);
 
     /// <summary>The cost of an operation depends on which nodes lead, so every run uses the same placement.</summary>
-    private void PlaceLeaders(LeaderPlacement placement)
+    public void PlaceLeaders(LeaderPlacement placement)
     {
         var lastError = "";
         for (var attempt = 0; attempt < TransferAttemptsMax; attempt++)

@@ -24,6 +24,14 @@ internal sealed class Measurements(Workspace workspace)
     /// <summary>A measurement that fails is reported and left out of the table.</summary>
     public void Run(string[] target, string operation, int callers, string phase = "")
     {
+        if (Measure(target, operation, callers) is not { } result) return;
+        if (phase.Length > 0) result["phase"] = phase;
+        Table.Add(result.ToJsonString());
+    }
+
+    /// <returns>The load generator's report, or null if the measurement failed, which is logged.</returns>
+    public JsonNode? Measure(string[] target, string operation, int callers)
+    {
         AwaitQuietDisk();
         var isBatched = target.Contains("session") || operation == "txn64";
         var command = new Command(workspace.Checkout.Kvbench,
@@ -35,12 +43,10 @@ internal sealed class Measurements(Workspace workspace)
         if (code != 0)
         {
             Console.Error.WriteLine($"  failed: {command}: {output} {errors}");
-            return;
+            return null;
         }
-        var result = JsonNode.Parse(output)!;
-        if (phase.Length > 0) result["phase"] = phase;
-        Console.Error.WriteLine($"  {result.ToJsonString()}");
-        Table.Add(result.ToJsonString());
+        Console.Error.WriteLine($"  {output}");
+        return JsonNode.Parse(output);
     }
 
     /// <summary>A cluster defers some writes until it is idle. They must not slow down the next measurement.</summary>

@@ -6,4 +6,5 @@ internal enum SuiteKind
     Checkout,
     Tls,
     Restart,
+    Transactions,
 }

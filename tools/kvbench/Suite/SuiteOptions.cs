@@ -9,13 +9,15 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     public const string Usage = """
         Starts new three-node clusters on this machine, measures them in turn, and prints a table.
 
-        tools/bench [--ours-only] [--peer dotnext]   compares throughput and latency with etcd
+        tools/bench [--ours-only] [--peer dotnext]   compares throughput and latency with etcd, transactions included
+        tools/bench --transactions [--against DIR]   measures only transactions across ranges, in under two minutes
         tools/bench --against DIR                    compares CPU time per operation with another checkout
         tools/bench --secure [--clients 1000]        compares a cluster with TLS and users with a plain one
         tools/bench --restart                        measures a node's restart time and memory use
 
-          --rounds N                  rounds, of which the median is printed (default 5, or 3 with --secure)
-          --seconds N                 duration of one measurement (default 3)
+          --rounds N                  rounds, of which the median is printed (default 5, or 3 with --secure and
+                                      --transactions, or 2 with --transactions --against)
+          --seconds N                 duration of one measurement (default 3, or 2 with --transactions)
           --callers "1 64 256"        concurrent calls (default "64 256" with --secure, "128" with --against)
           --keys N                    distinct keys (default 10000, or 1000000 with --restart)
           --leaders one|two|spread    how many nodes lead groups (default one, as after the first start)
@@ -25,23 +27,26 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
           --clients N                 clients that connect at once (default 1000)
         """;
 
-    public double WarmUpSeconds => Kind == SuiteKind.Tls ? 1 : 3;
+    public double WarmUpSeconds => Kind is SuiteKind.Tls or SuiteKind.Transactions ? 1 : 3;
 
     /// <exception cref="UsageException">An argument is unknown, missing or out of range.</exception>
     public static SuiteOptions Parse(string[] args)
     {
-        var arguments = new Arguments([.. args.Where(a => a is not ("--secure" or "--restart" or "--ours-only"))],
+        var arguments = new Arguments(
+            [.. args.Where(a => a is not ("--secure" or "--restart" or "--transactions" or "--ours-only"))],
             "tools/bench --help");
         var other = arguments.Take("against");
         var kind = args.Contains("--secure") ? SuiteKind.Tls : args.Contains("--restart") ? SuiteKind.Restart
+            : args.Contains("--transactions") ? SuiteKind.Transactions
             : other is null ? SuiteKind.Etcd : SuiteKind.Checkout;
         var callers = arguments.Take("callers")
-            ?? kind switch { SuiteKind.Tls => "64 256", SuiteKind.Checkout => "128", _ => "1 64 256" };
+            ?? (kind == SuiteKind.Tls ? "64 256" : other is null ? "1 64 256" : "128");
+        var rounds = kind switch { SuiteKind.Tls => 3, SuiteKind.Transactions => other is null ? 3 : 2, _ => 5 };
         var peer = arguments.Take("peer");
         if (peer is not (null or "dotnext")) throw new UsageException($"--peer is '{peer}'; expected dotnext");
         var options = new SuiteOptions(kind,
-            Rounds: (int)arguments.Take("rounds", kind == SuiteKind.Tls ? 3 : 5, 1, 1000),
-            Seconds: arguments.Take("seconds", 3, 0.1, 3600),
+            Rounds: (int)arguments.Take("rounds", rounds, 1, 1000),
+            Seconds: arguments.Take("seconds", kind == SuiteKind.Transactions ? 2 : 3, 0.1, 3600),
             Callers: [.. callers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(CallerCount)],
             Keys: (int)arguments.Take("keys", kind == SuiteKind.Restart ? 1_000_000 : 10_000, 1, 100_000_000),
             Clients: (int)arguments.Take("clients", 1000, 1, 20_000),
