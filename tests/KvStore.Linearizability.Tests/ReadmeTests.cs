@@ -1,4 +1,5 @@
 using System.Text;
+using KvStore.Linearizability.Lists;
 
 namespace KvStore.Linearizability.Tests;
 
@@ -18,9 +19,20 @@ public sealed class ReadmeTests
         Assert.Equal(Block("text"), result.ToString().ReplaceLineEndings("\n") + "\n");
     }
 
-    private static string Block(string language)
+    [Fact]
+    public void The_list_append_example_has_the_result_that_is_shown()
     {
-        var example = Readme.IndexOf("Take this history", StringComparison.Ordinal);
+        const string section = "## The list-append checker";
+        var history = History.Read(new MemoryStream(Encoding.UTF8.GetBytes(Block("jsonl", section))), "README");
+
+        var result = ListAppendChecker.Check(history);
+
+        Assert.Equal(Block("text", section), result.ToString().ReplaceLineEndings("\n") + "\n");
+    }
+
+    private static string Block(string language, string after = "Take this history")
+    {
+        var example = Readme.IndexOf(after, StringComparison.Ordinal);
         var start = Readme.IndexOf($"```{language}\n", example, StringComparison.Ordinal) + language.Length + 4;
         return Readme[start..Readme.IndexOf("```", start, StringComparison.Ordinal)];
     }

@@ -24,6 +24,11 @@ internal sealed class Actor(ActorRole role, ClusterClient client, Recorder recor
     public Task<bool> ReadAsync(string key, string op, Func<KvClient, Task<JsonNode?>> call) =>
         DoAsync(key, op, null, call, Effect.None);
 
+    /// <summary>Does a read whose request is recorded.</summary>
+    /// <returns>Whether there was an answer.</returns>
+    public Task<bool> ReadAsync(string key, string op, JsonNode request, Func<KvClient, Task<JsonNode?>> call) =>
+        DoAsync(key, op, request, call, Effect.None);
+
     /// <summary>Does a write.</summary>
     /// <param name="key">Recorded.</param>
     /// <param name="op">Recorded.</param>

@@ -58,6 +58,20 @@ internal static class HistoryFile
         return entries;
     }
 
+    /// <summary>Runs a function that reads an entry's request or result, and names the line if it fails.</summary>
+    /// <exception cref="UsageException">The request or the result has the wrong form.</exception>
+    public static T Interpret<T>(string path, Entry entry, Func<Entry, T> read)
+    {
+        try
+        {
+            return read(entry);
+        }
+        catch (Exception e) when (e is FormatException or InvalidOperationException)
+        {
+            throw new UsageException($"{path}:{entry.Line}: invalid \"{entry.Op}\": {e.Message}");
+        }
+    }
+
     private static Entry Parse(string line, int number)
     {
         if (JsonNode.Parse(line) is not JsonObject node) throw new FormatException("expected a JSON object");

@@ -69,12 +69,8 @@ internal sealed class JepsenRun
             await using var control = new ClusterClient(cluster, cluster.Endpoints, () => new());
             await using var actors = new ActorPool(cluster, _recorder, _options.Clients, _options.Seed);
             _groups = await GroupsAsync(cluster, cancellationToken).ConfigureAwait(false);
-            var problem = await StormAsync(cluster, leaders, control, actors, cancellationToken).ConfigureAwait(false);
-            cancellationToken.ThrowIfCancellationRequested();
-            if (problem is not null) return problem;
-            if (!await _workload.FinishAsync(actors.First).ConfigureAwait(false))
-                return "the final reads were not answered";
-            return EndedByItself(cluster)
+            return await WorkAsync(cluster, leaders, control, actors, cancellationToken).ConfigureAwait(false)
+                ?? EndedByItself(cluster)
                 ?? await ReplicaAgreement.DifferenceAsync(leaders, _options.Nodes).ConfigureAwait(false);
         }
         // Whatever it was: what the clients saw until then is worth a verdict, and the next reader needs the cause.
@@ -82,6 +78,26 @@ internal sealed class JepsenRun
         {
             _output.WriteLine(e);
             return e.Message.Split('\n')[0];
+        }
+    }
+
+    /// <returns>What kept the workload from finishing, or null.</returns>
+    private async Task<string?> WorkAsync(ProcessCluster cluster, Leaders leaders, ClusterClient control,
+        ActorPool actors, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _workload.PrepareAsync(new WorkloadSite(control, _recorder, _options.Directory), cancellationToken)
+                .ConfigureAwait(false);
+            var problem = await StormAsync(cluster, leaders, control, actors, cancellationToken).ConfigureAwait(false);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (problem is not null) return problem;
+            return await _workload.FinishAsync(actors.First).ConfigureAwait(false)
+                ? null : "the final reads were not answered";
+        }
+        finally
+        {
+            await _workload.CleanUpAsync().ConfigureAwait(false);
         }
     }
 

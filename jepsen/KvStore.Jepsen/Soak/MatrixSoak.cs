@@ -78,5 +78,5 @@ internal static class MatrixSoak
     }
 
     private static string Row(string workload, string nemesis, string result) =>
-        $"{workload,-10} {nemesis,-10} {result}";
+        $"{workload,-12} {nemesis,-10} {result}";
 }

@@ -8,6 +8,9 @@ namespace KvStore.Jepsen.Workloads;
 /// </summary>
 internal interface IWorkload
 {
+    /// <summary>Writes the initial data, before the load and the faults begin. Nothing of it is recorded.</summary>
+    Task PrepareAsync(WorkloadSite site, CancellationToken cancellationToken) => Task.CompletedTask;
+
     /// <summary>
     /// The next operation of one sequential client, waiting included. Called again and again until the load ends.
     /// </summary>
@@ -19,4 +22,7 @@ internal interface IWorkload
     /// </summary>
     /// <returns>Whether every read was answered.</returns>
     Task<bool> FinishAsync(Actor actor);
+
+    /// <summary>Stops background work. It is called before the cluster stops, also if the run has failed.</summary>
+    Task CleanUpAsync() => Task.CompletedTask;
 }

@@ -1,4 +1,6 @@
+using KvStore.Jepsen.Recording;
 using KvStore.Linearizability;
+using KvStore.Linearizability.Lists;
 
 namespace KvStore.Jepsen.Workloads;
 
@@ -24,4 +26,24 @@ internal sealed record Judgement(Verdict Verdict, string Text, CheckResult Drawn
         var result = LinearizabilityChecker.Check(history, Options, cancellationToken);
         return new Judgement(result.Verdict, result.ToString(), result);
     }
+
+    /// <summary>The list-append checker on the file. The timeline shows the anomalies, if there are any.</summary>
+    /// <exception cref="HistoryFormatException">A line is broken.</exception>
+    public static Judgement ByListAppend(string file, CancellationToken cancellationToken)
+    {
+        var result = ListAppendChecker.Check(History.Read(file), cancellationToken);
+        var drawn = result.Anomalies.Count == 0 ? result.History
+            : History.Of([.. result.Anomalies.SelectMany(anomaly => anomaly.Operations).DistinctBy(o => o.Line)]);
+        return new Judgement(result.Verdict, result.ToString(), Drawing(result.Verdict, drawn));
+    }
+
+    /// <summary>The verdict of a check that orders no operations. The timeline shows the given answers.</summary>
+    public static Judgement OfInvariant(Verdict verdict, string finding, IEnumerable<Entry> answered) =>
+        new(verdict, $"{verdict}: {finding}", Drawing(verdict, History.Of([.. answered.Select(
+            e => Operation.Get(e.Client, e.Op, e.Call).ReturnedValue($"line {e.Line}", e.Return))])));
+
+    private static CheckResult Drawing(Verdict verdict, History history) => new()
+    {
+        Verdict = verdict, History = history, Unresolved = [], ComponentCount = 1, Steps = 0, PeakMemoryBytes = 0,
+    };
 }

@@ -9,11 +9,12 @@ namespace KvStore.Jepsen.Workloads;
 /// </summary>
 internal sealed class KeyRing(string name, int slots, TimeSpan lifetime)
 {
-    // The default keyspace begins with ranges split at g, n and t.
-    private static readonly string[] Prefixes = ["a", "h", "p", "u"];
     private readonly long _start = Stopwatch.GetTimestamp();
     private readonly Lock _gate = new();
     private readonly SortedSet<string> _used = new(StringComparer.Ordinal);
+
+    /// <summary>One prefix in each range. The default keyspace begins with ranges split at g, n and t.</summary>
+    public static IReadOnlyList<string> Prefixes { get; } = ["a", "h", "p", "u"];
 
     /// <summary>All keys that were ever given out.</summary>
     public IReadOnlyList<string> Used
@@ -24,12 +25,15 @@ internal sealed class KeyRing(string name, int slots, TimeSpan lifetime)
         }
     }
 
+    /// <summary>Spreads consecutive numbers over the ranges.</summary>
+    public static string Prefix(int number) => Prefixes[number % Prefixes.Count];
+
     public string Pick(Random random)
     {
         var slot = random.Next(slots);
         // Each slot changes at another time.
         var age = Stopwatch.GetElapsedTime(_start) + (lifetime * slot / slots);
-        var key = $"{Prefixes[slot % Prefixes.Length]}/{name}/{slot}-{(int)(age / lifetime)}";
+        var key = $"{Prefix(slot)}/{name}/{slot}-{(int)(age / lifetime)}";
         lock (_gate) _used.Add(key);
         return key;
     }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using KvStore.Client;
 using KvStore.Client.Transactions;
 using KvStore.Jepsen.Recording;
 using KvStore.Linearizability;
@@ -8,16 +9,23 @@ namespace KvStore.Jepsen.Workloads;
 /// <summary>Transactions, carried out and recorded as the checker reads them.</summary>
 internal static class TransactionOperations
 {
-    private const string Op = "txn";
+    public const string Op = "txn";
 
     /// <summary>What the gets of the branch that was taken found, in order; null when there was no answer.</summary>
-    public static async Task<(bool Succeeded, IReadOnlyList<string?> Found)?> CallAsync(Actor actor,
-        Transaction transaction)
+    public static Task<(bool Succeeded, IReadOnlyList<string?> Found)?> CallAsync(Actor actor,
+        Transaction transaction) => CallAsync(actor, transaction, client => client.Transaction());
+
+    /// <summary>Like <see cref="CallAsync(Actor, Transaction)"/>, for keys in any ranges.</summary>
+    public static Task<(bool Succeeded, IReadOnlyList<string?> Found)?> CallAcrossRangesAsync(Actor actor,
+        Transaction transaction) => CallAsync(actor, transaction, client => client.Transaction().AcrossRanges());
+
+    private static async Task<(bool Succeeded, IReadOnlyList<string?> Found)?> CallAsync(Actor actor,
+        Transaction transaction, Func<KvClient, KvTransaction> begin)
     {
         KvTransactionResult? answer = null;
         await actor.WriteAsync("", Op, Request(transaction), async client =>
         {
-            answer = await client.Transaction().When(transaction.If.Select(Compare))
+            answer = await begin(client).When(transaction.If.Select(Compare))
                 .Then(transaction.Then.Select(Operation)).Else(transaction.Else.Select(Operation)).CommitAsync()
                 .ConfigureAwait(false);
             return new JsonObject
@@ -39,7 +47,7 @@ internal static class TransactionOperations
     private static JsonNode? Result(KvOperationResult result) =>
         result is KvGetResult { Entry: { } found } ? JsonValue.Create(found.ValueText) : null;
 
-    private static JsonObject Request(Transaction transaction) => new()
+    public static JsonObject Request(Transaction transaction) => new()
     {
         ["if"] = new JsonArray(
             [.. transaction.If.Select(c => new JsonArray(c.Key, c.Expected.IsAbsent ? null : c.Expected.Text))]),

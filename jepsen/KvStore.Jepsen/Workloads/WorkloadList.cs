@@ -1,3 +1,5 @@
+using KvStore.Jepsen.Workloads.AcrossRanges;
+
 namespace KvStore.Jepsen.Workloads;
 
 /// <summary>One kind of load.</summary>
@@ -28,6 +30,16 @@ internal static class WorkloadList
             () => new BankWorkload(), Judgement.ByChecker),
         new("append", "transactional appends to lists, and atomic reads of all lists",
             () => new AppendWorkload(), Judgement.ByChecker),
+        new("cross-bank", "transfers across ranges, and snapshots that must have the exact total",
+            () => new CrossBankWorkload(), BankHistory.Judge),
+        new("cross-append", "appends to lists across ranges, mixed with snapshots and plain gets and puts",
+            () => new CrossAppendWorkload(), Judgement.ByListAppend),
+        new("write-skew", "transactions that read flags in all ranges and change one of them",
+            () => new WriteSkewWorkload(), RosterHistory.Judge),
+        new("phantom", "transactions that scan all ranges and insert or delete one key",
+            () => new PhantomWorkload(), RosterHistory.Judge),
+        new("bank-restore", "cross-bank with full and continuous backups, which are restored and audited",
+            () => new BankRestoreWorkload(), BankHistory.Judge),
         new("set", "keys that are only added, and scans that must see them", () => new SetWorkload(), SetHistory.Judge),
         new("watch", "puts, deletes, and resumed watches that must report all of them",
             () => new WatchWorkload(), WatchHistory.Judge),

@@ -1,0 +1,49 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using KvStore.Client;
+
+namespace KvStore.Jepsen.Workloads.AcrossRanges;
+
+/// <summary>The keys of a bank: accounts in all ranges, and a receipt for each transfer.</summary>
+internal static class Bank
+{
+    public const int Accounts = 16;
+    public const long Deposit = 100;
+
+    public static IReadOnlyList<string> AccountKeys { get; } =
+        [.. Enumerable.Range(0, Accounts).Select(account => $"{KeyRing.Prefix(account)}/account/{account}")];
+
+    public static IReadOnlyList<KvRange> AccountRanges { get; } =
+        [.. KeyRing.Prefixes.Select(prefix => KvRange.Prefix($"{prefix}/account/"))];
+
+    public static string ReceiptKey(int transfer) => $"{KeyRing.Prefix(transfer)}/receipt/{transfer}";
+
+    public static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
+
+    public static string Text(long amount) => amount.ToString(CultureInfo.InvariantCulture);
+
+    public static async Task<JsonNode?> ScanAsync(IKvReader reader, IEnumerable<KvRange> ranges)
+    {
+        List<KvEntry> entries = [];
+        foreach (var range in ranges)
+        {
+            await foreach (var entry in reader.ScanAsync(range).ConfigureAwait(false)) entries.Add(entry);
+        }
+
+        return Describe(entries);
+    }
+
+    /// <summary>The state as <see cref="BankHistory"/> reads it. A missing account has the balance null.</summary>
+    public static JsonNode Describe(IEnumerable<KvEntry> entries)
+    {
+        var (balances, receipts) = (new JsonArray(new JsonNode?[Accounts]), new JsonArray());
+        foreach (var entry in entries)
+        {
+            var parts = entry.KeyText.Split('/');
+            if (parts[^2] == "receipt") receipts.Add(Number(parts[^1]));
+            else balances[(int)Number(parts[^1])] = Number(entry.ValueText);
+        }
+
+        return new JsonObject { ["balances"] = balances, ["receipts"] = receipts };
+    }
+}

@@ -1,0 +1,73 @@
+using System.Text.Json.Nodes;
+using KvStore.Backup;
+using KvStore.Client;
+using KvStore.Jepsen.Recording;
+
+namespace KvStore.Jepsen.Workloads.AcrossRanges;
+
+/// <summary>
+/// The bank of <see cref="CrossBankWorkload"/> with backups that are taken under faults. At the end, the full backups
+/// and several recovery points of the continuous backup are restored under new prefixes and audited.
+/// </summary>
+internal sealed class BankRestoreWorkload : IWorkload
+{
+    private const int RecoveryPointsMax = 8;
+
+    /// <summary>The tolerated error in converting the wall clock to the recorder's clock, in nanoseconds.</summary>
+    private const long ClockTolerance = 50_000_000;
+
+    private readonly CrossBankWorkload _bank = new();
+    private WorkloadSite _site = null!;
+    private BankBackups? _backups;
+    private int _restores;
+
+    public async Task PrepareAsync(WorkloadSite site, CancellationToken cancellationToken)
+    {
+        _site = site;
+        await _bank.PrepareAsync(site, cancellationToken).ConfigureAwait(false);
+        _backups = new BankBackups(site);
+        await _backups.AwaitWindowAsync(DateTimeOffset.MinValue, cancellationToken).ConfigureAwait(false);
+    }
+
+    public Task StepAsync(Actor actor, CancellationToken stop)
+    {
+        _backups!.StartFullBackups();
+        return _bank.StepAsync(actor, stop);
+    }
+
+    public async Task<bool> FinishAsync(Actor actor)
+    {
+        var (wallClock, recorderClock) = (DateTimeOffset.UtcNow, _site.Recorder.Now);
+        if (!await _bank.FinishAsync(actor).ConfigureAwait(false)) return false;
+        var window = await _backups!.AwaitWindowAsync(wallClock, CancellationToken.None).ConfigureAwait(false);
+        foreach (var (location, from, until) in await _backups.StopAsync().ConfigureAwait(false))
+            await RestoreAsync(actor, BankHistory.FullRestore, location, null, new(from, until)).ConfigureAwait(false);
+        var seconds = (int)(window.Until - window.From).TotalSeconds;
+        var points = Enumerable.Range(0, RecoveryPointsMax)
+            .Select(i => window.From.AddSeconds((long)seconds * i / (RecoveryPointsMax - 1))).Distinct();
+        foreach (var point in points)
+        {
+            var instant = recorderClock + (long)(point - wallClock).TotalNanoseconds;
+            await RestoreAsync(actor, BankHistory.Restore, _backups.ContinuousLocation, point,
+                new(instant - ClockTolerance, instant + ClockTolerance)).ConfigureAwait(false);
+        }
+
+        return true;
+    }
+
+    public Task CleanUpAsync() => _backups?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+
+    /// <summary>The cluster is healthy by now, so a restore that fails ends the run with its exception.</summary>
+    private async Task RestoreAsync(Actor actor, string op, string location, DateTimeOffset? point, JsonArray period)
+    {
+        var prefix = $"restored-{++_restores}/";
+        var client = _site.Client.Current;
+        using var store = new KvBackupStore(location);
+        await store.RestoreAsync(client,
+            new KvRestoreOptions { RecoveryPoint = point, Prefix = new KvRestorePrefix("") { TargetPrefix = prefix } })
+            .ConfigureAwait(false);
+        var state = await Bank.ScanAsync(await client.SnapshotAsync().ConfigureAwait(false), [KvRange.Prefix(prefix)])
+            .ConfigureAwait(false);
+        await actor.ReadAsync(prefix, op, period, _ => Task.FromResult(state)).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,115 @@
+using System.Text.Json.Nodes;
+using KvStore.Client;
+using KvStore.Jepsen.Recording;
+using KvStore.Linearizability;
+
+namespace KvStore.Jepsen.Workloads.AcrossRanges;
+
+/// <summary>
+/// Lists in all ranges. One-shot transactions and <c>RunAsync</c> append to them and snapshots read them, while plain
+/// gets, compare-and-swaps and puts use the same keys.
+/// </summary>
+internal sealed class CrossAppendWorkload : IWorkload
+{
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(15);
+    private readonly KeyRing _lists = new("lists", 12, TimeSpan.FromSeconds(10));
+    private int _elements;
+
+    public async Task StepAsync(Actor actor, CancellationToken stop)
+    {
+        var keys = PickKeys(actor.Random);
+        await (actor.Random.Next(actor.Role == ActorRole.Reader ? 6 : 20) switch
+        {
+            < 2 => RegisterOperations.GetAsync(actor, keys[0]),
+            < 5 => ReadSnapshotAsync(actor, keys),
+            < 6 => ReadAsync(actor, keys),
+            < 7 => RegisterOperations.PutAsync(actor, keys[0], NewElement()),
+            < 9 => SwapAsync(actor, keys[0]),
+            < 14 => AppendOnceAsync(actor, keys),
+            _ => AppendUntilCommittedAsync(actor, keys),
+        }).ConfigureAwait(false);
+        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+    }
+
+    public Task<bool> FinishAsync(Actor actor) =>
+        FinalReads.AllAsync(_lists.Used, key => RegisterOperations.GetAsync(actor, key));
+
+    private List<string> PickKeys(Random random)
+    {
+        List<string> keys = [];
+        for (var count = random.Next(2, 5); keys.Count < count;)
+        {
+            var key = _lists.Pick(random);
+            if (!keys.Contains(key)) keys.Add(key);
+        }
+
+        return keys;
+    }
+
+    private string NewElement() => $"{Interlocked.Increment(ref _elements)}";
+
+    private static string Appended(string? list, string element) => list is null ? element : $"{list},{element}";
+
+    private static Transaction Gets(List<string> keys) => new([], [.. keys.Select(TransactionStep.Get)], []);
+
+    private static async Task<IReadOnlyList<string?>?> ReadAsync(Actor actor, List<string> keys) =>
+        (await TransactionOperations.CallAcrossRangesAsync(actor, Gets(keys)).ConfigureAwait(false))?.Found;
+
+    private static Task<bool> ReadSnapshotAsync(Actor actor, List<string> keys) =>
+        actor.ReadAsync("", TransactionOperations.Op, TransactionOperations.Request(Gets(keys)), async client =>
+        {
+            var snapshot = await client.SnapshotAsync(keys.Select(key => KvRange.Single(key))).ConfigureAwait(false);
+            List<string?> lists = [];
+            foreach (var key in keys) lists.Add((await snapshot.GetAsync(key).ConfigureAwait(false))?.ValueText);
+            return Committed(lists);
+        });
+
+    private async Task SwapAsync(Actor actor, string key)
+    {
+        if (await ReadAsync(actor, [key]).ConfigureAwait(false) is not [var list]) return;
+        await RegisterOperations.SwapAsync(actor, key, list, Appended(list, NewElement()), _ => { })
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Appends to all keys but one, whose value the transaction returns.</summary>
+    private async Task AppendOnceAsync(Actor actor, List<string> keys)
+    {
+        var written = keys[1..];
+        if (await ReadAsync(actor, written).ConfigureAwait(false) is not { } lists) return;
+        var puts = written.Zip(lists, (key, list) => TransactionStep.Put(key, Appended(list, NewElement())));
+        await TransactionOperations.CallAcrossRangesAsync(actor,
+            new Transaction([.. written.Zip(lists, (key, list) => new KeyComparison(key, list))],
+                [.. puts, TransactionStep.Get(keys[0])], Gets(keys).Then)).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Reads all keys and appends to some. The history gets the last attempt, with its reads as conditions. All
+    /// attempts append the same element, so a body that runs again after a commit leaves a duplicate.
+    /// </summary>
+    private Task<bool> AppendUntilCommittedAsync(Actor actor, List<string> keys)
+    {
+        var element = NewElement();
+        var writes = actor.Random.Next(1, keys.Count + 1);
+        var request = TransactionOperations.Request(new Transaction([], [], []));
+        return actor.WriteAsync("", TransactionOperations.Op, request, client => client.RunAsync(async tx =>
+        {
+            var (reads, puts) = (new JsonArray(), new JsonArray());
+            (request["if"], request["then"]) = (reads, puts);
+            foreach (var key in keys)
+            {
+                var list = (await tx.GetAsync(key).ConfigureAwait(false))?.ValueText;
+                reads.Add(new JsonArray(key, list));
+                if (puts.Count == writes) continue;
+                tx.Put(key, Appended(list, element));
+                puts.Add(new JsonArray("put", key, Appended(list, element)));
+            }
+
+            return (JsonNode?)Committed(new string?[writes]);
+        }));
+    }
+
+    private static JsonObject Committed(IEnumerable<string?> results) => new()
+    {
+        ["taken"] = true, ["res"] = new JsonArray([.. results.Select(text => JsonValue.Create(text))]),
+    };
+}

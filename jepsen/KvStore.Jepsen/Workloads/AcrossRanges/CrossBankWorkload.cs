@@ -1,0 +1,127 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using KvStore.Client;
+using KvStore.Client.Transactions;
+using KvStore.Jepsen.Recording;
+
+namespace KvStore.Jepsen.Workloads.AcrossRanges;
+
+/// <summary>
+/// Transfers between accounts in all ranges, by <c>RunAsync</c> and by one-shot transactions. Each transfer also writes
+/// a receipt. Readers add up the accounts, and occasionally audit the accounts together with all receipts.
+/// </summary>
+internal sealed class CrossBankWorkload : IWorkload
+{
+    private const int AmountMax = 30;
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(15);
+    private readonly Stopwatch _age = Stopwatch.StartNew();
+    private readonly Lock _gate = new();
+    private TimeSpan _nextAudit;
+    private int _transfers;
+
+    public async Task PrepareAsync(WorkloadSite site, CancellationToken cancellationToken)
+    {
+        await site.Client.Current.Transaction().AcrossRanges()
+            .Then(Bank.AccountKeys.Select(key => KvOperation.Put(key, Bank.Text(Bank.Deposit))))
+            .CommitAsync(cancellationToken: cancellationToken).ConfigureAwait(false);
+        _age.Restart();
+    }
+
+    public async Task StepAsync(Actor actor, CancellationToken stop)
+    {
+        if (actor.Role == ActorRole.Writer) await TransferAsync(actor).ConfigureAwait(false);
+        else if (TryClaimAudit()) await AuditAsync(actor).ConfigureAwait(false);
+        else await ReadAsync(actor).ConfigureAwait(false);
+        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+    }
+
+    /// <summary>The last transaction needs a write lock on every account, so it fails if a lock was left.</summary>
+    public async Task<bool> FinishAsync(Actor actor) =>
+        await FinalReads.RepeatAsync(() => AuditAsync(actor)).ConfigureAwait(false)
+        && await FinalReads.RepeatAsync(() => actor.WriteAsync("", "rewrite", null, RewriteAsync))
+            .ConfigureAwait(false);
+
+    private static Task<JsonNode?> RewriteAsync(KvClient client) => client.RunAsync(async tx =>
+    {
+        foreach (var key in Bank.AccountKeys) await tx.IncrementAsync(key, 0).ConfigureAwait(false);
+        return (JsonNode?)null;
+    });
+
+    /// <summary>Audits grow with the run, so they become rarer to keep the history linear in size.</summary>
+    private bool TryClaimAudit()
+    {
+        lock (_gate)
+        {
+            if (_age.Elapsed < _nextAudit) return false;
+            _nextAudit = (_age.Elapsed * 1.1) + TimeSpan.FromSeconds(0.5);
+            return true;
+        }
+    }
+
+    private static Task<bool> AuditAsync(Actor actor) => actor.ReadAsync("", BankHistory.Audit, async client =>
+        await Bank.ScanAsync(await client.SnapshotAsync().ConfigureAwait(false), [KvRange.All]).ConfigureAwait(false));
+
+    private static Task<bool> ReadAsync(Actor actor) => actor.Random.Next(10) switch
+    {
+        0 => actor.ReadAsync("", BankHistory.RunRead,
+            client => client.RunAsync(tx => Bank.ScanAsync(tx, Bank.AccountRanges))),
+        < 3 => actor.ReadAsync("", BankHistory.Read, async client =>
+        {
+            var result = await client.Transaction().AcrossRanges()
+                .Then(Bank.AccountKeys.Select(key => KvOperation.Get(key))).CommitAsync().ConfigureAwait(false);
+            return Bank.Describe(result.Results.Cast<KvGetResult>().Select(get => get.Entry).OfType<KvEntry>());
+        }),
+        _ => actor.ReadAsync("", BankHistory.Snapshot, async client => await Bank.ScanAsync(
+            await client.SnapshotAsync(Bank.AccountRanges).ConfigureAwait(false), Bank.AccountRanges)
+            .ConfigureAwait(false)),
+    };
+
+    private Task<bool> TransferAsync(Actor actor)
+    {
+        var from = actor.Random.Next(Bank.Accounts);
+        var to = (from + actor.Random.Next(1, Bank.Accounts)) % Bank.Accounts;
+        var transfer = new Transfer(Interlocked.Increment(ref _transfers), from, to, actor.Random.Next(1, AmountMax));
+        var isOneShot = actor.Random.Next(3) == 0;
+        return actor.WriteAsync("", BankHistory.Transfer, transfer.ToJson(), async client =>
+            await (isOneShot ? CommitOnceAsync(client, transfer) : RunAsync(client, transfer)).ConfigureAwait(false));
+    }
+
+    /// <returns>False if the balance was too low.</returns>
+    private static async Task<bool> RunAsync(KvClient client, Transfer transfer)
+    {
+        try
+        {
+            await client.RunAsync(async tx =>
+            {
+                if (await tx.IncrementAsync(transfer.FromKey, -transfer.Amount).ConfigureAwait(false) < 0)
+                    throw new InsufficientFundsException();
+                await tx.IncrementAsync(transfer.ToKey, transfer.Amount).ConfigureAwait(false);
+                tx.Put(Bank.ReceiptKey(transfer.Id), "");
+            }).ConfigureAwait(false);
+            return true;
+        }
+        catch (InsufficientFundsException)
+        {
+            return false;
+        }
+    }
+
+    /// <returns>False if the balance was too low or an account changed after it was read.</returns>
+    private static async Task<bool> CommitOnceAsync(KvClient client, Transfer transfer)
+    {
+        if (await client.GetAsync(transfer.FromKey).ConfigureAwait(false) is not { } source
+            || await client.GetAsync(transfer.ToKey).ConfigureAwait(false) is not { } target
+            || Bank.Number(source.ValueText) < transfer.Amount)
+            return false;
+        var result = await client.Transaction().AcrossRanges()
+            .When(KvCompare.Value(transfer.FromKey).EqualTo(source.ValueText),
+                KvCompare.Value(transfer.ToKey).EqualTo(target.ValueText))
+            .Then(KvOperation.Put(transfer.FromKey, Bank.Text(Bank.Number(source.ValueText) - transfer.Amount)),
+                KvOperation.Put(transfer.ToKey, Bank.Text(Bank.Number(target.ValueText) + transfer.Amount)),
+                KvOperation.Put(Bank.ReceiptKey(transfer.Id), ""))
+            .CommitAsync().ConfigureAwait(false);
+        return result.Succeeded;
+    }
+
+    private sealed class InsufficientFundsException : Exception;
+}

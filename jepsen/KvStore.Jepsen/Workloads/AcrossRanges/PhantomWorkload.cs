@@ -1,0 +1,29 @@
+using KvStore.Client;
+using KvStore.Client.Transactions;
+
+namespace KvStore.Jepsen.Workloads.AcrossRanges;
+
+/// <summary>A roster is one prefix in each range. A transaction scans them all and inserts or deletes a key.</summary>
+internal sealed class PhantomWorkload : RosterWorkload
+{
+    private int _members;
+
+    protected override async Task<List<string>> ReadMembersAsync(IKvReader reader, int roster)
+    {
+        List<string> members = [];
+        foreach (var prefix in KeyRing.Prefixes)
+        {
+            await foreach (var entry in reader.ScanAsync(KvRange.Prefix(Folder(prefix, roster))).ConfigureAwait(false))
+                members.Add(entry.KeyText);
+        }
+
+        return members;
+    }
+
+    protected override void Add(IKvTransactionContext tx, int roster, List<string> members, Random random) =>
+        tx.Put($"{Folder(KeyRing.Prefix(random.Next()), roster)}{Interlocked.Increment(ref _members)}", "");
+
+    protected override void Remove(IKvTransactionContext tx, string member) => tx.Delete(member);
+
+    private static string Folder(string prefix, int roster) => $"{prefix}/roster/{roster}/";
+}

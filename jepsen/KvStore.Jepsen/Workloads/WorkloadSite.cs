@@ -1,0 +1,10 @@
+using KvStore.Jepsen.Processes;
+using KvStore.Jepsen.Recording;
+
+namespace KvStore.Jepsen.Workloads;
+
+/// <summary>What a workload may use for work outside its clients' steps.</summary>
+/// <param name="Client">A client with default timeouts.</param>
+/// <param name="Recorder">The run's recorder. Its clock starts again when the load begins.</param>
+/// <param name="Directory">The output directory of the run.</param>
+internal sealed record WorkloadSite(ClusterClient Client, Recorder Recorder, string Directory);
