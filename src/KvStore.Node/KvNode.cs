@@ -6,6 +6,7 @@ using KvStore.Node.Membership;
 using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
 using KvStore.Node.Startup;
+using KvStore.Node.Transactions;
 using KvStore.Node.Users;
 using KvStore.Node.Watches;
 using KvStore.Node.Workers;
@@ -36,7 +37,6 @@ public sealed class KvNode : IDisposable
     private readonly LeaseReads _leases;
     private readonly WatchPath _watches;
     private readonly WritePath _writes;
-    private int _stopping;
     private int _closed;
 
     private KvNode(NodeOptions options, NodeServices services, DataDirectory directory, Wal wal, NodeFailure failure,
@@ -44,11 +44,11 @@ public sealed class KvNode : IDisposable
     {
         (_options, _services, _directory, _wal, _failure, Peers) = (options, services, directory, wal, failure, peers);
         (_runtime, _replicas) = (runtime, runtime.Registry);
-        _reads = new ReadPath(_replicas, runtime.LeaseTrust, services.Time);
+        _reads = new ReadPath(
+            _replicas, runtime.LeaseTrust, runtime.Transactions.Reads, options.LeaderPatience, services.Time);
         _leases = new LeaseReads(_reads, services.Time);
         _watches = new WatchPath(_replicas, runtime.Watches, _reads);
-        _writes = new WritePath(options, _replicas, runtime.WalWriter, runtime.Calls, runtime.LeaseAdmissions, failure,
-            services.Time, () => Volatile.Read(ref _stopping) != 0);
+        _writes = runtime.Writes;
         Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, _reads);
         Users = new KnownUsers(_replicas, _reads, services.Time);
         Scrubber = Scrubbing.Scrubber.Of(options, services, wal.Integrity, runtime, failure);
@@ -162,7 +162,7 @@ public sealed class KvNode : IDisposable
     /// start; else why not.
     /// </summary>
     public string? NotReadyReason => Failure is { } failure ? $"the node has stopped: {failure.Message}"
-        : Volatile.Read(ref _stopping) != 0 ? "the node is stopping"
+        : _runtime.IsStopping ? "the node is stopping"
         : Membership.NotReadyReason is { } notAMember ? notAMember
         : Readiness.Reason(_options.Id, _replicas.View) is not { } reason ? null
         : _runtime.WalWriter.HasRoomForOthers ? reason
@@ -173,6 +173,11 @@ public sealed class KvNode : IDisposable
 
     /// <summary>Locks and elections.</summary>
     public NodeLocks Locks { get; }
+
+    /// <summary>Reservations of keys, and the locks of snapshots.</summary>
+    public NodeKeyLocks KeyLocks => _runtime.Transactions.KeyLocks;
+
+    internal TransactionCounts TransactionCounts => _runtime.Transactions.Counts;
 
     internal KnownUsers Users { get; }
 
@@ -283,7 +288,7 @@ public sealed class KvNode : IDisposable
         ArgumentNullException.ThrowIfNull(completed);
         if (_failure.Exception is not null)
             completed(LogIndex.None, default, _failure.AsError() with { OutcomeUnknown = false });
-        else if (Volatile.Read(ref _stopping) != 0)
+        else if (_runtime.IsStopping)
             completed(LogIndex.None, default, new NodeError(NodeErrorCode.Unavailable, "the node is stopping"));
         else _runtime.Calls.Call(group, command, deadline, retry, completed);
     }
@@ -321,13 +326,19 @@ public sealed class KvNode : IDisposable
     /// </summary>
     /// <exception cref="NodeException">Why it cannot be answered here and now. What the engine throws in
     /// <paramref name="read"/> becomes one.</exception>
-    public ValueTask<TAnswer> ReadAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
-        TimeSpan maxStaleness, TQuery query, Func<OwnedRange, TQuery, ValueTask<TAnswer>> read,
-        CancellationToken cancellationToken)
+    public ValueTask<TAnswer> ReadAsync<TQuery, TAnswer>(RangeRoute route, AwaitedKeys keys,
+        ReadConsistency consistency, TimeSpan maxStaleness, TQuery query,
+        Func<OwnedRange, TQuery, ValueTask<TAnswer>> read, CancellationToken cancellationToken)
     {
         ThrowIfFailed();
-        return _reads.ReadRangeAsync(route, consistency, maxStaleness, query, read, cancellationToken);
+        return _reads.ReadRangeAsync(route, consistency, maxStaleness, query, read, keys, cancellationToken);
     }
+
+    /// <summary>The same for a read that may touch any key, and so waits for all write locks of the range.</summary>
+    public ValueTask<TAnswer> ReadAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
+        TimeSpan maxStaleness, TQuery query, Func<OwnedRange, TQuery, ValueTask<TAnswer>> read,
+        CancellationToken cancellationToken) =>
+        ReadAsync(route, _reads.WholeRange, consistency, maxStaleness, query, read, cancellationToken);
 
     /// <summary>What this node has applied of a group, as old as it may be.</summary>
     /// <exception cref="NodeException">There is nothing here now.</exception>
@@ -393,7 +404,7 @@ public sealed class KvNode : IDisposable
     private void ThrowIfFailedOrStopping()
     {
         ThrowIfFailed();
-        if (Volatile.Read(ref _stopping) != 0) throw new NodeException(Stopping);
+        if (_runtime.IsStopping) throw new NodeException(Stopping);
     }
 
     private static NodeError Stopping => new(NodeErrorCode.Unavailable, "the node is stopping");
@@ -432,7 +443,10 @@ public sealed class KvNode : IDisposable
     internal ulong? GroupTimeOf(GroupId group) => _replicas.View.Find(group)?.GroupTimeAt(_services.Time.Now);
 
     public NodeStatus Status() =>
-        new(Id, ClusterId, NotReadyReason, [.. _replicas.View.Replicas.Select(ReplicaStatus.Of)], _wal.Bytes);
+        new(Id, ClusterId, NotReadyReason, [.. _replicas.View.Replicas.Select(StatusOf)], _wal.Bytes);
+
+    private ReplicaStatus StatusOf(GroupReplica replica) =>
+        ReplicaStatus.Of(replica, _services.Time.Now, _runtime.Transactions.Torn.Of(replica.Group));
 
     /// <summary>
     /// Graceful end: transfers leadership away, refuses new work, lets what is in flight finish up to
@@ -440,7 +454,7 @@ public sealed class KvNode : IDisposable
     /// </summary>
     public async Task StopAsync(TimeSpan deadline)
     {
-        if (Interlocked.Exchange(ref _stopping, 1) == 0 && Failure is null)
+        if (_runtime.BeginStopping() && Failure is null)
         {
             _runtime.Watches.EndAll(Stopping);
             var drain = new Drain(_runtime.Workers.Loops.Count, _services.Time.Now + deadline);
@@ -453,7 +467,7 @@ public sealed class KvNode : IDisposable
     /// <summary>Ends at once, as a crash would but for open files: what was acknowledged is durable already.</summary>
     public void Dispose()
     {
-        Volatile.Write(ref _stopping, 1);
+        _runtime.BeginStopping();
         Close(Ending.Abrupt);
     }
 
@@ -465,6 +479,7 @@ public sealed class KvNode : IDisposable
         _services.Workers.Stop();
         try
         {
+            if (ending == Ending.Orderly) _runtime.Calls.Close(Stopping);
             if (ending == Ending.Orderly && Failure is null) _wal.Seal();
         }
         finally

@@ -21,6 +21,9 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
     public Storage.Engine.Revision? CompactRevision { get; init; }
     /// <summary>Of <see cref="NodeErrorCode.NotColocated"/>: what is apart.</summary>
     public KeysApart? Keys { get; init; }
+    /// <summary>Of a read that has waited for key locks in vain: those of its keys that are still locked.</summary>
+    public IReadOnlyList<Transactions.KeySpan>? LockedKeys { get; init; }
+
     /// <summary>None when unknown.</summary>
     public NodeId LeaderNode { get; init; }
 

@@ -10,9 +10,11 @@ using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
 using KvStore.Node.Snapshots;
 using KvStore.Node.Startup;
+using KvStore.Node.Transactions;
 using KvStore.Node.Transport;
 using KvStore.Node.Watches;
 using KvStore.Node.Workers;
+using KvStore.Node.Writes;
 using KvStore.Raft;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Placement;
@@ -31,6 +33,7 @@ internal sealed class NodeRuntime
     private readonly BackgroundWorker _background;
     private readonly AddressPublisher _addressPublisher;
     private readonly FrameRouter _frames;
+    private int _stopping;
 
     /// <remarks>
     /// The order of construction fixes the order of timers and of random draws, on which simulation seeds depend.
@@ -67,6 +70,11 @@ internal sealed class NodeRuntime
         _addressPublisher = new AddressPublisher(options, () => View.Map, Calls, time, logger);
         Watches = new WatchHub(options, time, () => View, failure);
         LeaseAdmissions = new LeaseAdmissions(Calls, () => View.Map);
+        Transactions = new NodeTransactions(
+            options, services, () => View, Calls, LeaseAdmissions, batch => Writes!.Propose(batch), logger);
+        Calls.Interceptor = Transactions;
+        Writes = new WritePath(
+            options, Registry, WalWriter, Calls, LeaseAdmissions, Transactions, failure, time, () => IsStopping);
         var damaged = new DamagedReplicas(directory, () => View, Calls, removal);
         _background.AddTimer(damaged.Look);
 
@@ -91,6 +99,7 @@ internal sealed class NodeRuntime
                 IndexToForget = wal.IndexToForget, Map = () => View.Map, Observer = services.Observer, Calls = Calls,
                 LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
                 WallClock = services.WallClock, FoundersVersion = () => Membership.InitialMembersVersion,
+                SweepTransactions = Transactions.Sweep,
             });
 
         (ApplyWorker, ApplierServices) NewApplyWorker(int number) => (
@@ -99,7 +108,7 @@ internal sealed class NodeRuntime
             {
                 Time = time, Measures = services.Measures, MapApplied = MapApplied,
                 Checkpointed = checkpoints.Completed, Observer = services.Observer, LockWaits = LockWaits,
-                StartLongApplyWorker = StartLongApplyWorker,
+                StartLongApplyWorker = StartLongApplyWorker, Park = Transactions.Park,
             });
     }
 
@@ -114,6 +123,12 @@ internal sealed class NodeRuntime
     public WatchHub Watches { get; }
     public LockWaits LockWaits { get; } = new();
     public LeaseAdmissions LeaseAdmissions { get; }
+
+    public NodeTransactions Transactions { get; }
+
+    public WritePath Writes { get; }
+
+    public bool IsStopping => Volatile.Read(ref _stopping) != 0;
 
     private NodeView View => Registry.View;
 
@@ -130,6 +145,9 @@ internal sealed class NodeRuntime
         Membership.Start();
         if (View.Map is { } map) MapApplied(map);
     }
+
+    /// <summary>Makes the node refuse new work. Returns false if it was already stopping.</summary>
+    public bool BeginStopping() => Interlocked.Exchange(ref _stopping, 1) == 0;
 
     public void WakeAll()
     {

@@ -2,6 +2,7 @@ using KvStore.Node.Backups;
 using KvStore.Node.Measures;
 using KvStore.Node.Membership;
 using KvStore.Node.Replicas;
+using KvStore.Node.Transactions;
 using KvStore.Raft;
 
 namespace KvStore.Node;
@@ -43,8 +44,23 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <summary>The continuous backups, range by range.</summary>
     internal IEnumerable<HoldStatus> Holds { get; init; } = [];
 
-    internal static ReplicaStatus Of(GroupReplica replica)
+    /// <summary>The transactions, reservations and snapshots that hold key locks in the group.</summary>
+    public int PreparedParts { get; init; }
+
+    /// <summary>The age of the oldest of <see cref="PreparedParts"/>, or zero if there is none.</summary>
+    public TimeSpan OldestPartAge { get; init; }
+
+    /// <summary>The committed transactions whose participants are not yet known to have finished.</summary>
+    public int CommitRecords { get; init; }
+
+    /// <summary>Describes the transactions that this node has found possibly torn by a recovery.</summary>
+    internal IReadOnlyList<string> TornTransactions { get; init; } = [];
+
+    internal static ReplicaStatus Of(GroupReplica replica, MonotonicTime now = default,
+        IReadOnlyList<string>? tornTransactions = null)
     {
+        var machine = replica.Machine;
+        var parts = machine?.Parts.Open?.All ?? [];
         var (view, statistics) = (replica.View, replica.Statistics);
         var keys = replica.Machine?.Owned.All.Sum(range => range.Store.Keys) ?? 0;
         // Not the replica's own applied index, which runs ahead of the hash within a turn.
@@ -54,7 +70,11 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
         {
             Alarm = statistics.Alarm, LastTerm = replica.LastTerm,
             WholeAt = replica.RecoveryPoint.WholeAt, WritesPerSecondMax = replica.RecoveryPoint.WritesPerSecondMax,
-            Reconciliation = replica.Machine?.Reconciliation.Describe(),
+            Reconciliation = machine is null ? null
+                : machine.Reconciliation.Describe() ?? Transactions.TornTransactions.DescribeUnsettled(machine),
+            PreparedParts = parts.Count, CommitRecords = machine?.Commits.Count ?? 0,
+            OldestPartAge = parts.Count == 0 ? default : PartResolver.AgeOf(parts[0], replica.GroupTimeAt(now)),
+            TornTransactions = tornTransactions ?? [],
             CompleteAt = replica.HasCaughtUp ? replica.FreshSince : null,
             TimesLed = replica.TimesLed, Followers = view.IsLeader ? replica.Followers : [],
             Holds = replica.Machine?.Owned.All.SelectMany(HoldStatus.Of).ToArray() ?? [],

@@ -4,6 +4,7 @@ using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Transport;
 using KvStore.Raft;
+using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
 using Microsoft.Extensions.Logging;
@@ -25,6 +26,10 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
 
     /// <summary>Starts the worker that applies a group's long-running entries.</summary>
     public required Func<GroupId, LongApplyWorker> StartLongApplyWorker { get; init; }
+
+    /// <summary>Takes over the answer to a batch in which a command has met a key lock.</summary>
+    public Action<GroupReplica, WriteBatch, CommandResult[]> Park { get; init; } =
+        static (_, batch, results) => batch.Applied(results);
 
     /// <summary>The callers on this node that are waiting for locks.</summary>
     public required Locks.LockWaits LockWaits { get; init; }

@@ -1,5 +1,6 @@
 using KvStore.Raft;
 using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Apply;
 
@@ -31,10 +32,32 @@ internal static class LongEntry
     public static bool Is(Entry entry)
     {
         if (entry.Kind != EntryKind.Normal) return false;
-        foreach (var batch in EntryPayloadView.Read(entry.Payload.Span).RangeCommands)
+        var payload = EntryPayloadView.Read(entry.Payload.Span);
+        foreach (var command in payload.GroupCommands)
+            if (IsLongStep(command)) return true;
+        foreach (var batch in payload.RangeCommands)
         {
             foreach (var command in RangeCommandsView.CommandBytesOf(batch))
                 if (Find(command, TransactionTag, out var transaction) && HasInterval(transaction, 0)) return true;
+        }
+        return false;
+    }
+
+    /// <summary>The coordinator marks the steps of a transaction across ranges that work on intervals.</summary>
+    private static bool IsLongStep(ReadOnlySpan<byte> command) =>
+        HasFlag(command, GroupCommand.PreparePartFieldNumber, PreparePart.IsLongFieldNumber)
+        || HasFlag(command, GroupCommand.RerunPartFieldNumber, RerunPart.IsLongFieldNumber)
+        || HasFlag(command, GroupCommand.DecideTransactionFieldNumber, DecideTransaction.IsLongFieldNumber)
+        || HasFlag(command, GroupCommand.FinishPartFieldNumber, FinishPart.IsLongFieldNumber);
+
+    private static bool HasFlag(ReadOnlySpan<byte> command, uint stepField, uint flagField)
+    {
+        if (!Find(command, stepField << 3 | WireReader.LengthDelimited, out var step)) return false;
+        var reader = new WireReader(step);
+        while (reader.TryReadTag(out var tag))
+        {
+            if (tag == (flagField << 3 | WireReader.Varint)) return reader.ReadVarint() != 0;
+            reader.Skip(tag);
         }
         return false;
     }

@@ -4,6 +4,7 @@ using KvStore.Node.Consensus;
 using KvStore.Node.Peer;
 using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
+using KvStore.Node.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
@@ -157,6 +158,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         while (_held.TryDequeue(out var job)) Refuse(job, error);
         while (_readers.TryDequeue(out var reader, out _)) reader.Fail(error);
         services.LockWaits.Fail(Replica.Group, error);
+        _machine.Parts.Abandon();
     }
 
     /// <summary>Publishes the changes of the worker's current iteration.</summary>
@@ -251,11 +253,20 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         foreach (var batch in waiting.Batches)
         {
             batch.Times = waiting.Times;
-            batch.Applied(results.Slice(next, batch.Commands.Count));
+            var own = results.Slice(next, batch.Commands.Count);
+            if (MeetsKeyLock(own) && batch is not RepeatedBatch) services.Park(Replica, batch, own.ToArray());
+            else batch.Applied(own);
             next += batch.Commands.Count;
         }
         foreach (var command in waiting.GroupCommands) command.Completed(waiting.Index, results[next++], null);
         Invariant.That(next == results.Length, "every command has a result");
+    }
+
+    private static bool MeetsKeyLock(ReadOnlySpan<CommandResult> results)
+    {
+        foreach (ref readonly var result in results)
+            if (result.Status == CommandStatus.KeyLocked) return true;
+        return false;
     }
 
     private void Add(ReadWaiter reader) => _readers.Enqueue(reader, reader.Index);
@@ -311,6 +322,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     {
         _detached = true;
         Replica.Machine = null;
+        _machine.Parts.Abandon();
     }
 
     /// <summary>Continues with the state of an installed snapshot.</summary>

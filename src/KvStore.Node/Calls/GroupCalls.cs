@@ -37,6 +37,8 @@ internal sealed class GroupCalls : NodeWorker
     private readonly Inbox<Action> _inbox;
     private readonly SortedDictionary<ulong, OutgoingCall> _calls = [];
     private readonly List<OutgoingCall> _due = [];
+    /// <summary>The node that last answered for each group of which this node has no replica.</summary>
+    private readonly Dictionary<GroupId, NodeId> _remoteLeaders = [];
     /// <summary>Starts anywhere, so that an answer to a call from before a restart meets no call of now.</summary>
     private ulong _lastId;
 
@@ -48,6 +50,9 @@ internal sealed class GroupCalls : NodeWorker
         _inbox = new Inbox<Action>(this);
     }
 
+    /// <summary>Set before the worker starts.</summary>
+    public ICallInterceptor? Interceptor { get; set; }
+
     /// <summary>
     /// Any thread. <paramref name="completed"/> is called once, on a worker of the node: it must be quick and must not
     /// throw. It gets the entry's index and the result, or an error.
@@ -58,7 +63,8 @@ internal sealed class GroupCalls : NodeWorker
     {
         var call = new OutgoingCall(++_lastId, group, command, deadline, retry, completed)
         {
-            PatientUntil = _time.Now + _patience, Hint = leader,
+            PatientUntil = _time.Now + _patience,
+            Hint = leader != NodeId.None ? leader : RemoteLeaderOf(group),
         };
         _calls.Add(call.Id, call);
     });
@@ -73,6 +79,7 @@ internal sealed class GroupCalls : NodeWorker
         foreach (var reply in frame.Replies)
         {
             if (!_calls.TryGetValue(reply.CallId, out var call)) continue;
+            if (reply.Error is null && _view().Find(call.Group) is null) _remoteLeaders[call.Group] = from;
             if (reply.Error is null) Complete(call, new LogIndex(reply.Index), CallRecords.Result(reply), null);
             else Refused(call, CallRecords.Error(reply.Error));
         }
@@ -94,10 +101,18 @@ internal sealed class GroupCalls : NodeWorker
         foreach (var work in _inbox.Drain()) work();
         var now = _time.Now;
         if (_calls.Count > 0) MakeDue(now);
+        var next = Interceptor?.Tick(now);
         _frames.Send();
-        return _calls.Count == 0
-            ? null : _calls.Values.Min(call => call.Due < call.Deadline ? call.Due : call.Deadline);
+        foreach (var call in _calls.Values)
+        {
+            var due = call.Due < call.Deadline ? call.Due : call.Deadline;
+            if (next is not { } earliest || due < earliest) next = due;
+        }
+        return next;
     }
+
+    private NodeId RemoteLeaderOf(GroupId group) =>
+        _view().Find(group) is null ? _remoteLeaders.GetValueOrDefault(group) : NodeId.None;
 
     private void MakeDue(MonotonicTime now)
     {
@@ -115,7 +130,7 @@ internal sealed class GroupCalls : NodeWorker
 
     private void Make(OutgoingCall call, MonotonicTime now)
     {
-        call.Attempts++;
+        if (++call.Attempts > 1) _remoteLeaders.Remove(call.Group);
         call.HasLostAttempt |= call.SentTo != NodeId.None;
         call.Due = now + ResendAfter;
         call.SentTo = NodeId.None;
@@ -202,7 +217,8 @@ internal sealed class GroupCalls : NodeWorker
             completed(LogIndex.None, default, error);
             return;
         }
-        replica.Loop.Post(LoopInput.Propose(replica, new GroupProposal(command, deadline, completed)));
+        var proposal = new GroupProposal(command, deadline, completed);
+        if (Interceptor?.TryTake(replica, proposal) != true) replica.Loop.Post(LoopInput.Propose(replica, proposal));
     }
 
     private static NodeError InTime(OutgoingCall call) => new(NodeErrorCode.DeadlineExceeded,
@@ -224,9 +240,13 @@ internal sealed class GroupCalls : NodeWorker
     private static uint Milliseconds(TimeSpan time) =>
         (uint)Math.Clamp(Math.Ceiling(time.TotalMilliseconds), 1, int.MaxValue);
 
+    /// <summary>Answers every waiting caller. Call it only after the workers have stopped.</summary>
+    public void Close(NodeError error) => Abandon(error);
+
     protected override void Abandon(NodeError error)
     {
         foreach (var work in _inbox.Drain()) work();
+        Interceptor?.Abandon(error);
         foreach (var call in _calls.Values.ToList())
             Complete(call, LogIndex.None, default, error with { OutcomeUnknown = call.MayBeProposed });
     }

@@ -32,6 +32,9 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     /// <summary>Sends a leader's commands to other groups.</summary>
     public required Calls.GroupCalls Calls { get; init; }
 
+    /// <inheritdoc cref="Transactions.NodeTransactions.Sweep"/>
+    public required Action<GroupReplica> SweepTransactions { get; init; }
+
     /// <summary>Deletes removed replicas from this node.</summary>
     public required ReplicaRemoval Removal { get; init; }
 

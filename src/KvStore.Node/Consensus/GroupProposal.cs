@@ -16,4 +16,11 @@ internal sealed record GroupProposal(GroupCommand Command, MonotonicTime Deadlin
     /// </summary>
     public bool NamedByIndex =>
         Command.CommandCase is GroupCommand.CommandOneofCase.OpenSession or GroupCommand.CommandOneofCase.CreateRange;
+
+    /// <summary>
+    /// Whether the command ends a transaction's part. A full disk must not refuse it, because reads wait for the locks.
+    /// </summary>
+    public bool ReleasesKeyLocks => Command.CommandCase is GroupCommand.CommandOneofCase.FinishPart
+        or GroupCommand.CommandOneofCase.ResolvePart or GroupCommand.CommandOneofCase.ForgetCommits
+        or GroupCommand.CommandOneofCase.ReleaseReservation;
 }

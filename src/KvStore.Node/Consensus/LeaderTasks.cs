@@ -5,6 +5,7 @@ using KvStore.Node.Membership;
 using KvStore.Node.Reconciliation;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
+using KvStore.Node.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -13,7 +14,8 @@ namespace KvStore.Node.Consensus;
 
 /// <summary>
 /// The periodic work of a group's leader: history compaction, membership changes, placement, the expiry of leases
-/// and keys, fence removal and reconciliation. It runs on the group's loop, and each task checks the role itself.
+/// and keys, fence removal, reconciliation and open transactions. It runs on the group's loop, and each task checks the
+/// role itself.
 /// </summary>
 internal sealed class LeaderTasks
 {
@@ -30,6 +32,7 @@ internal sealed class LeaderTasks
     private readonly ExpiryDuties _expiry;
     private readonly FenceRemovals _fences;
     private readonly ReconciliationDuties _reconciliation;
+    private readonly TransactionDuties _transactions;
 
     public LeaderTasks(GroupReplica replica, RaftNode raft, GroupClock clock, ProposalQueue proposals,
         FollowerProgress followers, DriverServices services)
@@ -43,6 +46,7 @@ internal sealed class LeaderTasks
         _expiry = new ExpiryDuties(replica);
         _fences = new FenceRemovals(replica, services.Calls);
         _reconciliation = new ReconciliationDuties(replica, services.Calls, services.Map);
+        _transactions = new TransactionDuties(replica, services.SweepTransactions);
     }
 
     public void Run(MonotonicTime now)
@@ -54,6 +58,7 @@ internal sealed class LeaderTasks
         _expiry.Run(_raft, _proposals, _clock, now);
         if (_raft.Role == RaftRole.Leader && _replica.Machine is { } machine) _fences.Run(machine.Locks.Removals, now);
         _reconciliation.Run(_raft, now);
+        _transactions.Run(_raft, now);
     }
 
     /// <summary>Records the newest cluster version that a node supports, as reported in a heartbeat response.</summary>

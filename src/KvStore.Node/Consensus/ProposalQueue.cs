@@ -166,6 +166,16 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
         while (_groupCommands.TryDequeue(out var proposal)) proposal.Completed(LogIndex.None, default, definite);
     }
 
+    /// <summary>Rejects the waiting proposals, except those that release key locks.</summary>
+    public void RefuseGrowth(NodeError definite)
+    {
+        var kept = _groupCommands.Where(proposal => proposal.ReleasesKeyLocks).ToList();
+        for (var left = _groupCommands.Count; left > 0; left--)
+            if (_groupCommands.Dequeue() is { ReleasesKeyLocks: false } other) _groupCommands.Enqueue(other);
+        RefuseWaiting(definite);
+        foreach (var proposal in kept) _groupCommands.Enqueue(proposal);
+    }
+
     public void FailAppended(NodeError error)
     {
         while (_appended.TryDequeue(out var appended)) appended.Fail(error);

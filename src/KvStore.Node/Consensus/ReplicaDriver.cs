@@ -353,7 +353,7 @@ internal sealed class ReplicaDriver
             : NodeId.None;
         if (full == NodeId.None) return;
         _renewals.MoveTo(_proposals, now);
-        _proposals.RefuseWaiting(FullDisk.Error(full));
+        _proposals.RefuseGrowth(FullDisk.Error(full));
     }
 
     private void CarryOut(Ready ready, LoopTurn turn)

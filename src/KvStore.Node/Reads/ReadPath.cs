@@ -2,6 +2,7 @@ using KvStore.Node.Apply;
 using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
+using KvStore.Node.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Ranges;
@@ -15,15 +16,24 @@ namespace KvStore.Node.Reads;
 /// that was committed when the read arrived is applied in the state that it sees. Everything else waits for a ReadIndex
 /// round of the replica's loop.
 /// </summary>
-internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, ITimeSource time)
+internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, LockedReads lockedReads,
+    TimeSpan lockPatience, ITimeSource time)
 {
+    /// <summary>Returns the keys whose write locks a query must wait for, or null if it need not wait.</summary>
+    private delegate (RangeRoute Route, AwaitedKeys Keys)? KeysOf<in TQuery>(ReadPath path, TQuery query);
+
+    public AwaitedKeys WholeRange { get; } = new([KeySpan.All], lockPatience);
+
+    public AwaitedKeys Awaited(KeySpan keys) => new([keys], lockPatience);
+
     /// <summary>
-    /// The one order in which applied state is read: wait until it may be served, read it, and ask whether the lease
-    /// that allowed it still holds.
+    /// The one order in which applied state is read: wait until it may be served, wait for the write locks that it
+    /// has then, read it, and ask whether the lease that allowed it still holds.
     /// </summary>
     private async ValueTask<TAnswer> ReadAsync<TQuery, TAnswer>(GroupReplica replica, ReadConsistency consistency,
         TimeSpan maxStaleness, TQuery query,
-        Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read, CancellationToken cancellationToken)
+        Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read, KeysOf<TQuery>? keysOf,
+        CancellationToken cancellationToken)
     {
         if (replica.StoppedReason is not null) throw new NodeException(replica.StoppedError());
         NodeError? refusal = null;
@@ -31,6 +41,9 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
             (until, refusal) = await WaitAsync(replica, consistency, until, waitFor, cancellationToken);
         while (true)
         {
+            if (refusal is null && keysOf is not null && consistency != ReadConsistency.Stale
+                && FindLocks(replica, query, keysOf) is { } locked)
+                refusal = await locked.WaitAsync(cancellationToken);
             if (refusal is not null) throw new NodeException(refusal);
             TAnswer answer;
             try
@@ -46,6 +59,17 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
             // asked.
             (until, refusal) = await WaitAsync(replica, consistency, null, LogIndex.None, cancellationToken);
         }
+    }
+
+    /// <summary>
+    /// This must precede the read. A part that is gone has published its writes, but a value that was read first may
+    /// be older than a Finish that was applied in between.
+    /// </summary>
+    private ReadWaiter? FindLocks<TQuery>(GroupReplica replica, TQuery query, KeysOf<TQuery> keysOf)
+    {
+        var machine = replica.Machine ?? throw new NodeException(Switching(replica));
+        return machine.Parts.Open is { } open && keysOf(this, query) is var (route, keys)
+            ? lockedReads.Find(open, Owned(replica, route).Descriptor, keys) : null;
     }
 
     /// <summary>
@@ -95,11 +119,16 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
 
     public ValueTask<GetAnswer> GetAsync(in GetQuery query, CancellationToken cancellationToken) =>
         ReadAsync(Find(query.Route), query.Consistency, query.MaxStaleness, query,
-            static (path, replica, query) => path.GetAsync(replica, query), cancellationToken);
+            static (path, replica, query) => path.GetAsync(replica, query),
+            static (path, query) => query.At is null ? (query.Route, path.Awaited(new KeySpan(query.Key))) : null,
+            cancellationToken);
 
     public ValueTask<ScanAnswer> ScanAsync(in ScanQuery query, CancellationToken cancellationToken) =>
         ReadAsync(Find(query.Route), query.Consistency, query.MaxStaleness, query,
-            static (path, replica, query) => path.ScanAsync(replica, query), cancellationToken);
+            static (path, replica, query) => path.ScanAsync(replica, query),
+            static (path, query) =>
+                query.At is null ? (query.Route, path.Awaited(KeySpan.Interval(query.Start, query.End))) : null,
+            cancellationToken);
 
     /// <summary>
     /// Reads of one range by a caller who knows how; <paramref name="read"/> is called again when what it read may be
@@ -107,10 +136,10 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     /// </summary>
     public ValueTask<TAnswer> ReadRangeAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
         TimeSpan maxStaleness, TQuery query,
-        Func<OwnedRange, TQuery, ValueTask<TAnswer>> read, CancellationToken cancellationToken) =>
-        ReadAsync(Find(route), consistency, maxStaleness, (route, query, read),
+        Func<OwnedRange, TQuery, ValueTask<TAnswer>> read, AwaitedKeys keys, CancellationToken cancellationToken) =>
+        ReadAsync(Find(route), consistency, maxStaleness, (route, query, read, keys),
             static (path, replica, asked) => asked.read(path.Owned(replica, asked.route), asked.query),
-            cancellationToken);
+            static (_, asked) => (asked.route, asked.keys), cancellationToken);
 
     /// <summary>
     /// A range as it is once all that was acknowledged before the call is applied here, or as it was at a revision.
@@ -127,7 +156,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
                     held?.Dispose();
                     held = new PinnedRange(replica, path.Owned(replica, asked.route), asked.at);
                     return ValueTask.FromResult(held);
-                }, cancellationToken);
+                }, static (path, asked) => asked.at is null ? (asked.route, path.WholeRange) : null, cancellationToken);
         }
         catch
         {
@@ -145,7 +174,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         Func<GroupStateMachine, GroupReplica, TAnswer> inspect, CancellationToken cancellationToken) =>
         ReadAsync(Find(group), consistency, TimeSpan.Zero, (inspect, cancellationToken),
             static (path, replica, asked) => path.InspectAsync(replica, asked.inspect, asked.cancellationToken),
-            cancellationToken);
+            keysOf: null, cancellationToken);
 
     /// <summary>What this node has applied, as old as it may be.</summary>
     public OwnedRanges Applied(GroupId group) => Owned(Find(group));

@@ -1,5 +1,6 @@
 using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
+using KvStore.Node.Transactions;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Ranges;
 
@@ -30,7 +31,8 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
             ?? throw new NodeException(
                 new NodeError(NodeErrorCode.EpochNotMatch,
                     $"range {query.Route.Range} is not in this node's cluster map"));
-        var owned = await OwnedAsync(query.Route, cancellationToken);
+        var owned = await OwnedAsync(query.Route, query.From is null ? KeysOf(query) : AwaitedKeys.None,
+            cancellationToken);
         if (!Lies(query, owned.Descriptor))
             throw Bad(
                 $"start, end: the interval crosses a boundary of range {owned.Descriptor.Id}; watch each range "
@@ -45,13 +47,16 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
     /// <exception cref="NodeException">The replica cannot find out how far that is.</exception>
     public async ValueTask RequestProgressAsync(Watch watch, CancellationToken cancellationToken)
     {
-        var owned = await OwnedAsync(watch.Query.Route, cancellationToken);
+        var owned = await OwnedAsync(watch.Query.Route, KeysOf(watch.Query), cancellationToken);
         hub.WantProgress(watch, owned.Store.Revision);
     }
 
-    private ValueTask<OwnedRange> OwnedAsync(RangeRoute route, CancellationToken cancellationToken) =>
+    /// <summary>A transaction that still locks a watched key may have been acknowledged before the call.</summary>
+    private AwaitedKeys KeysOf(WatchQuery query) => reads.Awaited(KeySpan.Interval(query.Start, query.End));
+
+    private ValueTask<OwnedRange> OwnedAsync(RangeRoute route, AwaitedKeys keys, CancellationToken cancellationToken) =>
         reads.ReadRangeAsync(route, ReadConsistency.Follower, TimeSpan.Zero, 0,
-            static (owned, _) => ValueTask.FromResult(owned), cancellationToken);
+            static (owned, _) => ValueTask.FromResult(owned), keys, cancellationToken);
 
     private static bool Lies(WatchQuery query, RangeDescriptor range) =>
         query.Start.Span.SequenceCompareTo(range.Start.Span) >= 0

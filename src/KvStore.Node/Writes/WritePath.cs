@@ -6,6 +6,7 @@ using KvStore.Node.Leases;
 using KvStore.Node.Locks;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
+using KvStore.Node.Transactions;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.StateMachine;
@@ -32,9 +33,11 @@ namespace KvStore.Node.Writes;
 /// </item>
 /// <item><see cref="WriteBatch.Applied"/>: the caller receives the results.</item>
 /// </list>
+/// A transaction that spans groups goes to the <see cref="Coordinator"/> instead of the queue.
 /// </summary>
 internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, WalWriter wal, GroupCalls calls,
-    LeaseAdmissions leaseAdmissions, NodeFailure failure, ITimeSource time, Func<bool> isStopping)
+    LeaseAdmissions leaseAdmissions, NodeTransactions transactions, NodeFailure failure, ITimeSource time,
+    Func<bool> isStopping)
 {
     private readonly FenceRegistrations _fences = new(() => replicas.View, calls, time);
 
@@ -66,6 +69,7 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
     private void Enqueue(WriteBatch batch)
     {
         if (ValidateAndReserve(batch, out var replica) is { } error) batch.Failed(error);
+        else if (batch.Commands.AcrossRanges && transactions.TryCoordinate(batch, replica!)) return;
         else if (batch.Commands.Leases is { } leases && Unknown(leases, replica!) is { Count: > 0 } unknown)
             AdmitLeases(batch, replica!, unknown);
         else replica!.Loop.Post(LoopInput.Propose(replica, batch));
@@ -109,6 +113,8 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
             return VersionTooLow(
                 $"a key TTL requires cluster version {ClusterVersions.KeyTtl}, but the cluster has version "
                 + $"{map.ClusterVersion}. Run kvctl cluster upgrade");
+        if (batch.Commands.UsesCrossRangeFeatures && map.ClusterVersion < ClusterVersions.CrossRange)
+            return VersionTooLow(ClusterVersions.CrossRangeRequired(map.ClusterVersion));
         if (ValidateLeader(range.Group, out replica) is { } refusal) return refusal;
         if (replica!.Machine is not { } machine) return replica.NotLeaderError();
         if (machine.Reconciliation.BlocksRequests) return replica.ReconcilingError();

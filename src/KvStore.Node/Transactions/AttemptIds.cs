@@ -1,0 +1,33 @@
+using KvStore.Raft;
+using KvStore.StateMachine.CrossRange;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>
+/// Issues the ids of attempts. A term has one leader, so a counter makes the ids unique. The counter also follows the
+/// wall clock in microseconds, because a recovery can repeat a term of the lost nodes, and because the ids of
+/// reservations and snapshots have no term. Only the worker of the calls uses it.
+/// </summary>
+internal sealed class AttemptIds(NodeId node, Func<DateTimeOffset> wallClock)
+{
+    /// <summary>No group decides on reservations and snapshots.</summary>
+    private static readonly GroupId NoCoordinator = new(uint.MaxValue);
+
+    private ulong _counter;
+
+    public ulong UnixSecond => (ulong)wallClock().ToUnixTimeSeconds();
+
+    /// <param name="coordinator">The group that this node leads.</param>
+    /// <param name="term">The term in which it leads the group.</param>
+    /// <param name="floor">The group's abort floor. Attempts up to it can no longer commit.</param>
+    public AttemptId Next(GroupId coordinator, Term term, AttemptId floor)
+    {
+        if (floor.Term == term.Value) _counter = Math.Max(_counter, floor.Counter);
+        return new AttemptId(coordinator, term.Value, NextCounter());
+    }
+
+    public AttemptId NextWithoutCoordinator() => new(NoCoordinator, node.Value, NextCounter());
+
+    private ulong NextCounter() =>
+        _counter = Math.Max(_counter + 1, (ulong)(wallClock() - DateTimeOffset.UnixEpoch).Ticks / 10);
+}

@@ -1,0 +1,186 @@
+using KvStore.Node.Calls;
+using KvStore.Node.Consensus;
+using KvStore.Node.Leases;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>
+/// Runs two-phase commit for the transactions whose first key is in a group that this node leads. An attempt exists
+/// only in memory. If this node dies, the participants ask the group's next leader (<see cref="PartResolver"/>). Only
+/// the worker of the calls uses it.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Each group learns the leases of its part, before any key is locked.</item>
+/// <item>Each group prepares its part, one after the other in order of group id, which excludes deadlock.</item>
+/// <item>Parts whose dry run took a branch that a later part has overruled run again.</item>
+/// <item>The Decide is proposed to this node's own replica exactly once, and its result answers the caller.</item>
+/// <item><see cref="CommitDelivery"/> finishes the other parts.</item>
+/// </list>
+/// </remarks>
+internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Participants participants,
+    LeaseAdmissions leases, AttemptIds ids, CommitDelivery delivery, TransactionCounts counts,
+    Action<GroupReplica, AttemptId> releasing)
+{
+    private readonly HashSet<AttemptId> _running = [];
+
+    /// <summary>Whether this node may still propose, or still awaits, the Decide of the attempt.</summary>
+    public bool IsRunning(AttemptId id) => _running.Contains(id);
+
+    /// <summary>The request's batch has reserved space in its group's queue, which it keeps until the answer.</summary>
+    public void Begin(CrossRangeRequest request) => AdmitLeases(request, 0);
+
+    private void AdmitLeases(CrossRangeRequest request, int from)
+    {
+        for (var i = from; i < request.Plan.Parts.Count; i++)
+        {
+            var (part, next) = (request.Plan.Parts[i], i + 1);
+            if (part.Leases.Count == 0) continue;
+            var known = view().Find(part.Group)?.Machine?.Leases;
+            var unknown = part.Leases.Where(lease => lease.Owner != part.Group && known?.Knows(lease) != true).ToList();
+            if (unknown.Count == 0) continue;
+            leases.Admit(part.Group, unknown, request.Batch.Deadline, error =>
+            {
+                if (error is null) AdmitLeases(request, next);
+                else Fail(request, error);
+            });
+            return;
+        }
+        Start(request);
+    }
+
+    private void Start(CrossRangeRequest request)
+    {
+        var replica = request.Replica;
+        if (replica.View is not { IsLeader: true, Term: var term } || replica.Machine is not { } machine)
+        {
+            Fail(request, replica.NotLeaderError());
+            return;
+        }
+        var id = ids.Next(replica.Group, term, machine.Commits.Floor);
+        _running.Add(id);
+        Prepare(new Attempt(request, id, new TransactionAttempt(request.Plan, id)));
+    }
+
+    private void Prepare(Attempt attempt)
+    {
+        var part = attempt.PartsAsked++;
+        var group = attempt.Parts[part].Group;
+        var command = attempt.Steps.Prepare(part, ids.UnixSecond);
+        participants.Call(group, command, attempt.Request.Batch.Deadline, (result, error) =>
+        {
+            if (!MayContinue(attempt, group, result, error)) return;
+            attempt.Steps.Prepared(part, result);
+            if (attempt.PartsAsked < attempt.Parts.Count) Prepare(attempt);
+            else Rerun(attempt, attempt.Steps.PartsToRerun());
+        });
+    }
+
+    private void Rerun(Attempt attempt, IReadOnlyList<int> parts)
+    {
+        var left = parts.Count;
+        if (left == 0) Decide(attempt);
+        foreach (var part in parts)
+        {
+            var group = attempt.Parts[part].Group;
+            participants.Call(group, attempt.Steps.Rerun(part), attempt.Request.Batch.Deadline, (result, error) =>
+            {
+                if (!IsRunning(attempt.Id) || !MayContinue(attempt, group, result, error)) return;
+                attempt.Steps.Reran(part, result);
+                if (--left == 0) Decide(attempt);
+            });
+        }
+    }
+
+    /// <summary>Aborts the attempt unless the step has succeeded and the attempt can still commit.</summary>
+    private bool MayContinue(Attempt attempt, GroupId group, in CommandResult result, NodeError? error)
+    {
+        var leadsTerm = attempt.Request.Replica.View is { IsLeader: true } role && role.Term.Value == attempt.Id.Term;
+        if (error is null && result.Status == CommandStatus.Ok && leadsTerm) return true;
+        Abort(attempt);
+        if (error is null && result.Status is CommandStatus.Ok or CommandStatus.Aborted) Restart(attempt.Request);
+        else Fail(attempt.Request, Participants.Refusal(group, result, error));
+        return false;
+    }
+
+    /// <summary>
+    /// Releases the parts of an attempt whose Decide is in no log. Only this node could propose that Decide, so the
+    /// attempt can never commit. A part that misses this message asks for the outcome later.
+    /// </summary>
+    private void Abort(Attempt attempt)
+    {
+        _running.Remove(attempt.Id);
+        for (var part = 0; part < attempt.PartsAsked; part++)
+            participants.Call(attempt.Parts[part].Group, attempt.Steps.Finish(part, default));
+    }
+
+    private void Restart(CrossRangeRequest request)
+    {
+        counts.CountRestart();
+        Start(request);
+    }
+
+    /// <summary>A repeated Decide could not tell an abort from a commit that has been forgotten.</summary>
+    private void Decide(Attempt attempt)
+    {
+        var request = attempt.Request;
+        var proposal = new GroupProposal(request.Decide(attempt.Steps, ids.UnixSecond), request.Batch.Deadline,
+            (_, result, error) => calls.Post(() => Decided(attempt, result, error)));
+        request.Replica.Loop.Post(LoopInput.Propose(request.Replica, proposal));
+        releasing(request.Replica, attempt.Id);
+    }
+
+    private void Decided(Attempt attempt, CommandResult result, NodeError? error)
+    {
+        var request = attempt.Request;
+        if (error is not null)
+        {
+            // After an unknown outcome, only the log can release the parts.
+            if (error.OutcomeUnknown) _running.Remove(attempt.Id);
+            else Abort(attempt);
+            Fail(request, error);
+            return;
+        }
+
+        _running.Remove(attempt.Id);
+        var finishes = Enumerable.Range(0, attempt.Parts.Count)
+            .Where(part => attempt.Parts[part].Group != request.Replica.Group)
+            .Select(part => (attempt.Parts[part].Group, Command: attempt.Steps.Finish(part, result))).ToList();
+        if (TransactionAttempt.HasCommitRecord(result)) delivery.Deliver(request.Replica, attempt.Id, finishes);
+        else foreach (var (group, command) in finishes) participants.Call(group, command);
+
+        if (result.Status == CommandStatus.Aborted)
+        {
+            Restart(request);
+            return;
+        }
+        if (result.Status == CommandStatus.Ok) counts.CountCommit();
+        if (result is { Status: CommandStatus.Ok, Flag: false }) counts.CountFailedCompare();
+        request.Replica.Unqueue(request.Batch);
+        request.Batch.Applied([result with { Number = 0 }]);
+    }
+
+    private static void Fail(CrossRangeRequest request, NodeError error)
+    {
+        request.Replica.Unqueue(request.Batch);
+        request.Batch.Failed(error);
+    }
+
+    private sealed class Attempt(CrossRangeRequest request, AttemptId id, TransactionAttempt steps)
+    {
+        public CrossRangeRequest Request => request;
+
+        public AttemptId Id => id;
+
+        public TransactionAttempt Steps => steps;
+
+        public IReadOnlyList<PlannedPart> Parts => request.Plan.Parts;
+
+        /// <summary>How many of the first parts have been sent a Prepare, and so may hold locks.</summary>
+        public int PartsAsked { get; set; }
+    }
+}

@@ -1,0 +1,47 @@
+using KvStore.Node.Replicas;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Transactions;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>A caller's transaction across ranges, cut into parts.</summary>
+/// <param name="Batch">The batch whose only command is the transaction.</param>
+/// <param name="Replica">This node's replica of the group that owns the first key.</param>
+internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica, Transaction Transaction,
+    TransactionPlan Plan, ulong LowestAwaited, ulong Sequence)
+{
+    /// <exception cref="NodeException">The request is invalid.</exception>
+    public static CrossRangeRequest Read(WriteBatch batch, GroupReplica replica, ClusterMap map)
+    {
+        var view = RangeCommandsView.Read(batch.Commands.Bytes.Span);
+        var commands = view.Commands;
+        if (view.Count != 1 || !commands.MoveNext())
+            throw Invalid("across_ranges: the transaction must be the only command of its batch");
+        var transaction = Transaction.Parser.ParseFrom(commands.Current.Transaction);
+        var range = map.Find(view.Route.Range)!;
+        TransactionPlan plan;
+        try
+        {
+            plan = TransactionPlan.Cut(transaction, range.Keyspace, map.Ranges);
+        }
+        catch (TransactionRefusedException e)
+        {
+            throw new NodeException(NodeError.Of(new CommandRefusal(e.Status, "transaction." + e.Message, e.Keys)));
+        }
+        return plan.FirstRange.Id == range.Id
+            ? new CrossRangeRequest(batch, replica, transaction, plan, view.LowestAwaited, commands.Current.Sequence)
+            : throw Invalid($"route: the first key belongs to range {plan.FirstRange.Id}, not {range.Id}");
+    }
+
+    public GroupCommand Decide(TransactionAttempt attempt, ulong unixSecond)
+    {
+        var fence = Batch.Commands.Fences is [var only] ? new Fence { Lock = only.Lock, Token = only.Token } : null;
+        return attempt.Decide(Batch.Commands.Route, Batch.Commands.Session, LowestAwaited, Sequence, fence, unixSecond);
+    }
+
+    private static NodeException Invalid(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));
+}

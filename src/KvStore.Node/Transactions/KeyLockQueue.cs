@@ -1,0 +1,289 @@
+using Google.Protobuf;
+using KvStore.Node.Calls;
+using KvStore.Node.Consensus;
+using KvStore.Node.Replicas;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>
+/// The requests that wait for key locks at the leader of one group. Apply alone grants locks, so the queue affects
+/// fairness and speed but never safety. Only the worker of the calls uses it.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>A Prepare that conflicts with no waiter is proposed at once. It becomes a waiter if apply refuses it.</item>
+/// <item>
+/// A Prepare waits behind every earlier waiter that it conflicts with, even if its keys are free. A waiter keeps its
+/// place until it has been applied, so later Prepares cannot starve it.
+/// </item>
+/// <item>
+/// A parked write holds no lock after it is applied, so it waits only for open parts and goes first at a release.
+/// </item>
+/// </list>
+/// A waiter waits only for earlier waiters and for parts, and a part's transaction waits only in groups with greater
+/// ids, so there is no cycle. A transaction that takes over a reservation is the exception, which ends when the
+/// reservation expires.
+/// </remarks>
+internal sealed class KeyLockQueue
+{
+    private const int WaitersMax = 10_000;
+
+    private readonly GroupReplica _replica;
+    private readonly GroupCalls _calls;
+    private readonly ITimeSource _time;
+    private readonly TransactionCounts _counts;
+    private readonly Action<WriteBatch> _propose;
+    private readonly long _bytesMax;
+    private readonly PartWaiters<LockWaiter> _parts;
+
+    /// <summary>The requests that have met a conflict, in order of arrival.</summary>
+    private readonly LinkedList<LockWaiter> _waiters = [];
+
+    /// <summary>Every unanswered Prepare, so that a repeated call does not queue behind itself.</summary>
+    private readonly Dictionary<AttemptId, WaitingPrepare> _prepares = [];
+    private long _arrivals;
+    private long _bytes;
+
+    public KeyLockQueue(GroupReplica replica, GroupCalls calls, ITimeSource time, TransactionCounts counts,
+        Action<WriteBatch> propose, long bytesMax)
+    {
+        (_replica, _calls, _time, _counts, _propose, _bytesMax) = (replica, calls, time, counts, propose, bytesMax);
+        _parts = new PartWaiters<LockWaiter>(calls, Closed);
+    }
+
+    public GroupReplica Replica => _replica;
+
+    public bool IsEmpty => _waiters.Count == 0 && _prepares.Count == 0;
+
+    private OpenParts? Open => _replica.Machine?.Parts.Open;
+
+    public void Add(GroupProposal proposal)
+    {
+        var prepare = new WaitingPrepare(proposal, _time.Now) { Number = ++_arrivals };
+        if (!_prepares.TryAdd(prepare.Id, prepare)) _prepares[prepare.Id].Repeat(proposal, prepare.Arrived);
+        else if (FindEarlier(prepare, _waiters.Last) is null) Propose(prepare);
+        else if (TryEnter(prepare)) Advance(prepare);
+    }
+
+    public void Add(ParkedWrite write)
+    {
+        write.Number = ++_arrivals;
+        if (TryEnter(write)) Advance(write);
+    }
+
+    /// <summary>
+    /// Call it after proposing the command that releases a part. The Prepares that wait for the part follow in the log
+    /// at once, which saves a consensus round at each hand-over of a contended key.
+    /// </summary>
+    public void Releasing(AttemptId id)
+    {
+        if (_waiters.Count == 0) return;
+        if (_prepares.TryGetValue(id, out var aborted) && aborted.IsBlocked)
+        {
+            aborted.Answer(LogIndex.None, new CommandResult(CommandStatus.Aborted, default));
+            Leave(aborted);
+        }
+        var blocked = _waiters.Where(waiter => waiter.BlockingPart?.Id == id).ToList();
+        // An entry applies plain writes before group commands, so a write must wait for the actual release.
+        if (blocked.Exists(waiter => waiter is ParkedWrite)) return;
+        foreach (var prepare in blocked.Cast<WaitingPrepare>().Where(prepare => !prepare.IsAbandoned(_time.Now)))
+            Propose(prepare);
+    }
+
+    /// <summary>Removes the waiters that must not wait any longer.</summary>
+    public void Expire(MonotonicTime now)
+    {
+        if (!_replica.View.IsLeader)
+        {
+            Abandon(_replica.NotLeaderError());
+            return;
+        }
+        foreach (var waiter in _waiters.ToList())
+        {
+            if (!waiter.IsBlocked) continue;
+            if (waiter is WaitingPrepare prepare && prepare.IsAbandoned(now)) Fail(prepare, NoLongerAwaited);
+            else if (waiter is ParkedWrite write && (now >= write.GivesUpAt || now > write.Deadline)) GiveUp(write);
+        }
+    }
+
+    /// <summary>Fails the blocked waiters. The others are answered by the outcome of their proposals.</summary>
+    public void Abandon(NodeError error)
+    {
+        // The last one goes first, so that no waiter is proposed because its predecessor has left.
+        foreach (var waiter in _waiters.Reverse().ToList())
+            if (waiter.IsBlocked) Fail(waiter, error with { OutcomeUnknown = false });
+    }
+
+    private static NodeError NoLongerAwaited =>
+        new(NodeErrorCode.Unavailable, "the keys stayed locked by other transactions");
+
+    private bool TryEnter(LockWaiter waiter)
+    {
+        if (_waiters.Count >= WaitersMax || _bytes + waiter.Bytes > _bytesMax)
+        {
+            Fail(waiter, new NodeError(NodeErrorCode.ResourceExhausted,
+                $"group {_replica.Group} is overloaded: too many requests are waiting for key locks; try again later")
+            {
+                RetryAfter = TimeSpan.FromMilliseconds(100),
+            });
+            return false;
+        }
+        var earlier = _waiters.Last;
+        while (earlier is not null && earlier.Value.Number > waiter.Number) earlier = earlier.Previous;
+        waiter.Place = earlier is null ? _waiters.AddFirst(waiter) : _waiters.AddAfter(earlier, waiter);
+        _bytes += waiter.Bytes;
+        _counts.CountLockConflict();
+        return true;
+    }
+
+    /// <summary>Proposes a waiter, or makes it wait for the next obstacle.</summary>
+    private void Advance(LockWaiter waiter)
+    {
+        Unblock(waiter);
+        if (waiter is ParkedWrite write)
+        {
+            if (write.FindBlocker(Open) is { } blocker) Block(write, blocker);
+            else Propose(write);
+            return;
+        }
+
+        var prepare = (WaitingPrepare)waiter;
+        if (FindEarlier(prepare, prepare.Place!.Previous) is { } earlier)
+        {
+            prepare.BlockingWaiter = earlier;
+            (earlier.Followers ??= []).Add(prepare);
+        }
+        else if (Open is { } open && open.Find(prepare.Id) is null
+            && open.FindConflict(prepare.Locks, TakenOver(prepare)) is { } part) Block(prepare, part);
+        else if (prepare.IsAbandoned(_time.Now)) _calls.Post(() => Fail(prepare, NoLongerAwaited));
+        else Propose(prepare);
+    }
+
+    /// <summary>Searches backwards for the latest waiter that the Prepare must follow.</summary>
+    private LockWaiter? FindEarlier(WaitingPrepare prepare, LinkedListNode<LockWaiter>? from)
+    {
+        for (; from is not null; from = from.Previous)
+            if (from.Value.Locks.ConflictsWith(prepare.Locks)) return HoldsLocks(prepare) ? null : from.Value;
+        return null;
+    }
+
+    /// <summary>Such a Prepare must not queue, because the waiters may be waiting for its own locks.</summary>
+    private bool HoldsLocks(WaitingPrepare prepare) => Open is { } open
+        && (open.Find(prepare.Id) is not null
+            || (TakenOver(prepare) is { IsEmpty: false } token && open.All.Any(part => part.Reservation == token)));
+
+    private static ByteString TakenOver(WaitingPrepare prepare) => prepare.Proposal.Command.PreparePart.TakesOver;
+
+    private void Block(LockWaiter waiter, OpenPart part)
+    {
+        waiter.BlockingPart = part;
+        _parts.Add(part, waiter);
+        // An earlier leader has prepared this part, and its caller has not received the answer.
+        if (_prepares.TryGetValue(part.Id, out var owner) && owner.IsBlocked) Propose(owner);
+    }
+
+    private void Unblock(LockWaiter waiter)
+    {
+        if (waiter.BlockingPart is { } part) _parts.Remove(part, waiter);
+        waiter.BlockingWaiter?.Followers?.Remove(waiter);
+        (waiter.BlockingPart, waiter.BlockingWaiter) = (null, null);
+    }
+
+    private void Closed(OpenPart part, List<LockWaiter> waiters)
+    {
+        foreach (var waiter in waiters.OrderBy(waiter => waiter is not ParkedWrite).ThenBy(waiter => waiter.Number))
+        {
+            if (waiter.BlockingPart != part) continue;
+            if (part.IsReleased) Advance(waiter);
+            else Fail(waiter, _replica.NotLeaderError());
+        }
+    }
+
+    private void Propose(WaitingPrepare prepare)
+    {
+        Unblock(prepare);
+        _replica.Loop.Post(LoopInput.Propose(_replica, prepare.Proposal with
+        {
+            Completed = (index, result, error) => _calls.Post(() => Proposed(prepare, index, result, error)),
+        }));
+    }
+
+    private void Proposed(WaitingPrepare prepare, LogIndex index, CommandResult result, NodeError? error)
+    {
+        if (error is not null) Fail(prepare, error);
+        else if (result.Status != CommandStatus.KeyLocked)
+        {
+            prepare.Answer(index, result);
+            Leave(prepare);
+        }
+        else if (prepare.Place is not null || TryEnter(prepare)) Advance(prepare);
+    }
+
+    private void Propose(ParkedWrite write)
+    {
+        Unblock(write);
+        _propose(new RepeatedBatch(
+            (batch, results) => _calls.Post(() => Applied(write, batch, results)),
+            error => _calls.Post(() => Fail(write, error)))
+        {
+            Commands = write.Pending(), Deadline = write.Deadline,
+        });
+    }
+
+    private void Applied(ParkedWrite write, WriteBatch batch, CommandResult[] results)
+    {
+        write.Take(results, batch);
+        if (write.HasPending) Reconsider(write);
+        else Answer(write);
+    }
+
+    private void GiveUp(ParkedWrite write)
+    {
+        write.GiveUpLocked(Open);
+        if (write.HasPending) Reconsider(write);
+        else Answer(write);
+    }
+
+    /// <summary>The write now waits for the keys of another command, so its followers may be free.</summary>
+    private void Reconsider(ParkedWrite write)
+    {
+        Advance(write);
+        AdvanceFollowers(write);
+    }
+
+    private void Answer(ParkedWrite write)
+    {
+        write.Answer();
+        Leave(write);
+    }
+
+    private void Fail(LockWaiter waiter, NodeError error)
+    {
+        waiter.Fail(error);
+        Leave(waiter);
+    }
+
+    private void Leave(LockWaiter waiter)
+    {
+        Unblock(waiter);
+        if (waiter is WaitingPrepare prepare) _prepares.Remove(prepare.Id);
+        if (waiter.Place is null) return;
+        _waiters.Remove(waiter.Place);
+        waiter.Place = null;
+        _bytes -= waiter.Bytes;
+        (waiter is ParkedWrite ? _counts.WriteWaits : _counts.PrepareWaits).Add(_time.Now - waiter.Arrived);
+        AdvanceFollowers(waiter);
+    }
+
+    private void AdvanceFollowers(LockWaiter waiter)
+    {
+        if (waiter.Followers is not { } followers) return;
+        waiter.Followers = null;
+        foreach (var follower in followers.OrderBy(follower => follower.Number))
+            if (follower.BlockingWaiter == waiter) Advance(follower);
+    }
+}

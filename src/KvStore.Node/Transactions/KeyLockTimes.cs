@@ -1,0 +1,18 @@
+namespace KvStore.Node.Transactions;
+
+/// <summary>The times that govern key locks. Safety depends on none of them.</summary>
+internal static class KeyLockTimes
+{
+    /// <summary>How long an operation on a locked key may hold up the other operations of its batch.</summary>
+    public static readonly TimeSpan BatchPatience = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>The age at which a prepared part asks its coordinator for the outcome.</summary>
+    public static readonly TimeSpan AskAfter = TimeSpan.FromMilliseconds(200);
+
+    public static readonly TimeSpan SnapshotLifetime = TimeSpan.FromMilliseconds(250);
+
+    public static readonly TimeSpan ReservationLifetime = TimeSpan.FromSeconds(1);
+
+    /// <summary>The limit for one question or Finish. The leader's next sweep repeats a call that has failed.</summary>
+    public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
+}

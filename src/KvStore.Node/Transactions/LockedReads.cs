@@ -1,0 +1,133 @@
+using KvStore.Node.Calls;
+using KvStore.Node.Reads;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>
+/// Makes reads wait for the write locks that they find. The transaction behind such a lock may have been acknowledged
+/// although its writes have not reached this group. A read waits only for the parts that were open when it looked, so
+/// later transactions cannot starve it.
+/// </summary>
+internal sealed class LockedReads
+{
+    private readonly GroupCalls _calls;
+    private readonly ITimeSource _time;
+    private readonly TransactionCounts _counts;
+    private readonly PartWaiters<LockedRead> _parts;
+    private readonly LinkedList<LockedRead> _reads = [];
+
+    public LockedReads(GroupCalls calls, ITimeSource time, TransactionCounts counts)
+    {
+        (_calls, _time, _counts) = (calls, time, counts);
+        _parts = new PartWaiters<LockedRead>(calls, Closed);
+    }
+
+    public bool IsEmpty => _reads.Count == 0;
+
+    /// <summary>Returns what the read must await, or null if none of its keys is locked. Thread-safe.</summary>
+    public ReadWaiter? Find(OpenParts open, RangeDescriptor range, AwaitedKeys awaited)
+    {
+        List<(OpenPart Part, KeySpan Keys)>? locks = null;
+        foreach (var keys in awaited.Keys)
+        {
+            if (keys.End is not { } end)
+            {
+                if (open.FindWriter(range.Keyspace, keys.Key.Span) is { } writer) (locks ??= []).Add((writer, keys));
+                continue;
+            }
+            foreach (var writer in FindWriters(open, range, keys.Key.Span, end.Span) ?? [])
+                (locks ??= []).Add((writer, keys));
+        }
+        if (locks is null) return null;
+        var now = _time.Now;
+        var read = new LockedRead(locks, now, now + awaited.Patience);
+        _calls.Post(() => Add(read));
+        return read.Waiter;
+    }
+
+    /// <summary>Fails the reads whose patience has run out.</summary>
+    public void Expire(MonotonicTime now)
+    {
+        foreach (var read in _reads.Where(read => read.Deadline <= now).ToList())
+        {
+            var held = read.Locks.FindAll(each => !each.Part.IsReleased);
+            End(read, held.Count == 0 ? null : StillLocked(held));
+        }
+    }
+
+    public void Abandon(NodeError error)
+    {
+        while (_reads.First is { Value: var read }) End(read, error with { OutcomeUnknown = false });
+    }
+
+    /// <summary>The group may own other ranges of the keyspace, whose locks do not concern this read.</summary>
+    private static List<OpenPart>? FindWriters(OpenParts open, RangeDescriptor range, ReadOnlySpan<byte> start,
+        ReadOnlySpan<byte> end)
+    {
+        if (start.SequenceCompareTo(range.Start.Span) < 0) start = range.Start.Span;
+        if (end.IsEmpty || (!range.End.IsEmpty && range.End.Span.SequenceCompareTo(end) < 0)) end = range.End.Span;
+        return end.IsEmpty || start.SequenceCompareTo(end) < 0 ? open.FindWriters(range.Keyspace, start, end) : null;
+    }
+
+    private void Add(LockedRead read)
+    {
+        read.Place = _reads.AddLast(read);
+        AwaitNext(read);
+    }
+
+    private void AwaitNext(LockedRead read)
+    {
+        while (read.Released < read.Locks.Count && read.Locks[read.Released].Part.IsReleased) read.Released++;
+        if (read.Released == read.Locks.Count) End(read, null);
+        else _parts.Add(read.Locks[read.Released].Part, read);
+    }
+
+    private void Closed(OpenPart part, List<LockedRead> reads)
+    {
+        foreach (var read in reads)
+        {
+            if (part.IsReleased) AwaitNext(read);
+            else End(read, Retryable("the replica stopped or switched to a snapshot while a key was locked"));
+        }
+    }
+
+    private void End(LockedRead read, NodeError? error)
+    {
+        _reads.Remove(read.Place!);
+        if (read.Released < read.Locks.Count) _parts.Remove(read.Locks[read.Released].Part, read);
+        _counts.ReadWaits.Add(_time.Now - read.Began);
+        if (error is null) read.Waiter.Complete();
+        else read.Waiter.Fail(error);
+    }
+
+    private static NodeError StillLocked(List<(OpenPart Part, KeySpan Keys)> held) =>
+        Retryable($"a key is locked by a transaction whose coordinator, group {held[0].Part.Id.Coordinator}, has not "
+            + "reported its outcome yet; try again") with
+        {
+            LockedKeys = held.ConvertAll(each => each.Keys),
+        };
+
+    private static NodeError Retryable(string message) =>
+        new(NodeErrorCode.Unavailable, message) { RetryAfter = TimeSpan.FromMilliseconds(10) };
+
+    private sealed class LockedRead(List<(OpenPart Part, KeySpan Keys)> locks, MonotonicTime began,
+        MonotonicTime deadline)
+    {
+        public List<(OpenPart Part, KeySpan Keys)> Locks => locks;
+
+        public MonotonicTime Began => began;
+
+        public MonotonicTime Deadline => deadline;
+
+        public ReadWaiter Waiter { get; } = new();
+
+        /// <summary>How many of the first <see cref="Locks"/> are known to be released.</summary>
+        public int Released { get; set; }
+
+        public LinkedListNode<LockedRead>? Place { get; set; }
+    }
+}

@@ -1,0 +1,183 @@
+using Google.Protobuf;
+using KvStore.Node.Calls;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Transactions;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>
+/// Key locks that belong to no transaction and expire by themselves. They are taken in the same order of groups as
+/// those of transactions. Any node can take them, whether or not it is a leader. Thread-safe.
+/// </summary>
+public sealed class NodeKeyLocks
+{
+    private readonly Func<ClusterMap?> _map;
+    private readonly GroupCalls _calls;
+    private readonly Participants _participants;
+    private readonly AttemptIds _ids;
+    private readonly ITimeSource _time;
+
+    internal NodeKeyLocks(Func<ClusterMap?> map, GroupCalls calls, Participants participants, AttemptIds ids,
+        ITimeSource time) => (_map, _calls, _participants, _ids, _time) = (map, calls, participants, ids, time);
+
+    /// <summary>
+    /// Keeps other writers away from the keys until a transaction with the token takes the locks over, or for a second.
+    /// The call waits for locked keys in order of arrival.
+    /// </summary>
+    /// <exception cref="NodeException">The keys are invalid, or could not be locked before the deadline.</exception>
+    public async Task<KeyReservation> ReserveAsync(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys,
+        MonotonicTime deadline)
+    {
+        var plan = Plan(keyspace, keys);
+        var done = NewCompletion<KeyReservation>();
+        _calls.Post(() =>
+        {
+            var id = _ids.NextWithoutCoordinator();
+            var token = ReservationToken.Of(id, plan.Parts.Select(part => part.Group));
+            var attempt = new TransactionAttempt(plan, id);
+            var steps = plan.Parts.Select((part, i) => new Step(part.Group, attempt, i,
+                () => attempt.PrepareReservation(i, token, Microseconds(KeyLockTimes.ReservationLifetime)))).ToList();
+            Lock(steps, 0, deadline, error =>
+            {
+                if (error is not null) done.SetException(new NodeException(error));
+                else done.SetResult(new KeyReservation(token.ToByteArray(), TimeLeft(steps[0].LockedAt)));
+            });
+        });
+        return await done.Task;
+    }
+
+    /// <summary>Releases a reservation that no transaction will take over.</summary>
+    public void Release(KeyReservation reservation)
+    {
+        ArgumentNullException.ThrowIfNull(reservation);
+        Release(ByteString.CopyFrom(reservation.Token), except: []);
+    }
+
+    /// <inheritdoc cref="ReadRevisionsAsync(IReadOnlyList{KeyspaceId}, IReadOnlyList{KeySpan}, MonotonicTime)"/>
+    public Task<IReadOnlyList<LockedRevision>?> ReadRevisionsAsync(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys,
+        MonotonicTime deadline) => ReadRevisionsAsync([keyspace], keys, deadline);
+
+    /// <summary>
+    /// Takes shared locks on the keys in each keyspace, notes the revision of each range, and releases the locks. For
+    /// these keys, the revisions together show one state. They are returned by keyspace and in key order.
+    /// </summary>
+    /// <returns>Null if a lock expired before the last one was taken. The caller should try again.</returns>
+    /// <exception cref="NodeException">The keys are invalid, or could not be locked before the deadline.</exception>
+    public async Task<IReadOnlyList<LockedRevision>?> ReadRevisionsAsync(IReadOnlyList<KeyspaceId> keyspaces,
+        IReadOnlyList<KeySpan> keys, MonotonicTime deadline)
+    {
+        var plans = keyspaces.Distinct().OrderBy(keyspace => keyspace.Value).Select(each => Plan(each, keys)).ToList();
+        if (plans.Count == 0) return [];
+        var done = NewCompletion<bool>();
+        var steps = new List<Step>();
+        _calls.Post(() =>
+        {
+            foreach (var plan in plans)
+            {
+                var attempt = new TransactionAttempt(plan, _ids.NextWithoutCoordinator());
+                steps.AddRange(plan.Parts.Select((part, i) => new Step(part.Group, attempt, i,
+                    () => attempt.PrepareSnapshot(i, Microseconds(KeyLockTimes.SnapshotLifetime)))));
+            }
+            Lock(steps, 0, deadline, error =>
+            {
+                if (error is not null) done.SetException(new NodeException(error));
+                else Release(steps, done.SetResult);
+            });
+        });
+        if (!await done.Task) return null;
+        return
+        [
+            .. steps.SelectMany(step => step.Attempt.Revisions(step.Part))
+                .Select(each => new LockedRevision(each.Range, each.Revision))
+                .OrderBy(each => each.Range.Keyspace.Value)
+                .ThenBy(each => each.Range.Start,
+                    Comparer<ReadOnlyMemory<byte>>.Create((a, b) => a.Span.SequenceCompareTo(b.Span))),
+        ];
+    }
+
+    internal void Release(ByteString token, IEnumerable<GroupId> except)
+    {
+        var command = new GroupCommand { ReleaseReservation = new() { Token = token } };
+        foreach (var group in ReservationToken.GroupsOf(token).Except(except))
+            if (_map()?.Find(group) is not null) _participants.Call(group, command);
+    }
+
+    private TransactionPlan Plan(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys)
+    {
+        var map = _map() ?? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet");
+        if (map.ClusterVersion < ClusterVersions.CrossRange)
+            throw Error(NodeErrorCode.FailedPrecondition, ClusterVersions.CrossRangeRequired(map.ClusterVersion));
+        if (keys.Count == 0) throw Error(NodeErrorCode.InvalidArgument, "intervals: at least one is required");
+        try
+        {
+            return TransactionPlan.ForIntervals(keys.Select(ToGet), keyspace, map.Ranges);
+        }
+        catch (TransactionRefusedException e)
+        {
+            // The plan checks the intervals as the operations of a transaction.
+            throw Error(NodeErrorCode.InvalidArgument,
+                e.Message.Replace("success[", "intervals[", StringComparison.Ordinal));
+        }
+    }
+
+    private void Lock(List<Step> steps, int next, MonotonicTime deadline, Action<NodeError?> completed)
+    {
+        var step = steps[next];
+        _participants.Call(step.Group, step.Prepare(), deadline, (result, error) =>
+        {
+            if (error is not null || result.Status != CommandStatus.Ok)
+            {
+                Release(steps[..(next + 1)], static _ => { });
+                completed(Participants.Refusal(step.Group, result, error));
+                return;
+            }
+            step.Attempt.Prepared(step.Part, result);
+            step.LockedAt = _time.Now;
+            if (next + 1 < steps.Count) Lock(steps, next + 1, deadline, completed);
+            else completed(null);
+        });
+    }
+
+    /// <summary>Reports whether every part still held the locks of its ticket.</summary>
+    private void Release(List<Step> steps, Action<bool> completed)
+    {
+        var (left, wereHeld) = (steps.Count, true);
+        foreach (var step in steps)
+        {
+            _participants.Call(step.Group, step.Attempt.Release(step.Part), (result, error) =>
+            {
+                wereHeld &= error is null && result.Flag;
+                if (--left == 0) completed(wereHeld);
+            });
+        }
+    }
+
+    private TimeSpan TimeLeft(MonotonicTime lockedAt) => TimeSpan.FromTicks(
+        Math.Max(TimeSpan.TicksPerMillisecond, (KeyLockTimes.ReservationLifetime - (_time.Now - lockedAt)).Ticks));
+
+    private static TransactionGet ToGet(KeySpan keys)
+    {
+        var get = new TransactionGet { Key = UnsafeByteOperations.UnsafeWrap(keys.Key) };
+        if (keys.End is { } end) get.End = UnsafeByteOperations.UnsafeWrap(end);
+        return get;
+    }
+
+    private static ulong Microseconds(TimeSpan time) => (ulong)time.TotalMicroseconds;
+
+    private static TaskCompletionSource<T> NewCompletion<T>() =>
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
+
+    /// <summary>The locks of one keyspace in one group.</summary>
+    private sealed record Step(GroupId Group, TransactionAttempt Attempt, int Part, Func<GroupCommand> Prepare)
+    {
+        public MonotonicTime LockedAt { get; set; }
+    }
+}

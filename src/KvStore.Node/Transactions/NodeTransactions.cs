@@ -1,0 +1,165 @@
+using KvStore.Node.Calls;
+using KvStore.Node.Consensus;
+using KvStore.Node.Leases;
+using KvStore.Node.Replicas;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Protos.Commands;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>
+/// The part of transactions across ranges that is not replicated. This class routes each input to the
+/// <see cref="Coordinator"/>, a <see cref="KeyLockQueue"/> or a <see cref="PartResolver"/>. They all run on the worker
+/// of the calls, whose frames and log entries many transactions share.
+/// </summary>
+internal sealed class NodeTransactions : ICallInterceptor
+{
+    /// <summary>The precision of the time limits of waiters. No step of a commit waits for it.</summary>
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(10);
+
+    private readonly NodeOptions _options;
+    private readonly Func<NodeView> _view;
+    private readonly GroupCalls _calls;
+    private readonly ITimeSource _time;
+    private readonly Action<WriteBatch> _propose;
+    private readonly ILogger _logger;
+    private readonly Participants _participants;
+    private readonly CommitDelivery _delivery;
+    private readonly Coordinator _coordinator;
+
+    /// <summary>The queues that are not empty, and those that have become empty since the last tick.</summary>
+    private readonly List<KeyLockQueue> _queues = [];
+    private readonly Dictionary<GroupId, PartResolver> _resolvers = [];
+    private MonotonicTime _nextTick;
+
+    /// <param name="propose">Proposes the parked commands of a batch again.</param>
+    public NodeTransactions(NodeOptions options, NodeServices services, Func<NodeView> view, GroupCalls calls,
+        LeaseAdmissions leases, Action<WriteBatch> propose, ILogger logger)
+    {
+        (_options, _view, _calls, _time, _propose, _logger) = (options, view, calls, services.Time, propose, logger);
+        var ids = new AttemptIds(options.Id, services.WallClock);
+        Torn = new TornTransactions(services.WallClock, logger);
+        Reads = new LockedReads(calls, _time, Counts);
+        _participants = new Participants(calls, _time);
+        _delivery = new CommitDelivery(_participants, Torn);
+        _coordinator = new Coordinator(view, calls, _participants, leases, ids, _delivery, Counts, Releasing);
+        KeyLocks = new NodeKeyLocks(() => view().Map, calls, _participants, ids, _time);
+    }
+
+    public TransactionCounts Counts { get; } = new();
+
+    public TornTransactions Torn { get; }
+
+    public LockedReads Reads { get; }
+
+    public NodeKeyLocks KeyLocks { get; }
+
+    /// <summary>
+    /// Takes a batch with a transaction across ranges, which has reserved space in the group's queue. Returns false if
+    /// all its keys are in this group, so that it must be proposed like any other batch. Thread-safe.
+    /// </summary>
+    public bool TryCoordinate(WriteBatch batch, GroupReplica replica)
+    {
+        CrossRangeRequest request;
+        try
+        {
+            request = CrossRangeRequest.Read(batch, replica, _view().Map!);
+        }
+        catch (NodeException e)
+        {
+            replica.Unqueue(batch);
+            batch.Failed(e.Error);
+            return true;
+        }
+        if (request.Transaction.Reservation is { IsEmpty: false } token && batch is not RepeatedBatch)
+            KeyLocks.Release(token, except: request.Plan.Parts.Select(part => part.Group));
+        if (request.Plan.Parts.Count == 1) return false;
+        _calls.Post(() => _coordinator.Begin(request));
+        return true;
+    }
+
+    /// <summary>Takes over the answer to a batch in which a command has met a key lock. Thread-safe.</summary>
+    public void Park(GroupReplica replica, WriteBatch batch, CommandResult[] results) => _calls.Post(() =>
+    {
+        if (_view().Map?.Find(batch.Commands.Route.Range) is not { } range) batch.Applied(results);
+        else QueueOf(replica).Add(new ParkedWrite(batch, range.Keyspace, results, _time.Now, _options.LeaderPatience));
+    });
+
+    /// <summary>Continues the work that a group's applied state shows to be unfinished. Thread-safe.</summary>
+    public void Sweep(GroupReplica replica) => _calls.Post(() =>
+    {
+        if (!replica.View.IsLeader || replica.Machine is not { } machine) return;
+        _delivery.Sweep(replica, machine, _coordinator.IsRunning);
+        if (!_resolvers.TryGetValue(replica.Group, out var resolver) || resolver.Replica != replica)
+            _resolvers[replica.Group] = resolver = new PartResolver(replica, _participants, _time, Torn, _logger);
+        resolver.Sweep(machine.Parts.Open);
+    });
+
+    public bool TryTake(GroupReplica replica, GroupProposal proposal)
+    {
+        var command = proposal.Command;
+        switch (command.CommandCase)
+        {
+            case GroupCommand.CommandOneofCase.PreparePart:
+                QueueOf(replica).Add(proposal);
+                return true;
+            case GroupCommand.CommandOneofCase.FinishPart:
+                var finished = AttemptId.From(command.FinishPart.Attempt);
+                ProposeWithheld(replica, proposal, finished.Coordinator);
+                Releasing(replica, finished);
+                return true;
+            case GroupCommand.CommandOneofCase.ResolvePart:
+                if (_coordinator.IsRunning(AttemptId.From(command.ResolvePart.Attempt)))
+                    proposal.Completed(LogIndex.None, PartResolver.StillRunning, null);
+                else ProposeWithheld(replica, proposal, new GroupId(command.ResolvePart.Group));
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    public MonotonicTime? Tick(MonotonicTime now)
+    {
+        if (_queues.Count == 0 && Reads.IsEmpty && !_delivery.HasConfirmations) return null;
+        if (now < _nextTick) return _nextTick;
+        foreach (var queue in _queues) queue.Expire(now);
+        _queues.RemoveAll(queue => queue.IsEmpty);
+        Reads.Expire(now);
+        _delivery.DropConfirmations(
+            group => _view().Find(group) is { View.IsLeader: true, Machine.Commits.Count: > 0 });
+        return _nextTick = now + TickInterval;
+    }
+
+    public void Abandon(NodeError error)
+    {
+        foreach (var queue in _queues) queue.Abandon(error);
+        Reads.Abandon(error);
+    }
+
+    /// <summary>
+    /// Proposes a Finish or a question. A recovered group withholds a negative answer until the other group knows of
+    /// the recovery, so that the other group can report a torn transaction (<see cref="TornTransactions"/>).
+    /// </summary>
+    private static void ProposeWithheld(GroupReplica replica, GroupProposal proposal, GroupId other) =>
+        replica.Loop.Post(LoopInput.Propose(replica, proposal with
+        {
+            Completed = (index, result, error) => proposal.Completed(index, result,
+                error is null && !result.Flag && replica.Machine?.Reconciliation.AwaitedGroups.Contains(other) == true
+                    ? replica.ReconcilingError() with { OutcomeUnknown = true } : error),
+        }));
+
+    private void Releasing(GroupReplica replica, AttemptId id) => FindQueue(replica)?.Releasing(id);
+
+    private KeyLockQueue? FindQueue(GroupReplica replica) => _queues.Find(queue => queue.Replica == replica);
+
+    private KeyLockQueue QueueOf(GroupReplica replica)
+    {
+        if (FindQueue(replica) is { } found) return found;
+        _queues.Add(new KeyLockQueue(replica, _calls, _time, Counts, _propose, _options.QueueBytesMax));
+        return _queues[^1];
+    }
+}

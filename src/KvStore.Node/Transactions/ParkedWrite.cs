@@ -1,0 +1,127 @@
+using System.Buffers;
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>
+/// A batch in which a command has met a key lock. That command and the later ones were not applied, and are proposed
+/// again. The caller gets all results together, and a command that is given up keeps the status KeyLocked.
+/// </summary>
+internal sealed class ParkedWrite : LockWaiter
+{
+    private const uint CommandTag = RangeCommands.CommandsFieldNumber << 3 | WireReader.LengthDelimited;
+    private static readonly CommandLimits NoLimits = new() { ValueBytesMax = int.MaxValue };
+
+    private readonly WriteBatch _batch;
+    private readonly KeyspaceId _keyspace;
+    private readonly CommandResult[] _results;
+    private readonly Range[] _commands;
+    private readonly byte[] _head;
+
+    /// <summary>The positions of the commands that remain to be applied, in order.</summary>
+    private readonly List<int> _pending;
+    private KeyLocks? _locks;
+
+    public ParkedWrite(WriteBatch batch, KeyspaceId keyspace, CommandResult[] results, MonotonicTime now,
+        TimeSpan patience) : base(now)
+    {
+        (_batch, _keyspace, _results) = (batch, keyspace, results);
+        (_head, _commands) = Cut(batch.Commands.Bytes.Span);
+        _pending = [.. Enumerable.Range(0, results.Length).Where(IsLocked)];
+        Patience = results.Length > 1 ? KeyLockTimes.BatchPatience : patience;
+        GivesUpAt = now + Patience;
+    }
+
+    public TimeSpan Patience { get; }
+
+    /// <summary>From this time on, commands whose keys are still locked are given up.</summary>
+    public MonotonicTime GivesUpAt { get; }
+
+    public MonotonicTime Deadline => _batch.Deadline;
+
+    public bool HasPending => _pending.Count > 0;
+
+    /// <summary>The locks that the first pending command needs.</summary>
+    public override KeyLocks Locks => _locks ??= LocksOf(_pending[0]);
+
+    public override int Bytes => _batch.Commands.Bytes.Length;
+
+    /// <summary>Returns a part that the first pending command must wait for, if there is one.</summary>
+    public OpenPart? FindBlocker(OpenParts? open) => FindBlocker(open, _pending[0], Locks);
+
+    /// <summary>Returns the pending commands as a batch.</summary>
+    public ValidatedCommands Pending()
+    {
+        if (_pending.Count == _results.Length) return _batch.Commands;
+        var bytes = new ArrayBufferWriter<byte>();
+        bytes.Write(_head);
+        foreach (var position in _pending) bytes.Write(_batch.Commands.Bytes.Span[_commands[position]]);
+        Invariant.That(CommandValidator.Check(bytes.WrittenMemory, NoLimits, out var pending) is null,
+            "a part of a valid batch is valid");
+        return pending;
+    }
+
+    /// <summary>Records the results of <see cref="Pending"/>.</summary>
+    public void Take(CommandResult[] results, WriteBatch applied)
+    {
+        _batch.Times = applied.Times with { Appended = _batch.Times.Appended };
+        for (var i = 0; i < results.Length; i++) _results[_pending[i]] = results[i];
+        if (_pending.RemoveAll(position => !IsLocked(position)) > 0) _locks = null;
+    }
+
+    /// <summary>Gives up the first pending command, and the others that would meet a lock.</summary>
+    public void GiveUpLocked(OpenParts? open)
+    {
+        var first = _pending[0];
+        _pending.RemoveAll(position => position == first || FindBlocker(open, position, LocksOf(position)) is not null);
+        _locks = null;
+    }
+
+    public void Answer() => _batch.Applied(_results);
+
+    public override void Fail(NodeError error)
+    {
+        // A definite error would misreport the commands that were applied. The others keep their retryable status.
+        if (error.OutcomeUnknown || _results.All(result => result.Status == CommandStatus.KeyLocked))
+            _batch.Failed(error);
+        else Answer();
+    }
+
+    private bool IsLocked(int position) => _results[position].Status == CommandStatus.KeyLocked;
+
+    private OpenPart? FindBlocker(OpenParts? open, int position, KeyLocks locks)
+    {
+        var takesOver = _batch.Commands.AcrossRanges
+            ? Transaction.Parser.ParseFrom(CommandAt(position).Transaction).Reservation : ByteString.Empty;
+        return open?.All.FirstOrDefault(part => part.BlocksTransaction(locks, takesOver));
+    }
+
+    private KeyLocks LocksOf(int position) => KeyLocks.Of(_keyspace, CommandAt(position));
+
+    private CommandView CommandAt(int position)
+    {
+        var field = new WireReader(_batch.Commands.Bytes.Span[_commands[position]]);
+        field.TryReadTag(out _);
+        return CommandView.Read(field.ReadBytes());
+    }
+
+    /// <summary>Returns the fields that are not commands, and where each command's field lies.</summary>
+    private static (byte[] Head, Range[] Commands) Cut(ReadOnlySpan<byte> batch)
+    {
+        var (head, commands) = (new List<byte>(), new List<Range>());
+        var reader = new WireReader(batch);
+        for (var start = 0; reader.TryReadTag(out var tag); start = reader.Position)
+        {
+            reader.Skip(tag);
+            if (tag == CommandTag) commands.Add(start..reader.Position);
+            else head.AddRange(batch[start..reader.Position]);
+        }
+        return ([.. head], [.. commands]);
+    }
+}

@@ -1,0 +1,86 @@
+using KvStore.Node.Replicas;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Transactions;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>
+/// Closes the parts that nobody has finished, in the groups that this node leads. An old part of a transaction asks its
+/// coordinator for the outcome. An overdue reservation or snapshot expires with the next log entry, so one is proposed.
+/// Only the worker of the calls uses it.
+/// </summary>
+internal sealed class PartResolver(GroupReplica replica, Participants participants, ITimeSource time,
+    TornTransactions torn, ILogger logger)
+{
+    /// <summary>The answer of a leader that is still running the attempt. It involves no log entry.</summary>
+    public static readonly CommandResult StillRunning = new(CommandStatus.KeyLocked, default);
+
+    private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(10);
+    private static readonly MonotonicTime Never = new(long.MaxValue);
+
+    /// <summary>The earliest time of the next question about each part that has been asked about.</summary>
+    private readonly Dictionary<AttemptId, MonotonicTime> _notBefore = [];
+    private MonotonicTime _nextWarning;
+    private bool _isExpiring;
+
+    public GroupReplica Replica => replica;
+
+    public void Sweep(OpenParts? open)
+    {
+        foreach (var id in _notBefore.Keys)
+            if (open?.Find(id) is null) _notBefore.Remove(id);
+        if (open is null) return;
+
+        var now = time.Now;
+        var groupTime = replica.GroupTimeAt(now);
+        if (open.NextDeadline <= groupTime && !_isExpiring)
+        {
+            _isExpiring = true;
+            participants.Call(replica.Group, new GroupCommand { ReleaseReservation = new() },
+                (_, _) => _isExpiring = false);
+        }
+        foreach (var part in open.All)
+        {
+            var age = AgeOf(part, groupTime);
+            if (age < KeyLockTimes.AskAfter) break;
+            if (part.Kind != PartKind.Transaction) continue;
+            if (age >= WarnAfter && now >= _nextWarning) Warn(part, age, now);
+            if (!_notBefore.TryGetValue(part.Id, out var notBefore) || now >= notBefore) Ask(part);
+        }
+    }
+
+    public static TimeSpan AgeOf(OpenPart part, ulong groupTime) =>
+        TimeSpan.FromMicroseconds(groupTime > part.PreparedAt ? (long)(groupTime - part.PreparedAt) : 0);
+
+    private void Ask(OpenPart part)
+    {
+        _notBefore[part.Id] = Never;
+        participants.Call(part.Id.Coordinator, part.Resolve(replica.Group), (answer, error) =>
+        {
+            if (error is not null) _notBefore.Remove(part.Id);
+            else if (answer.Status == StillRunning.Status) _notBefore[part.Id] = time.Now + KeyLockTimes.AskAfter;
+            else Finish(part, answer);
+        });
+    }
+
+    private void Finish(OpenPart part, CommandResult outcome) =>
+        participants.Call(replica.Group, OpenPart.FinishFor(outcome), (finished, error) =>
+        {
+            _notBefore.Remove(part.Id);
+            var isCommitted = outcome.Flag;
+            // After an error, the abort may have been applied all the same.
+            if (!isCommitted && (error is not null || finished.Flag)) torn.PartAborted(replica, part);
+        });
+
+    private void Warn(OpenPart part, TimeSpan age, MonotonicTime now)
+    {
+        _nextWarning = now + TimeSpan.FromMinutes(1);
+        TransactionLog.Stuck(logger, replica.Group, part.Id, KeyText.Of(part.Locks.FirstKey.Span),
+            (long)age.TotalSeconds, part.Id.Coordinator);
+    }
+}

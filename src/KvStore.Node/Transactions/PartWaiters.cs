@@ -1,0 +1,31 @@
+using KvStore.Node.Calls;
+using KvStore.StateMachine.CrossRange;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>
+/// Tracks which waiters wait for which open part. A part gets one callback however many waiters come and go, so a part
+/// that stays open for hours collects no memory. Only the worker of the calls uses it.
+/// </summary>
+/// <param name="calls">Runs <paramref name="closed"/>.</param>
+/// <param name="closed">Receives a part that has closed and its waiters, in order of arrival.</param>
+internal sealed class PartWaiters<TWaiter>(GroupCalls calls, Action<OpenPart, List<TWaiter>> closed)
+{
+    private readonly Dictionary<OpenPart, List<TWaiter>> _waiters = new(ReferenceEqualityComparer.Instance);
+
+    public void Add(OpenPart part, TWaiter waiter)
+    {
+        if (_waiters.TryGetValue(part, out var others))
+        {
+            others.Add(waiter);
+            return;
+        }
+        _waiters.Add(part, [waiter]);
+        part.WhenClosed(() => calls.Post(() =>
+        {
+            if (_waiters.Remove(part, out var waiters)) closed(part, waiters);
+        }));
+    }
+
+    public void Remove(OpenPart part, TWaiter waiter) => _waiters.GetValueOrDefault(part)?.Remove(waiter);
+}

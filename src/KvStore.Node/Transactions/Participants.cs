@@ -1,0 +1,43 @@
+using System.Text;
+using KvStore.Node.Calls;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>Sends the idempotent commands of transactions. Callbacks run on the worker of the calls.</summary>
+internal sealed class Participants(GroupCalls calls, ITimeSource time)
+{
+    public void Call(GroupId group, GroupCommand command, MonotonicTime deadline,
+        Action<CommandResult, NodeError?> completed) =>
+        calls.Call(group, command, deadline, CallRetry.UntilAnswered, (_, result, error) => completed(result, error));
+
+    /// <summary>Sends a command that a later sweep, question or expiry makes up for if it is lost.</summary>
+    public void Call(GroupId group, GroupCommand command, Action<CommandResult, NodeError?>? completed = null) =>
+        Call(group, command, time.Now + KeyLockTimes.CallTimeout, completed ?? (static (_, _) => { }));
+
+    /// <summary>
+    /// Returns the caller's error for a Prepare that has failed. The error is definite, and it names no leader or
+    /// range, because the caller's own route is right.
+    /// </summary>
+    public static NodeError Refusal(GroupId group, in CommandResult result, NodeError? error)
+    {
+        var (code, reason) = (error, result.Status) switch
+        {
+            ({ Code: NodeErrorCode.DeadlineExceeded }, _) => (NodeErrorCode.DeadlineExceeded,
+                "the deadline passed while they were locked by other transactions, or the group did not respond"),
+            ({ } other, _) => (NodeErrorCode.Unavailable, other.Message),
+            (_, CommandStatus.ResourceExhausted) => (NodeErrorCode.ResourceExhausted,
+                result.Response is { Length: > 0 } text ? Encoding.UTF8.GetString(text)
+                    : "its prepared transactions have reached their size limit"),
+            (_, CommandStatus.EpochNotMatch) => (NodeErrorCode.Unavailable, "it is not serving their range yet"),
+            _ => (NodeErrorCode.Unavailable, $"it answered {result.Status}"),
+        };
+        return new NodeError(code, $"the keys in group {group} could not be locked, and nothing changed: {reason}")
+        {
+            RetryAfter = code == NodeErrorCode.DeadlineExceeded ? default : TimeSpan.FromMilliseconds(100),
+        };
+    }
+}

@@ -1,0 +1,12 @@
+using KvStore.StateMachine.Commands;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>The pending commands of a <see cref="ParkedWrite"/>, proposed again. It is never parked itself.</summary>
+internal sealed class RepeatedBatch(Action<RepeatedBatch, CommandResult[]> applied, Action<NodeError> failed)
+    : WriteBatch
+{
+    public override void Applied(ReadOnlySpan<CommandResult> results) => applied(this, results.ToArray());
+
+    public override void Failed(NodeError error) => failed(error);
+}

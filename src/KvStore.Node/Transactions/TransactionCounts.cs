@@ -1,0 +1,38 @@
+using KvStore.Node.Measures;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>Counters of transactions across ranges on one node. Thread-safe.</summary>
+internal sealed class TransactionCounts
+{
+    private long _commits;
+    private long _comparesFailed;
+    private long _restarts;
+    private long _lockConflicts;
+
+    /// <summary>Transactions that this node has coordinated to a commit, whichever branch ran.</summary>
+    public long Commits => Interlocked.Read(ref _commits);
+
+    /// <summary>Those of <see cref="Commits"/> that ran their failure branch.</summary>
+    public long ComparesFailed => Interlocked.Read(ref _comparesFailed);
+
+    /// <summary>Attempts that were aborted and started again under a new id.</summary>
+    public long Restarts => Interlocked.Read(ref _restarts);
+
+    /// <summary>Prepares and plain writes that had to wait for a key lock.</summary>
+    public long LockConflicts => Interlocked.Read(ref _lockConflicts);
+
+    public DurationCounts PrepareWaits { get; } = new();
+
+    public DurationCounts WriteWaits { get; } = new();
+
+    public DurationCounts ReadWaits { get; } = new();
+
+    public void CountCommit() => Interlocked.Increment(ref _commits);
+
+    public void CountFailedCompare() => Interlocked.Increment(ref _comparesFailed);
+
+    public void CountRestart() => Interlocked.Increment(ref _restarts);
+
+    public void CountLockConflict() => Interlocked.Increment(ref _lockConflicts);
+}

@@ -1,0 +1,50 @@
+using KvStore.Node.Consensus;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
+
+namespace KvStore.Node.Transactions;
+
+/// <summary>A Prepare at its group's leader, from its arrival until it is answered.</summary>
+internal sealed class WaitingPrepare(GroupProposal proposal, MonotonicTime arrived) : LockWaiter(arrived)
+{
+    /// <summary>
+    /// A caller repeats an unanswered call every 500 ms. A Prepare that has not been repeated for this long is dropped,
+    /// because the locks of a dead caller would hold up the queue until they expire or are resolved.
+    /// </summary>
+    private static readonly TimeSpan CallerSilenceMax = TimeSpan.FromMilliseconds(750);
+
+    private MonotonicTime _heardAt = arrived;
+
+    public AttemptId Id { get; } = AttemptId.From(proposal.Command.PreparePart.Attempt);
+
+    /// <summary>The newest copy of the call. All copies have the same caller, so one answer is enough.</summary>
+    public GroupProposal Proposal { get; private set; } = proposal;
+
+    public override KeyLocks Locks => field ??= KeyLocks.Of(Proposal.Command.PreparePart);
+
+    public override int Bytes => field > 0 ? field : field = Proposal.Command.CalculateSize();
+
+    public void Repeat(GroupProposal copy, MonotonicTime now) => (Proposal, _heardAt) = (copy, now);
+
+    public bool IsAbandoned(MonotonicTime now) => now > Proposal.Deadline || now - _heardAt > CallerSilenceMax;
+
+    public void Answer(LogIndex index, in CommandResult result) => Proposal.Completed(index, result, null);
+
+    /// <summary>
+    /// An overload is answered as a result, because <see cref="Calls.GroupCalls"/> would repeat the call after an error
+    /// while the transaction holds its locks in other groups.
+    /// </summary>
+    public override void Fail(NodeError error)
+    {
+        if (error.Code != NodeErrorCode.ResourceExhausted)
+        {
+            Proposal.Completed(LogIndex.None, default, error);
+            return;
+        }
+        Answer(LogIndex.None, new CommandResult(CommandStatus.ResourceExhausted, default)
+        {
+            Response = System.Text.Encoding.UTF8.GetBytes(error.Message),
+        });
+    }
+}

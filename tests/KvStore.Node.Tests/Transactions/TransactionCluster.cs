@@ -1,0 +1,110 @@
+using System.Text;
+using KvStore.Node.Transactions;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using static KvStore.Node.Tests.StateMachine.Transactions.Txn;
+
+namespace KvStore.Node.Tests.Transactions;
+
+/// <summary>Three nodes in virtual time, and three keys whose groups have different leaders.</summary>
+internal sealed class TransactionCluster : IDisposable
+{
+    public static readonly TimeSpan Enough = TimeSpan.FromSeconds(30);
+
+    public TransactionCluster(ulong seed)
+    {
+        World = VirtualCluster.Started(seed, configure: options => options with { DataGroups = 4 });
+        Keys =
+        [
+            .. Enumerable.Range('!', 94).Select(first => $"{(char)first}/key").GroupBy(GroupOf)
+                .OrderBy(group => group.Key).Select(group => group.First()).Take(3),
+        ];
+        Assert.Equal(3, Keys.Count);
+        SpreadLeaders();
+    }
+
+    public VirtualCluster World { get; }
+
+    /// <summary>Keys of different groups, in order of group id. The node at the same position leads each.</summary>
+    public IReadOnlyList<string> Keys { get; }
+
+    public string A => Keys[0];
+
+    public string B => Keys[1];
+
+    public string C => Keys[2];
+
+    public IEnumerable<ReplicaStatus> Replicas => World.Up.SelectMany(node => node.Node.Status().Replicas);
+
+    public GroupId GroupOf(string key) => World.RangeOf(key).Group;
+
+    public RangeRoute RouteOf(string key) => new(World.RangeOf(key).Id, World.RangeOf(key).Epoch);
+
+    public VirtualNode LeaderOf(string key) => World.WaitForLeaderOf(GroupOf(key));
+
+    public void SpreadLeaders()
+    {
+        for (var i = 0; i < Keys.Count; i++)
+        {
+            var (group, wanted) = (GroupOf(Keys[i]), World.Nodes[i]);
+            for (var attempt = 0; World.WaitForLeaderOf(group) is var leader && leader != wanted; attempt++)
+            {
+                Assert.True(attempt < 100, $"group {group} does not move to node {wanted.Id}");
+                leader.Node.TransferLeadership(group, wanted.Id);
+                World.RunFor(TimeSpan.FromMilliseconds(50));
+            }
+        }
+        foreach (var key in Keys) World.PutUntilAcknowledged(key + "-ready", "");
+    }
+
+    /// <summary>Proposes a transaction across ranges at the leader of its first key.</summary>
+    public Task<IReadOnlyList<CommandResult>> Submit(string firstKey, Transaction transaction,
+        LogIndex? session = null, ulong sequence = 0)
+    {
+        transaction.AcrossRanges = true;
+        var (leader, range) = (LeaderOf(firstKey), World.RangeOf(firstKey));
+        var batch = TestBatch.Of(range, World.SoonEnough, session is { } index ? (index, range.Group) : null,
+            new Command { Transaction = transaction, Sequence = sequence });
+        leader.Node.Propose(batch);
+        return batch.Done;
+    }
+
+    /// <summary>Writes one value to all the keys. The first key's group coordinates.</summary>
+    public Task<IReadOnlyList<CommandResult>> PutAll(string value, params string[] keys) =>
+        Submit(keys[0], Of([.. keys.Select(key => Put(key, value))]));
+
+    public Task<KeyReservation> Reserve(params string[] keys) => World.Nodes[0].Node.KeyLocks.ReserveAsync(
+        KeyspaceId.Default, [.. keys.Select(key => new KeySpan(Encoding.UTF8.GetBytes(key)))], World.SoonEnough);
+
+    public Task<GetAnswer> Read(string key, ReadConsistency consistency = ReadConsistency.Linearizable) =>
+        LeaderOf(key).Node.GetAsync(new GetQuery(RouteOf(key), Encoding.UTF8.GetBytes(key), consistency, default, null),
+            CancellationToken.None).AsTask();
+
+    /// <summary>Drops the calls between nodes that match, until <see cref="DropNothing"/>.</summary>
+    public void Drop(Func<GroupCommand, bool> matches) => World.Network.Sent = (_, _, frame) =>
+    {
+        foreach (var call in frame.Calls.Where(call => matches(call.Command)).ToList()) frame.Calls.Remove(call);
+    };
+
+    public void DropNothing() => World.Network.Sent = null;
+
+    /// <summary>Commits a write to A and B, and keeps B's group from learning the outcome.</summary>
+    public void CommitWithoutFinish(string value)
+    {
+        Drop(command => command.FinishPart is not null || command.ResolvePart is not null);
+        World.Run(PutAll(value, A, B))[0].Response();
+    }
+
+    public void WaitUntilSettled(TimeSpan? limit = null) =>
+        World.RunUntil(() => Replicas.All(replica => replica is { PreparedParts: 0, CommitRecords: 0 }),
+            limit ?? Enough,
+            () => string.Join("; ", Replicas.Where(replica => replica.PreparedParts + replica.CommitRecords > 0)));
+
+    public static string? TextOf(GetAnswer answer) =>
+        answer.Value is { } found ? Encoding.UTF8.GetString(found.Value.Span) : null;
+
+    public void Dispose() => World.Dispose();
+}
