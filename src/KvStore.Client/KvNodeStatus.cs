@@ -62,6 +62,12 @@ public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong T
     public string Reconciliation { get; init; } = "";
 
     /// <summary>
+    /// One sentence for each transaction across ranges that a recovery may have left partly applied. The node lists
+    /// those that it has settled as the group's leader since it started.
+    /// </summary>
+    public IReadOnlyList<string> TornTransactions { get; init; } = [];
+
+    /// <summary>
     /// An upper bound on the replica's lag: it has applied every write that was acknowledged longer ago than this. Null
     /// if unknown.
     /// </summary>
@@ -80,6 +86,7 @@ public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong T
         {
             LastTerm = r.LastTerm, WritesPerSecondMax = r.WritesPerSecondMax,
             Reconciliation = r.Reconciliation,
+            TornTransactions = r.TornTransactions.Count == 0 ? Array.Empty<string>() : r.TornTransactions,
             CompleteAgo = r.HasCompleteAgoMs ? TimeSpan.FromMilliseconds(r.CompleteAgoMs) : null,
             WholeAgo = r.HasWholeAgoMs ? TimeSpan.FromMilliseconds(r.WholeAgoMs) : null,
         };

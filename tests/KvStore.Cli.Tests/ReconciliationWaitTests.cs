@@ -48,6 +48,17 @@ public sealed class ReconciliationWaitTests
         }
     }
 
+    [Fact]
+    public void Each_possibly_torn_transaction_is_reported_once_even_by_a_former_leader()
+    {
+        var wait = new ReconciliationWait([3], _clock);
+        var first = Leader(11, "") with { TornTransactions = ["first"] };
+        var second = Follower(22) with { TornTransactions = ["second"] };
+
+        Assert.Equal(["first"], wait.TakeTornTransactions([Node(1, first)]));
+        Assert.Equal(["second"], wait.TakeTornTransactions([Node(1, first), Node(2, second)]));
+    }
+
     private CommandException EndOf(NodeState[] states, int seconds)
     {
         var wait = new ReconciliationWait([3], _clock);

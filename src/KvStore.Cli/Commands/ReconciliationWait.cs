@@ -4,7 +4,8 @@ using KvStore.Client;
 namespace KvStore.Cli.Commands;
 
 /// <summary>
-/// Waits until every group has a leader and has reconciled its fences and leases. The nodes do the work themselves.
+/// Waits until every group has a leader, has reconciled its fences and leases, and has settled its open transactions.
+/// The nodes do the work themselves.
 /// </summary>
 /// <param name="lost">The nodes that the recovery has given up.</param>
 /// <param name="time">Measures how long an obstacle has lasted.</param>
@@ -30,6 +31,7 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
 
     /// <summary>A new leader reports nothing to reconcile until it has applied the log it was elected with.</summary>
     private readonly Dictionary<ulong, ulong> _logEnds = [];
+    private readonly HashSet<string> _reportedTransactions = new(StringComparer.Ordinal);
 
     /// <exception cref="CommandException">The reconciliation cannot finish without an operator.</exception>
     public async Task RunAsync(KvClient client, TextWriter progress, CancellationToken cancellationToken)
@@ -43,12 +45,20 @@ internal sealed class ReconciliationWait(IReadOnlyCollection<ulong> lost, TimePr
                 Nodes = [.. map.Nodes.Where(node => !lost.Contains(node.Id) && node.State != KvNodeState.Expected)],
             };
             var states = await NodeStates.AskAsync(client, survivors, cancellationToken).ConfigureAwait(false);
+            foreach (var torn in TakeTornTransactions(states)) progress.WriteLine($"kvctl: {torn}");
             var pending = Observe(map, states);
             quiet = pending.Count == 0 ? quiet + 1 : 0;
             if (polls % PollsPerReport != 0) continue;
             foreach (var line in pending) progress.WriteLine($"kvctl: {line}");
         }
     }
+
+    /// <summary>Returns the possibly torn transactions that no earlier call has returned.</summary>
+    internal IReadOnlyList<string> TakeTornTransactions(IReadOnlyList<NodeState> states) =>
+    [
+        .. states.SelectMany(state => state.Status?.Replicas ?? []).SelectMany(replica => replica.TornTransactions)
+            .Where(_reportedTransactions.Add),
+    ];
 
     /// <summary>Returns one sentence for each group that has work left.</summary>
     /// <exception cref="CommandException">The same obstacle has lasted too long.</exception>

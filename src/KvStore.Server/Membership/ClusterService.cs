@@ -122,6 +122,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 Sessions = (ulong)r.Sessions,
                 WritesPerSecondMax = (ulong)r.WritesPerSecondMax,
                 Reconciliation = r.Reconciliation ?? "",
+                TornTransactions = { r.TornTransactions },
             });
             if (r.CompleteAt is { } complete)
                 answer.Replicas[^1].CompleteAgoMs = (ulong)Math.Ceiling((time.Now - complete).TotalMilliseconds);
