@@ -34,6 +34,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of free disk space left and will soon refuse writes."
           runbook: docs/operating/monitoring.md#kvstorediskfull
+      - alert: KvStoreTransactionStuck
+        # Every replica of a group reports the age. A lagging replica overstates it, so the minimum is used.
+        expr: min by (group) (kvstore_transaction_oldest_prepared_seconds) > 30
+        labels: { severity: critical }
+        annotations:
+          summary: "A prepared transaction has locked keys of group {{ $labels.group }} for {{ $value | humanizeDuration }}."
+          runbook: docs/operating/monitoring.md#kvstoretransactionstuck
 
       - alert: KvStoreNodeDown
         expr: up{job="kvstore"} == 0

@@ -1,12 +1,14 @@
 using System.Runtime.InteropServices;
 using KvStore.Node;
 using KvStore.Server.Accounts;
+using KvStore.StateMachine.Transactions;
 using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Access;
 
 /// <summary>
-/// Decides whether a caller's permissions cover a request. A denial never depends on stored keys and never names one.
+/// Decides whether a caller's permissions cover a request. A denial never depends on stored keys, and it names only a
+/// key that the request itself contains.
 /// </summary>
 internal static class Authorizer
 {
@@ -48,20 +50,28 @@ internal static class Authorizer
     {
         foreach (ref readonly var key in CollectionsMarshal.AsSpan(demand.Keys))
             if (!rights.May(key.Rights, key.Keyspace, key.Key.Span, key.End))
-                return Denied(rights, Lack(key));
+                return Denied(rights, Lack(key, demand));
         if (Lack(rights, demand.Scope) is { } lack) return Denied(rights, lack);
         if (demand.LeaseUser is { } holder && holder != rights.User.Id && !rights.Admin.HasFlag(AdminRights.Cluster))
             return Denied(rights, "may not use this lease, which was granted by someone else");
         return demand.SessionUser is { } opener && opener != rights.User.Id ? ForeignSession : null;
     }
 
-    private static string Lack(in KeyDemand key)
+    private static string Lack(in KeyDemand key, AccessRequest demand)
     {
         var verb = key.Rights switch { KeyRights.Read => "read", KeyRights.Write => "write", _ => "read and write" };
-        var what = key.Operation == KeyDemands.LockOperation ? "this lock" : key.End is null ? "this key"
-            : "all of these keys";
+        var what = key.Operation == KeyDemands.LockOperation ? "this lock"
+            : demand.Keys.Count(other => other.Operation != KeyDemands.LockOperation) > 1 ? NameOf(key)
+            : key.End is null ? "this key" : "all of these keys";
         return $"may not {verb} {what}";
     }
+
+    private static string NameOf(in KeyDemand key) => key.End switch
+    {
+        null => $"the key {KeyText.Of(key.Key.Span)}",
+        { IsEmpty: true } => $"all keys from {KeyText.Of(key.Key.Span)} to the end of the keyspace",
+        { } end => $"all keys from {KeyText.Of(key.Key.Span)} to {KeyText.Of(end.Span)}",
+    };
 
     private static string? Lack(UserRights rights, Scope scope) => scope switch
     {

@@ -64,6 +64,13 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
         }
     }
 
+    /// <summary>A reservation holds up writers, so it requires the permission to write.</summary>
+    public void Reserve(IEnumerable<KeyInterval> intervals)
+    {
+        foreach (var interval in intervals)
+            Add("reserve", KeyRights.ReadWrite, interval.Key, interval.HasEnd ? interval.End : null);
+    }
+
     /// <summary>A lock stands for its key. A fence writes it: the next grant waits for the fenced group.</summary>
     public static void Lock(AccessRequest demand, KeyRights rights, string name) =>
         demand.Keys.Add(new KeyDemand(LockOperation, rights, LockKeyspace, LockKeys.KeyOf(name)));

@@ -40,6 +40,7 @@ internal sealed class RequestDemands(RangeResolver ranges)
             case ScanRequest r: In(r.Keyspace, ScanService.RouteOf(r)).Scan(r); break;
             case SnapshotRequest r: KeyDemands.Snapshot(demand, r); break;
             case HoldSnapshotRequest r: KeyDemands.Snapshot(demand, r.Snapshot ?? new()); break;
+            case ReserveKeysRequest r: In(r.Keyspace, route: null).Reserve(r.Intervals); break;
             case AcquireLockRequest r:
                 KeyDemands.Lock(demand, KeyRights.Write, r.Name);
                 Session(r.WriteId);

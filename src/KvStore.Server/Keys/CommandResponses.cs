@@ -42,6 +42,12 @@ internal static class CommandResponses
             {
                 RetryAfter = TimeSpan.FromMilliseconds(10),
             },
+        CommandStatus.KeyLocked =>
+            new NodeError(NodeErrorCode.Unavailable,
+                "a key is locked by a transaction across ranges; nothing changed, so retry the write")
+            {
+                RetryAfter = TimeSpan.FromMilliseconds(10),
+            },
         CommandStatus.InvalidArgument =>
             new NodeError(NodeErrorCode.InvalidArgument, ReasonOr(result, "the command is malformed; nothing changed")),
         CommandStatus.LeaseNotFound =>

@@ -117,6 +117,9 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             (channel, options) => new Kv.KvClient(channel).TransactionAsync(request, options).ResponseAsync);
     }
 
+    public override Task<ReserveKeysResponse> ReserveKeys(ReserveKeysRequest request, ServerCallContext context) =>
+        KeyReservations.ReserveAsync(node, ranges, time, request, context);
+
     public override Task<ScanResponse> Scan(ScanRequest request, ServerCallContext context) =>
         Serve(context, request.Consistency, () => _scans.RangeOf(request),
             range => _scans.PageAsync(range, request, context.CancellationToken).AsTask(),

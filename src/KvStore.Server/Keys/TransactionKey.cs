@@ -7,8 +7,8 @@ using KvStore.Server.Requests;
 namespace KvStore.Server.Keys;
 
 /// <summary>
-/// Finds the key that routes a transaction, which is its first key. Validation later rejects the transaction unless all
-/// other keys are colocated with that key.
+/// Finds the key that routes a transaction, which is its first key. Without across_ranges, validation later rejects the
+/// transaction unless all other keys are colocated with that key.
 /// </summary>
 internal static class TransactionKey
 {

@@ -69,6 +69,7 @@ internal sealed class NodeMetrics : IDisposable
         DescribeReplicas();
         DescribeProcess();
         BackupMetrics.Describe(_meter, node);
+        TransactionMetrics.Describe(_meter, node);
         if (node.Scrubber is { } scrubber) ScrubMetrics.Describe(_meter, scrubber);
         Counters("kvstore_operation_errors_total",
             () => operations.Failures.Select(
@@ -87,7 +88,8 @@ internal sealed class NodeMetrics : IDisposable
             new DurationFamily("kvstore_apply_seconds",
                 "Time from the commit of a client's log entry until it is applied. Investigate if the 99th percentile "
                 + "exceeds 0.1 s.",
-                () => [new MetricSeries([], 0, measures.Applies)]));
+                () => [new MetricSeries([], 0, measures.Applies)]),
+            TransactionMetrics.LockWaits(node));
     }
 
     public MetricReader Reader { get; }

@@ -7,7 +7,7 @@ using KvStore.Storage.Engine;
 namespace KvStore.Server.Session;
 
 /// <summary>Gets of one batch that are read together, since each may wait for the disk.</summary>
-internal sealed class GetsTogether(int count, TtlClock clock)
+internal sealed class GetsTogether(int count, TtlClock clock, UnavailableKeys? unavailable = null)
 {
     public const int Max = 64;
 
@@ -54,7 +54,7 @@ internal sealed class GetsTogether(int count, TtlClock clock)
         {
             var get = sequence.Current;
             (_ids[taken], _ends[taken]) = (get.Id, sequence.Position);
-            refusal = Refusal(get.Key, owned);
+            refusal = unavailable?.Contains(get.Key) == true ? UnavailableKeys.Error : Refusal(get.Key, owned);
             if (refusal is not null) break;
             SessionWire.Require(batch.Span.Overlaps(get.Key, out var start));
             _keys[taken++] = batch.Slice(start, get.Key.Length);

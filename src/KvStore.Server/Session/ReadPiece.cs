@@ -1,3 +1,4 @@
+using KvStore.Node.Transactions;
 using KvStore.Server.Keys;
 using KvStore.StateMachine.Ranges;
 
@@ -15,9 +16,19 @@ internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output
     private int _gets;
     private int _from;
     private int _next;
+    private UnavailableKeys? _unavailable;
 
     /// <summary>How many gets are not answered yet.</summary>
     public int Left { get; set; }
+
+    /// <summary>The keys that remain to be read. They are collected only if somebody enumerates them.</summary>
+    public IEnumerable<KeySpan> Keys()
+    {
+        foreach (var key in RemainingKeys()) yield return key;
+    }
+
+    /// <summary>Refuses the gets of these keys, so that the other gets of the batch need not wait any longer.</summary>
+    public void GiveUp(IReadOnlyList<KeySpan> locked) => (_unavailable ??= new UnavailableKeys()).Add(locked);
 
     /// <summary>False: the client has too much still to take.</summary>
     public async ValueTask<bool> ReadAsync(OwnedRange owned)
@@ -27,7 +38,7 @@ internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output
         try
         {
             var buffer = new ResultBuffer(Math.Min(Left * BytesPerGet, SessionOutput.PieceBytesMax));
-            var together = new GetsTogether(Math.Min(Left, GetsTogether.Max), clock);
+            var together = new GetsTogether(Math.Min(Left, GetsTogether.Max), clock, _unavailable);
             (_gets, _next) = (0, _from);
             while (_gets < Left && buffer.Length < SessionOutput.PieceBytesMax)
             {
@@ -51,6 +62,17 @@ internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output
         var buffer = _buffer ?? throw new InvalidOperationException("nothing was read");
         (_buffer, _from) = (null, _next);
         return (buffer, _gets);
+    }
+
+    private List<KeySpan> RemainingKeys()
+    {
+        var keys = new List<KeySpan>(Left);
+        foreach (var get in new GetSequence(batch.Span, _from))
+        {
+            if (_unavailable?.Contains(get.Key) != true && batch.Span.Overlaps(get.Key, out var start))
+                keys.Add(new KeySpan(batch.Slice(start, get.Key.Length)));
+        }
+        return keys;
     }
 
     private void Discard()

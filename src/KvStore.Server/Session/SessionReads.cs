@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Node.Time;
+using KvStore.Node.Transactions;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 using KvStore.Server.Access;
@@ -47,8 +48,19 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
             while (answered < header.Count)
             {
                 piece.Left = header.Count - answered;
-                if (!await node.ReadAsync(route, ReadConsistency.Linearizable, TimeSpan.Zero, piece,
-                    static (owned, piece) => piece.ReadAsync(owned), cancellationToken).ConfigureAwait(false))
+                bool isRead;
+                try
+                {
+                    isRead = await node.ReadAsync(route, new AwaitedKeys(piece.Keys(), LockPatience(piece.Left)),
+                        ReadConsistency.Linearizable, TimeSpan.Zero, piece,
+                        static (owned, piece) => piece.ReadAsync(owned), cancellationToken).ConfigureAwait(false);
+                }
+                catch (NodeException e) when (e.Error.LockedKeys is { Count: > 0 } locked)
+                {
+                    piece.GiveUp(locked);
+                    continue;
+                }
+                if (!isRead)
                 {
                     await output.RoomAsync(cancellationToken).ConfigureAwait(false);
                     continue;
@@ -69,6 +81,9 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
             output.Refuse(header.Ids.AsSpan(answered, header.Count - answered), error);
         }
     }
+
+    /// <summary>A locked key must not hold up the other gets of its batch for long.</summary>
+    private TimeSpan LockPatience(int gets) => gets > 1 ? KeyLockTimes.BatchPatience : node.LeaderPatience;
 
     // Only gets of the newest value, linearizable, without fields that the fast path does not read.
     public static bool Plain(ReadOnlySpan<byte> batch, in BatchHeader header)

@@ -76,6 +76,11 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
                 if (access.AwaitsUsers) return from + at;
                 continue;
             }
+            if (!header.HasReads && BatchSplit.Of(batch.Span, header) is { } parts)
+            {
+                foreach (var part in parts) WritePart(part, traces, output);
+                continue;
+            }
             output.Opened();
             var now = time.Now;
             var telemetry = BatchTelemetry.Begin(counts, header, now, traces, keyspaces);
@@ -110,6 +115,13 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     {
         telemetry.End(0, header.Count, error.Code);
         output.Refuse(header.Ids.AsSpan(0, header.Count), error);
+    }
+
+    private void WritePart(ReadOnlyMemory<byte> part, SessionTraces? traces, SessionOutput output)
+    {
+        output.Opened();
+        var (header, now) = (BatchHeader.Read(part.Span), time.Now);
+        Write(part, header, now, BatchTelemetry.Begin(counts, header, now, traces, keyspaces), output);
     }
 
     private void Write(ReadOnlyMemory<byte> batch, in BatchHeader header, MonotonicTime now,

@@ -19,6 +19,7 @@ internal sealed class KeyspaceNames(KvNode node)
         IncrementRequest increment => Of(increment.Keyspace, increment.Route),
         TransactionRequest transaction => Of(transaction.Keyspace, transaction.Route),
         ScanRequest scan => Of(scan.Keyspace, scan.Route),
+        ReserveKeysRequest reserve => Of(reserve.Keyspace, route: null),
         OpenSessionRequest open => Of(open.Keyspace, open.Route),
         _ => "",
     };

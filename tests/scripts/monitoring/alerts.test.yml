@@ -191,6 +191,17 @@ tests:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: [] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: [{ labels: '{alertname="KvStoreRestarts"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 25m, exp_samples: [] }
+  - name: a prepared transaction outlives its coordinator, while a replica of another group lags
+    interval: 15s
+    input_series:
+      - { series: 'kvstore_transaction_oldest_prepared_seconds{group="1",instance="1"}', values: '0x8 1+15x16 0x20' }
+      - { series: 'kvstore_transaction_oldest_prepared_seconds{group="1",instance="2"}', values: '0x8 1+15x16 0x20' }
+      - { series: 'kvstore_transaction_oldest_prepared_seconds{group="2",instance="1"}', values: '0x46' }
+      - { series: 'kvstore_transaction_oldest_prepared_seconds{group="2",instance="2"}', values: '0+15x46' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 2m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 5m, exp_samples: [{ labels: '{alertname="KvStoreTransactionStuck"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 9m, exp_samples: [] }
   - name: an upgrade stops half way
     interval: 1m
     input_series:
