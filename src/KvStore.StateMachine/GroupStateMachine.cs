@@ -83,14 +83,14 @@ public sealed class GroupStateMachine
         _lockCommands = new LockCommands(_ranges, _sessions, _leases, _locks, _fences);
         _reconciler = new Reconciler(_leases, leaseCommands, _locks, _fences, _rangeCommands, _hash);
         _reconciler.Restore(state.Reconciliation);
+        var expiry = new ExpiryCommands(_ranges, records, Expiries);
         _groupCommands =
             new GroupCommandApplier(group, _ranges, _sessions, leaseCommands, _lockCommands, _hash,
                 state.ClusterMap is null ? null : ClusterMapRecords.FromRecord(state.ClusterMap), state.SessionBase,
-                state.Users is null ? UserTable.Empty : new UserTable(state.Users),
-                new ExpiryCommands(_ranges, records, Expiries))
+                state.Users is null ? UserTable.Empty : new UserTable(state.Users), expiry)
             {
                 Reconciler = _reconciler, Parts = Parts,
-                PartCommands = new PartCommands(_ranges, Parts, shares, _rangeCommands),
+                PartCommands = new PartCommands(_ranges, Parts, shares, _rangeCommands, expiry, leaseCommands, _entry),
                 DecisionCommands = new DecisionCommands(_ranges, Parts, Commits, shares, _sessions, fenceGuard,
                     _rangeCommands, _entry),
             };

@@ -1,5 +1,8 @@
 using Google.Protobuf;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 
@@ -8,7 +11,8 @@ namespace KvStore.StateMachine.CrossRange;
 /// <summary>
 /// Applies the commands that a participant of a transaction receives. Each of them may arrive twice, and late.
 /// </summary>
-internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunner runner, RangeCommandsApplier writes)
+internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunner runner, RangeCommandsApplier writes,
+    ExpiryCommands expiry, LeaseCommands leases, EntryContext entry)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
     private static readonly CommandResult Full = new(CommandStatus.ResourceExhausted, default)
@@ -48,6 +52,9 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunn
             return CommandResult.LockedBy(blocker.Number);
         var part = parts.Describe(command, locks, ranges.RaiseDate(command.UnixSecond));
         if (!parts.HasRoomFor(part)) return Full;
+        // A key that passes from one transaction straight to the next would otherwise never expire.
+        expiry.ExpireOverdue(entry.Now);
+        leases.CollectKeys();
         parts.ReleaseReservation(command.TakesOver);
         parts.Add(part);
         return Report(part, command, shares);

@@ -8,6 +8,9 @@ namespace KvStore.StateMachine.Expiry;
 /// <summary>Applies <see cref="ExpireKeys"/>.</summary>
 internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records, ExpirySchedule schedule)
 {
+    /// <summary>How many keys <see cref="ExpireOverdue"/> deletes. Frozen.</summary>
+    private const uint OverdueKeysMax = 100;
+
     /// <summary>
     /// Deletes due keys, starting with the range that has the earliest deadline. Each range gains one revision at most.
     /// Locked keys are skipped.
@@ -19,6 +22,12 @@ internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records, Ex
         while (deleted < command.KeysMax && NextDue(now) is { } range)
             deleted += DeleteDue(range, command.KeysMax - deleted, now);
         return new CommandResult(CommandStatus.Ok, default, Flag: NextDue(now) is not null, Number: deleted);
+    }
+
+    /// <summary>Deletes the keys that have been due for the longest time. It costs little if there are none.</summary>
+    public void ExpireOverdue(ulong now)
+    {
+        if (NextDue(now) is not null) Expire(new ExpireKeys { KeysMax = OverdueKeysMax }, now);
     }
 
     private HostedRange? NextDue(ulong now) => ranges.NextToExpire() is { } range && IsDue(range, now) ? range : null;

@@ -26,6 +26,12 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
 
     public void StartAbove(ulong number, ulong gap) => leases.StartAbove(number, gap);
 
+    /// <summary>Deletes the next keys of leases that have ended. It costs little if there are none.</summary>
+    public void CollectKeys()
+    {
+        if (leases.IsCollecting) DeleteKeys();
+    }
+
     /// <summary>Null when it is no command about leases.</summary>
     public CommandResult? Apply(GroupCommand command) => command.CommandCase switch
     {

@@ -36,7 +36,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     private bool _agendaIsOld;
     /// <summary>
     /// Whether all keys that remain to be collected are locked, so that the leader need not ask again before a release.
-    /// It affects only the agenda and is not replicated.
+    /// It only saves work that would have no effect, and is not replicated.
     /// </summary>
     private bool _collectionAwaitsRelease;
 
@@ -243,6 +243,9 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         return keys;
     }
 
+    /// <summary>False if <see cref="KeysToDelete"/> would certainly find none.</summary>
+    public bool IsCollecting => _collecting.Count > 0 && !_collectionAwaitsRelease;
+
     /// <summary>Key locks have been released, so skipped keys may be collected now.</summary>
     public void ResumeCollection()
     {
@@ -402,8 +405,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
                 if (!releases.TryGetValue(user, out var told)) releases.Add(user, told = []);
                 told.Add(id);
             }
-        return new LeaseAgenda(PeekDeadline()?.Deadline ?? ulong.MaxValue,
-            _collecting.Count > 0 && !_collectionAwaitsRelease,
+        return new LeaseAgenda(PeekDeadline()?.Deadline ?? ulong.MaxValue, IsCollecting,
             [.. releases.Select(release => new LeaseRelease(release.Key, release.Value))]);
     }
 }

@@ -1,0 +1,133 @@
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Sessions;
+using static KvStore.Node.Tests.StateMachine.GroupHarness;
+
+namespace KvStore.Node.Tests.StateMachine.CrossRange;
+
+/// <summary>The state machines of several groups that share one keyspace. The test plays the coordinator.</summary>
+internal sealed class GroupSet : IDisposable
+{
+    private readonly SortedDictionary<ulong, GroupHarness> _groups = [];
+    private ulong _attempts;
+
+    /// <param name="ranges">The start of each range, in key order, with its group.</param>
+    public GroupSet(params (string Start, ulong Group)[] ranges)
+    {
+        for (var i = 0; i < ranges.Length; i++)
+        {
+            var (start, group) = ranges[i];
+            if (!_groups.ContainsKey(group)) _groups.Add(group, new GroupHarness(group));
+            var end = i + 1 < ranges.Length ? ranges[i + 1].Start : "";
+            Assert.True(Apply(group, CreateRange((ulong)i + 1, start, end, group)).Flag);
+        }
+        Ranges = [.. Groups.SelectMany(group => group.Machine.Owned.All).Select(range => range.Descriptor)];
+    }
+
+    /// <summary>Group 1 has the keys below "n", and group 2 has the others.</summary>
+    public static GroupSet OfTwo() => new(("", 1), ("n", 2));
+
+    public IReadOnlyList<RangeDescriptor> Ranges { get; }
+
+    public IEnumerable<GroupHarness> Groups => _groups.Values;
+
+    /// <summary>Called before each group command.</summary>
+    public Action<GroupHarness>? BeforeStep { get; set; }
+
+    public GroupHarness this[ulong group] => _groups[group];
+
+    public RangeDescriptor RangeOf(string key) => Ranges.Single(range => range.Contains(Bytes(key).Span));
+
+    public OwnedRange OwnerOf(string key) => this[RangeOf(key).Group.Value].Machine.Owned.Find(RangeOf(key).Id)!;
+
+    public Route RouteOf(string key) => new() { RangeId = RangeOf(key).Id.Value, Epoch = Epoch };
+
+    public string? Get(string key) => OwnerOf(key).Store.TryGet(Bytes(key).Span, null, out var found)
+        ? System.Text.Encoding.UTF8.GetString(found.Value.Span) : null;
+
+    public CommandResult Apply(ulong group, GroupCommand command)
+    {
+        BeforeStep?.Invoke(this[group]);
+        return this[group].Apply(command).Single();
+    }
+
+    /// <summary>Applies a plain command in the range of the key.</summary>
+    public CommandResult Write(string key, Command command) => this[RangeOf(key).Group.Value]
+        .Apply(new RangeCommands { Route = RouteOf(key), Commands = { command } }).Single();
+
+    public Attempt Begin(Transaction transaction)
+    {
+        transaction.AcrossRanges = true;
+        return Begin(TransactionPlan.Cut(transaction, KeyspaceId.Default, Ranges));
+    }
+
+    public Attempt Begin(TransactionPlan plan) =>
+        new(this, plan, new TransactionAttempt(plan, new AttemptId(plan.FirstRange.Group, 1, ++_attempts)));
+
+    /// <summary>Begins an attempt, and prepares all its parts.</summary>
+    public Attempt Prepare(Transaction transaction, ulong second = 0)
+    {
+        var attempt = Begin(transaction);
+        for (var part = 0; part < attempt.Plan.Parts.Count; part++)
+            Assert.Equal(CommandStatus.Ok, attempt.Prepare(part, second).Status);
+        foreach (var part in attempt.Steps.PartsToRerun())
+            attempt.Steps.Reran(part, attempt.Apply(part, attempt.Steps.Rerun(part)));
+        return attempt;
+    }
+
+    /// <summary>Runs all steps of a transaction.</summary>
+    public CommandResult Commit(Transaction transaction, SessionId session = default, ulong sequence = 0)
+    {
+        var attempt = Prepare(transaction);
+        var decided = attempt.Decide(session, sequence);
+        attempt.Finish(decided);
+        return decided;
+    }
+
+    public void Dispose()
+    {
+        foreach (var group in Groups) group.Dispose();
+    }
+
+    public sealed record Attempt(GroupSet Set, TransactionPlan Plan, TransactionAttempt Steps)
+    {
+        private GroupId Coordinator => Steps.Id.Coordinator;
+
+        public CommandResult Apply(int part, GroupCommand command) => Set.Apply(Plan.Parts[part].Group.Value, command);
+
+        public CommandResult Prepare(int part, ulong second = 0) => Prepare(part, Steps.Prepare(part, second));
+
+        public CommandResult Prepare(int part, GroupCommand command)
+        {
+            var result = Apply(part, command);
+            if (result.Status == CommandStatus.Ok) Steps.Prepared(part, result);
+            return result;
+        }
+
+        public CommandResult Decide(SessionId session = default, ulong sequence = 0, Fence? fence = null,
+            ulong second = 0) => Set.Apply(Coordinator.Value,
+            Steps.Decide(new RangeRoute(Plan.FirstRange.Id, Epoch), session, 0, sequence, fence, second));
+
+        /// <summary>Finishes the other parts, and then forgets the commit.</summary>
+        public void Finish(CommandResult decided)
+        {
+            for (var part = 0; part < Plan.Parts.Count; part++)
+                if (Plan.Parts[part].Group != Coordinator) Assert.True(Apply(part, Steps.Finish(part, decided)).Flag);
+            Set.Apply(Coordinator.Value, new() { ForgetCommits = new() { Attempts = { Steps.Id.ToRecord() } } });
+        }
+
+        /// <summary>Lets a participant ask for the outcome of its part and apply it. True for a commit.</summary>
+        public bool Resolve(ulong group)
+        {
+            var part = Set[group].Machine.Parts.Open!.Find(Steps.Id)!;
+            var outcome = Set.Apply(Coordinator.Value, part.Resolve(new GroupId(group)));
+            Assert.True(Set.Apply(group, OpenPart.FinishFor(outcome)).Flag);
+            return outcome.Flag;
+        }
+    }
+}
