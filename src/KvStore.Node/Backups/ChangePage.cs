@@ -15,6 +15,12 @@ internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, 
     /// <summary>Few, since each may be as large as a page.</summary>
     private const int ReadTogether = 16;
 
+    /// <summary>For each change, the lowest second of it and of all later writes that were asked for.</summary>
+    public ulong[] EarliestSeconds { get; private init; } = [];
+
+    /// <summary>No write with a later second belongs to a transaction across ranges.</summary>
+    public ulong TransactionSecond { get; private init; }
+
     /// <summary>The first writes after one revision and up to another, but for the first so many.</summary>
     /// <exception cref="NodeException">They are not held, or not dated yet.</exception>
     public static ChangePage Read(OwnedRange owned, Revision after, ulong skip, Revision through)
@@ -34,10 +40,23 @@ internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, 
         foreach (var write in Writes(cursor, skip, through))
         {
             bytes += OverheadBytes + write.Key.Length + write.Value.Length;
-            if (bytes > BytesMax && changes.Count > 0) return new ChangePage(changes, More: true);
+            if (bytes > BytesMax && changes.Count > 0)
+                return Dated(changes, owned.Held, through) with { More = true };
             changes.Add((write, owned.Held.SecondOf(write.Modified)));
         }
-        return new ChangePage(changes, More: false);
+        return Dated(changes, owned.Held, through);
+    }
+
+    private static ChangePage Dated(List<(KeyValue Write, ulong Second)> changes, HeldHistory held, Revision through)
+    {
+        var earliest = new ulong[changes.Count];
+        for (var i = changes.Count - 1; i >= 0; i--)
+            earliest[i] = i + 1 < changes.Count ? Math.Min(changes[i].Second, earliest[i + 1])
+                : held.EarliestSecond(new Revision(changes[i].Write.Modified.Value - 1), through);
+        return new ChangePage(changes, More: false)
+        {
+            EarliestSeconds = earliest, TransactionSecond = held.TransactionSecond,
+        };
     }
 
     private static IEnumerable<KeyValue> Writes(WriteCursor cursor, ulong skip, Revision through)

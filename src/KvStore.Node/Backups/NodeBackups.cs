@@ -14,19 +14,18 @@ internal sealed class NodeBackups(KvNode node)
 {
     private const int NameLengthMax = 64;
 
-    /// <summary>
-    /// Through the group's log, so that no deposed leader answers. Every write that is dated before the second is at or
-    /// before the revision; the second is 0 when nothing can be said yet.
-    /// </summary>
-    public async Task<(Revision Revision, ulong Second)> HoldAsync(GroupId group, HoldHistory hold,
-        MonotonicTime deadline)
+    /// <summary>Places or advances a hold through the group's log, so that no deposed leader answers.</summary>
+    public async Task<HoldPosition> HoldAsync(GroupId group, HoldHistory hold, MonotonicTime deadline)
     {
         RequireName(hold.Name);
         MapOf(ClusterVersions.HoldingHistory, "continuous backup");
         var result = await ProposeAsync(group, new GroupCommand { HoldHistory = hold }, deadline);
         return result.Status switch
         {
-            CommandStatus.Ok => (result.Revision, (ulong)result.Number),
+            CommandStatus.Ok => new HoldPosition(result.Revision, HoldCommands.CoveredSecond(result))
+            {
+                LatestSecond = (ulong)result.Number,
+            },
             CommandStatus.FailedPrecondition => throw Refusal((HoldRefusal)result.Number, hold.Name),
             CommandStatus.EpochNotMatch => throw Error(NodeErrorCode.Unavailable,
                 "the range has not been created in its group yet; try again"),

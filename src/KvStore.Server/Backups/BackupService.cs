@@ -89,9 +89,11 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             Run = request.Run, Begin = request.Begin, SavedRevision = request.SavedRevision,
             SavedSecond = request.SavedSecond,
         };
-        var (revision, second) =
-            await _backups.HoldAsync(range.Group, hold, CallTime.Deadline(context, time)).ConfigureAwait(false);
-        return new HoldHistoryResponse { Revision = revision.Value, Second = second };
+        var held = await _backups.HoldAsync(range.Group, hold, CallTime.Deadline(context, time)).ConfigureAwait(false);
+        return new HoldHistoryResponse
+        {
+            Revision = held.Revision.Value, Second = held.Second, LatestSecond = held.LatestSecond,
+        };
     });
 
     public override Task<ReadChangesResponse> ReadChanges(ReadChangesRequest request, ServerCallContext context) =>
@@ -106,10 +108,14 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
                 request.Skip, new Revision(request.Through), context.CancellationToken).ConfigureAwait(false);
         var response = new ReadChangesResponse { More = page.More };
         var clock = new TtlClock(node, range.Group);
-        foreach (var (write, second) in page.Changes)
+        foreach (var ((write, second), earliest) in page.Changes.Zip(page.EarliestSeconds))
         {
             var overdue = clock.OverdueMilliseconds(write.WithLeaseDeadline());
-            response.Changes.Add(new Change { OverdueMs = overdue, Kv = ToProto(write, clock), Second = second });
+            response.Changes.Add(new Change
+            {
+                OverdueMs = overdue, Kv = ToProto(write, clock), Second = second, EarliestSecond = earliest,
+                MaySpanRanges = second <= page.TransactionSecond,
+            });
         }
         return response;
     });

@@ -153,13 +153,14 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         {
             var page = Ask(node => new NodeBackups(node)
                 .ReadChangesAsync(RouteOf(range), new Revision(after), skip, new Revision(through), default).AsTask());
-            foreach (var (stored, second) in page.Changes)
+            foreach (var ((stored, second), earliest) in page.Changes.Zip(page.EarliestSeconds))
             {
                 var write = stored.WithLeaseDeadline();
                 var overdue = write.Deadline == 0 ? 0 : KeyTtl.OverdueMilliseconds(write.Deadline, GroupTimeOf(range));
                 yield return new KvChange(EntryOf(range, write), (long)second)
                 {
-                    Overdue = TimeSpan.FromMilliseconds(overdue),
+                    Overdue = TimeSpan.FromMilliseconds(overdue), EarliestSecond = (long)earliest,
+                    MaySpanRanges = second <= page.TransactionSecond,
                 };
             }
             (skip, more) = (skip + (ulong)page.Changes.Count, page.More);
@@ -233,8 +234,8 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         (command.Name, command.Log, command.Run) = (hold.Name, hold.Log, hold.Run);
         return Step(async node =>
         {
-            var (revision, second) = await new NodeBackups(node).HoldAsync(new GroupId(range.Group), command, Deadline);
-            return new KvHistoryMark(revision.Value, (long)second);
+            var held = await new NodeBackups(node).HoldAsync(new GroupId(range.Group), command, Deadline);
+            return new KvHistoryMark(held.Revision.Value, (long)held.Second) { LatestSecond = (long)held.LatestSecond };
         });
     }
 
