@@ -41,9 +41,32 @@ public sealed class ListAppendHistoriesTests
     }
 
     [Fact]
-    public void One_stale_read_among_a_million_operations_is_found_with_a_short_cycle()
+    public void A_million_operations_that_depend_on_each_other_are_checked()
     {
-        const int count = 1_000_000;
+        const int count = 1_000_000, perKey = 10;
+        Value[] lists = [Value.Absent, "1", "1,2", "1,2,3", "1,2,3,4", "1,2,3,4,5"];
+        var operations = new List<Operation>(count);
+        var key = "";
+        for (var i = 0; i < count; i++)
+        {
+            if (i % perKey == 0) key = $"k{i}";
+            var (before, after) = (lists[i % perKey / 2], lists[(i % perKey / 2) + 1]);
+            operations.Add(i % 2 == 0 ? Operation.CompareAndSwap(i % 8, key, before, after, i).Swapped(i + 4)
+                : Operation.Get(i % 8, key, i).ReturnedValue(after, i + 4));
+        }
+
+        operations[^1] = operations[^1] with { Result = lists[1] };
+
+        var anomaly = Assert.Single(ListAppendChecker.Check(History.Of(operations)).Anomalies);
+
+        Assert.Equal("G-single-realtime", anomaly.Name);
+        Assert.Contains(operations[^1], anomaly.Operations);
+    }
+
+    [Fact]
+    public void A_stale_read_that_puts_all_operations_on_cycles_is_explained_by_a_short_one()
+    {
+        const int count = 30_000;
         var operations = new ListHistories(seed: 1, keyCount: 50).Generate(count);
         var early = operations.First(o => o is { Kind: OperationKind.Get, Outcome: Outcome.Completed });
         var stale = early with { Client = count, Call = 20L * count, Return = 20L * count };
