@@ -78,6 +78,6 @@ public static class KvStoreServiceDiscovery
     private static KvServiceRegistry CreateRegistry(IServiceProvider provider)
     {
         var options = OptionsOf(provider);
-        return new((Client.KvClient)provider.GetKvClient(options.ClientName), KeyPrefix.Validate(options.Prefix));
+        return new(provider.GetKvClient(options.ClientName), KeyPrefix.Validate(options.Prefix));
     }
 }

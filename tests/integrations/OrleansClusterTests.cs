@@ -5,7 +5,6 @@ using KvStore.Orleans;
 using KvStore.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.TestingHost;
 
@@ -34,7 +33,7 @@ public sealed class OrleansClusterTests(SharedNode node) : IClassFixture<SharedN
         await Task.WhenAll(names.Select(Ticks.NextAsync));
 
         var lost = orleans.GetSiloForAddress(await orleans.Client.GetGrain<ICounterGrain>(names[0]).LocateAsync())!;
-        await (await store.LeaderOfAsync("orleans/")).KillAsync();
+        await (await store.LeaderOfAsync("app/orleans/")).KillAsync();
         await orleans.KillSiloAsync(lost);
         await Task.WhenAll(orleans.Silos.Select(silo => UntilDeadAsync(silo, lost.SiloAddress)));
         Assert.Equal(orleans.Silos.Select(silo => silo.SiloAddress).Order(),
@@ -81,7 +80,7 @@ public sealed class OrleansClusterTests(SharedNode node) : IClassFixture<SharedN
         var builder = new TestClusterBuilder(3);
         builder.Options.UseTestClusterMembership = false;
         builder.Options.ConfigureFileLogging = false;
-        builder.Properties[ConnectionSetting] = store.ConnectionString;
+        builder.Properties[ConnectionSetting] = $"Endpoints={store.ConnectionString};Prefix=app/";
         return builder.AddSiloBuilderConfigurator<Configurator>().AddClientBuilderConfigurator<Configurator>().Build();
     }
 

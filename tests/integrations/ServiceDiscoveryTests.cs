@@ -90,9 +90,9 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
     public async Task The_last_instances_are_kept_during_an_outage_and_followed_again_after_it()
     {
         await using var cluster = await KvTestCluster.StartAsync();
-        await cluster.Client.PutAsync("services/stock/one", "serving 127.0.0.1:1");
+        await cluster.Client.PutAsync("app/services/stock/one", "serving 127.0.0.1:1");
         await using var services = node.CreateServices(all =>
-            all.AddSingleton<IKvClient>(cluster.Client).AddKvStoreServiceEndpointProvider());
+            all.AddSingleton<IKvClient>(cluster.Client.WithPrefix("app/")).AddKvStoreServiceEndpointProvider());
         var resolver = services.GetRequiredService<ServiceEndpointResolver>();
         Assert.Equal(["127.0.0.1:1"], await ResolveAsync(resolver, "http://stock"));
 
@@ -101,7 +101,7 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
 
         await cluster.Nodes[0].RestartAsync();
         await AfterChangeAsync(resolver, "http://stock",
-            () => cluster.Client.PutAsync("services/stock/one", "serving 127.0.0.1:2").AsTask());
+            () => cluster.Client.PutAsync("app/services/stock/one", "serving 127.0.0.1:2").AsTask());
         Assert.Equal(["127.0.0.1:2"], await ResolveAsync(resolver, "http://stock"));
     }
 

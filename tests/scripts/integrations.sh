@@ -4,11 +4,12 @@
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 need_sdk
+installed=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: //')
 directory=$(mktemp -d)
 feed=${KV_FEED:-$directory/feed} version=${KV_FEED_VERSION:-0.0.1-integrations.$$}
 cleanup() {
   rm -rf "$directory"
-  [ -n "${KV_FEED:-}" ] || rm -rf "$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: //')"/kvstore.*/"$version"
+  [ -n "${KV_FEED:-}" ] || rm -rf "$installed"/kvstore.*/"$version"
 }
 trap cleanup EXIT
 

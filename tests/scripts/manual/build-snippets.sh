@@ -51,6 +51,8 @@ END
 cd "$root"
 count=0 calls="" as_user=""
 for page in README.md $(find docs -name '*.md' ! -name recipes.md | sort) src/*/README.md; do
+  # integrations.sh compiles and runs these.
+  case $page in docs/integrations/*|src/KvStore.Aspire.*|src/KvStore.Caching/*|src/KvStore.DataProtection/*|src/KvStore.Orleans/*|src/KvStore.RateLimiting/*|src/KvStore.ServiceDiscovery/*) continue ;; esac
   while IFS= read -r -d '' snippet; do
     count=$((count + 1))
     # A piece that declares a public type is compiled as a file of its own, so that other pieces can use the type.
