@@ -10,8 +10,9 @@ namespace KvStore.Node.Transport;
 internal sealed class OutgoingFrames(ITransport transport)
 {
     /// <summary>
-    /// A frame with so many bytes of entries takes no further message: to a follower that comes back all groups may
-    /// send their 16 MiB in flight in one turn, and a frame has a limit.
+    /// A frame with this many bytes of entries, calls and replies takes nothing more, because a frame has a size limit.
+    /// In one turn, every group may send 16 MiB to a follower that has come back, and each step of a transaction across
+    /// groups may carry 4 MiB.
     /// </summary>
     internal const long EntryBytesMax = 1 << 20;
 
@@ -34,7 +35,7 @@ internal sealed class OutgoingFrames(ITransport transport)
         for (var i = _frames.Count - 1; i >= 0; i--)
         {
             if (_frames[i].Node != node) continue;
-            if (_frames[i].IsFull) break;
+            if (_frames[i].IsFull()) break;
             return _frames[i];
         }
         var outgoing = new Outgoing(node);
@@ -44,16 +45,24 @@ internal sealed class OutgoingFrames(ITransport transport)
 
     private sealed class Outgoing(NodeId node)
     {
-        private long _entryBytes;
+        private long _bytes;
+        private int _callsCounted, _repliesCounted;
 
         public NodeId Node => node;
         public PeerFrame Frame { get; } = new();
-        public bool IsFull => _entryBytes >= EntryBytesMax;
+
+        /// <summary>Calls and replies are added to the frame directly, so the new ones are counted here.</summary>
+        public bool IsFull()
+        {
+            while (_callsCounted < Frame.Calls.Count) _bytes += Frame.Calls[_callsCounted++].CalculateSize();
+            while (_repliesCounted < Frame.Replies.Count) _bytes += Frame.Replies[_repliesCounted++].CalculateSize();
+            return _bytes >= EntryBytesMax;
+        }
 
         public void Add(GroupMessage message)
         {
             Frame.Messages.Add(message);
-            foreach (var entry in message.Entries) _entryBytes += entry.Payload.Length;
+            foreach (var entry in message.Entries) _bytes += entry.Payload.Length;
         }
     }
 }

@@ -28,6 +28,19 @@ public sealed class OutgoingFramesTests : ITransport
     }
 
     [Fact]
+    public void Large_calls_and_replies_are_spread_over_frames()
+    {
+        var large = UnsafeByteOperations.UnsafeWrap(new byte[OutgoingFrames.EntryBytesMax]);
+        for (var i = 0; i < 3; i++)
+        {
+            _frames.To(One).Calls.Add(new GroupCall { Command = new() { PreparePart = new() { Truths = large } } });
+            _frames.To(Two).Replies.Add(new GroupCallReply { Response = large });
+        }
+        _frames.Send();
+        Assert.Equal([1, 1, 1, 1, 1, 1], _sent.Select(sent => sent.Frame.Calls.Count + sent.Frame.Replies.Count));
+    }
+
+    [Fact]
     public void What_a_turn_says_to_a_node_leaves_in_one_frame()
     {
         _frames.Add(One, Message(1));
