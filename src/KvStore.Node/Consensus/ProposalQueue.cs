@@ -95,10 +95,14 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
         return false;
     }
 
+    /// <summary>
+    /// Group commands have their own space in an entry. Otherwise a stream of large writes would keep key locks from
+    /// being released and leases from being renewed.
+    /// </summary>
     private void FoldGroupCommands(List<GroupProposal> commands, MonotonicTime now)
     {
-        var named = false;
-        while (_groupCommands.TryPeek(out var proposal) && writer.Length < entryBytesMax
+        var (named, start) = (false, writer.Length);
+        while (_groupCommands.TryPeek(out var proposal) && writer.Length - start < entryBytesMax
             && !(named && proposal.NamedByIndex))
         {
             _groupCommands.Dequeue();

@@ -14,9 +14,10 @@ internal sealed class TransactionCluster : IDisposable
 {
     public static readonly TimeSpan Enough = TimeSpan.FromSeconds(30);
 
-    public TransactionCluster(ulong seed)
+    public TransactionCluster(ulong seed, int? entryBytesMax = null)
     {
-        World = VirtualCluster.Started(seed, configure: options => options with { DataGroups = 4 });
+        World = VirtualCluster.Started(seed, configure: options =>
+            options with { DataGroups = 4, EntryBytesMax = entryBytesMax ?? options.EntryBytesMax });
         Keys =
         [
             .. Enumerable.Range('!', 94).Select(first => $"{(char)first}/key").GroupBy(GroupOf)
