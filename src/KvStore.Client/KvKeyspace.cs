@@ -25,9 +25,8 @@ namespace KvStore.Client;
 /// </remarks>
 public sealed class KvKeyspace : IKvKeyspace
 {
+    internal const int KeyBytesMax = 4096;
     internal const int ValueBytesMax = 3 << 20;
-
-    private const int KeyBytesMax = 4096;
 
     private readonly KvClient _client;
     /// <summary>The public methods apply it. The internal and private ones take stored keys.</summary>

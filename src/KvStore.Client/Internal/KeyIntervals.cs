@@ -30,6 +30,18 @@ internal static class KeyIntervals
     /// <summary>Copies the bounds, so that the caller may reuse its buffers.</summary>
     public static KvRange Copy(KvRange interval) => new(interval.Start.ToArray(), interval.End.ToArray());
 
+    /// <summary>
+    /// Returns the same keys with a start that is no longer than a key, as transactions require. The successor of a key
+    /// of the maximum length is one byte too long.
+    /// </summary>
+    /// <returns>The interval, or null if it can contain no key.</returns>
+    public static KvRange? WithValidStart(KvRange interval)
+    {
+        if (interval.Start.Length > KvKeyspace.KeyBytesMax)
+            return Intervals.Behind(interval, KvRange.Prefix(interval.Start.Memory[..KvKeyspace.KeyBytesMax]).End);
+        return Intervals.IsEmpty(interval) ? null : interval;
+    }
+
     public static KeyInterval ToMessage(KvRange interval)
     {
         var message = new KeyInterval { Key = UnsafeByteOperations.UnsafeWrap(interval.Start.Memory) };

@@ -1,7 +1,6 @@
 using System.Buffers.Text;
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using KvStore.Client.Internal.Watching;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Internal.Transactions;
@@ -98,9 +97,9 @@ internal sealed class TransactionAttempt(KvKeyspace keyspace, int number, TimeSp
             await foreach (var _ in ScanAsync(range, keysOnly, cancellationToken).ConfigureAwait(false)) count++;
             return count;
         }
-        if (Intervals.IsEmpty(range)) return 0;
+        if (KeyIntervals.WithValidStart(range) is not { } interval) return 0;
         var pages = keyspace.Pager(new KvScanOptions { Timeout = timeout })
-            .CountPagesAsync(KeyIntervals.Copy(range), TokenOf(cancellationToken));
+            .CountPagesAsync(KeyIntervals.Copy(interval), TokenOf(cancellationToken));
         await foreach (var page in pages.ConfigureAwait(false))
         {
             Record(null, page, page.Covered, KvScanOrder.Ascending);
@@ -113,13 +112,13 @@ internal sealed class TransactionAttempt(KvKeyspace keyspace, int number, TimeSp
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var own = WritesWithin(range);
-        if (Intervals.IsEmpty(range)) yield break;
+        if (KeyIntervals.WithValidStart(range) is not { } interval) yield break;
         var left = options.Limit > 0 ? options.Limit : long.MaxValue;
         // Buffered deletes may hide stored keys, so the limit can only size the pages.
         var pageSize = options is { PageSize: 0, Limit: > 0 and < int.MaxValue } && !own.DeletesIntervals
             ? (int)Math.Min(options.Limit + own.KeyCount, int.MaxValue) : options.PageSize;
         var pages = keyspace.Pager(options with { PageSize = pageSize })
-            .ReadPagesAsync(range, TokenOf(cancellationToken));
+            .ReadPagesAsync(interval, TokenOf(cancellationToken));
         ScannedInterval? scanned = null;
         await foreach (var page in pages.ConfigureAwait(false))
         {

@@ -39,7 +39,8 @@ internal sealed class WriteBuffer
     public void Delete(KvRange interval)
     {
         foreach (var key in _keys.Keys.Where(key => KeyIntervals.Contains(interval, key)).ToList()) _keys.Remove(key);
-        _deleted = KeyIntervals.Union(_deleted.Append(KeyIntervals.Copy(interval)));
+        if (KeyIntervals.WithValidStart(interval) is { } valid)
+            _deleted = KeyIntervals.Union(_deleted.Append(KeyIntervals.Copy(valid)));
     }
 
     /// <summary>Returns whether the key was written. The put is null if the last write was a delete.</summary>
@@ -70,10 +71,11 @@ internal sealed class WriteBuffer
             var rest = interval;
             foreach (var key in PutsIn(interval).Select(put => put.Key).Order(KeyIntervals.KeyOrder))
             {
-                if (Intervals.Before(rest, key) is { } before) yield return KvOperation.Delete(before);
+                if (KeyIntervals.WithValidStart(rest with { End = key }) is { } before)
+                    yield return KvOperation.Delete(before);
                 rest = rest with { Start = KvRange.Single(key).End };
             }
-            if (!Intervals.IsEmpty(rest)) yield return KvOperation.Delete(rest);
+            if (KeyIntervals.WithValidStart(rest) is { } last) yield return KvOperation.Delete(last);
         }
     }
 }

@@ -1,0 +1,55 @@
+using KvStore.Client.Locks;
+using KvStore.Client.Recipes;
+using KvStore.Client.Transactions;
+using KvStore.Server.Tests.EndToEnd;
+
+namespace KvStore.Client.Tests.CrossRange;
+
+/// <summary>The node would accept all of these calls, so any refusal comes from the client's own check.</summary>
+public sealed class ClusterVersionTests(SingleNode node) : CrossRangeTest(node)
+{
+    private readonly RecordedCalls _calls = new() { ClusterVersion = 2 };
+
+    [Fact]
+    public async Task The_new_calls_are_refused_until_the_cluster_is_upgraded()
+    {
+        await using var client = Connect(_calls);
+        var nested = KvOperation.Nested([KvCompare.UnchangedSince("a", 1)], [], []);
+        Func<Task>[] calls =
+        [
+            async () => await client.Transaction().AcrossRanges().Then(KvOperation.Put("a", "1")).CommitAsync(),
+            async () => await client.Transaction().Then(KvOperation.Put("a", "1")).Else(nested).CommitAsync(),
+            () => client.RunAsync(async tx => await tx.IncrementAsync("a")),
+            () => client.SnapshotAsync(),
+        ];
+        foreach (var call in calls)
+        {
+            var refusal = await Assert.ThrowsAsync<KvPreconditionFailedException>(call);
+            Assert.Contains("kvctl cluster upgrade", refusal.Message, StringComparison.Ordinal);
+            Assert.Equal(KvOutcome.NotApplied, refusal.Outcome);
+        }
+        Assert.Equal("", await StoredAsync());
+        _calls.ClusterVersion = null;
+        foreach (var call in calls) await call();
+        Assert.Equal("a=2", await StoredAsync());
+    }
+
+    [Fact]
+    public async Task The_effects_of_a_job_must_be_colocated_until_the_cluster_is_upgraded()
+    {
+        await using var client = Connect(_calls, KvTransport.Unary);
+        var queue = new KvWorkQueue(client, "versions");
+        var options = new KvLockOptions { TimeToLive = Hour };
+        await queue.EnqueueAsync("first");
+        await queue.EnqueueAsync("second");
+        await (await queue.TakeAsync(options)).CompleteAsync([KvOperation.Put("queue/versions/done", "1")]);
+        Assert.False(Assert.Single(_calls.Of<Protocol.V1.TransactionRequest>()).Request.AcrossRanges);
+        var job = await queue.TakeAsync(options);
+        KvOperation[] anywhere = [KvOperation.Put("a", "1"), KvOperation.Put("u", "1")];
+        await Assert.ThrowsAsync<KvNotColocatedException>(() => job.CompleteAsync(anywhere));
+        _calls.ClusterVersion = null;
+        await job.CompleteAsync(anywhere);
+        await Assert.ThrowsAsync<KvFencedException>(() => job.CompleteAsync([KvOperation.Put("a", "2")]));
+        Assert.Equal("a=1 queue/versions/done=1 queue/versions/sequence=2 u=1", await StoredAsync());
+    }
+}

@@ -1,0 +1,34 @@
+using System.Collections.Concurrent;
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Tests.CrossRange;
+
+/// <summary>Records the successful unary calls of a client, and can show it a lower cluster version.</summary>
+internal sealed class RecordedCalls : Interceptor
+{
+    private readonly ConcurrentQueue<(object Request, object Response)> _calls = new();
+
+    /// <summary>The version that cluster maps report, or null for the real one.</summary>
+    public uint? ClusterVersion { get; set; }
+
+    public IEnumerable<(T Request, object Response)> Of<T>() =>
+        _calls.Where(call => call.Request is T).Select(call => ((T)call.Request, call.Response));
+
+    public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(TRequest request,
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+    {
+        var call = continuation(request, context);
+        return new(RecordAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+
+        async Task<TResponse> RecordAsync()
+        {
+            var response = await call.ResponseAsync;
+            if (response is ClusterMap map && ClusterVersion is { } version) map.ClusterVersion = version;
+            _calls.Enqueue((request, response));
+            return response;
+        }
+    }
+}
