@@ -4,6 +4,7 @@ using KvStore.Node.Leases;
 using KvStore.Node.Locks;
 using KvStore.Node.Membership;
 using KvStore.Node.Reads;
+using KvStore.Node.Reads.Snapshots;
 using KvStore.Node.Replicas;
 using KvStore.Node.Startup;
 using KvStore.Node.Transactions;
@@ -50,6 +51,7 @@ public sealed class KvNode : IDisposable
         _watches = new WatchPath(_replicas, runtime.Watches, _reads);
         _writes = runtime.Writes;
         Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, _reads);
+        runtime.Calls.Checks = new RangeChecks(this);
         Users = new KnownUsers(_replicas, _reads, services.Time);
         Scrubber = Scrubbing.Scrubber.Of(options, services, wal.Integrity, runtime, failure);
         failure.Reported += _ => runtime.WakeAll();
@@ -180,6 +182,8 @@ public sealed class KvNode : IDisposable
     internal TransactionCounts TransactionCounts => _runtime.Transactions.Counts;
 
     internal KnownUsers Users { get; }
+
+    internal GroupCalls Calls => _runtime.Calls;
 
     internal OutdatedReplicas Outdated => _runtime.Outdated;
 

@@ -1,5 +1,6 @@
 using KvStore.Node.Consensus;
 using KvStore.Node.Peer;
+using KvStore.Node.Reads.Snapshots;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Transport;
@@ -53,6 +54,9 @@ internal sealed class GroupCalls : NodeWorker
     /// <summary>Set before the worker starts.</summary>
     public ICallInterceptor? Interceptor { get; set; }
 
+    /// <summary>Serves the checks of ranges. Set before the worker starts.</summary>
+    public RangeChecks? Checks { get; set; }
+
     /// <summary>
     /// Any thread. <paramref name="completed"/> is called once, on a worker of the node: it must be quick and must not
     /// throw. It gets the entry's index and the result, or an error.
@@ -65,6 +69,20 @@ internal sealed class GroupCalls : NodeWorker
         {
             PatientUntil = _time.Now + _patience,
             Hint = leader != NodeId.None ? leader : RemoteLeaderOf(group),
+        };
+        _calls.Add(call.Id, call);
+    });
+
+    /// <summary>
+    /// Any thread. Lets the group's leader check a range, which proposes nothing. <paramref name="completed"/> is
+    /// called as for a command.
+    /// </summary>
+    public void Check(GroupId group, RangeCheck check, MonotonicTime deadline,
+        Action<LogIndex, CommandResult, NodeError?> completed) => _inbox.Post(() =>
+    {
+        var call = new OutgoingCall(++_lastId, group, command: null, deadline, CallRetry.UntilAnswered, completed)
+        {
+            Check = check, PatientUntil = _time.Now + _patience, Hint = RemoteLeaderOf(group),
         };
         _calls.Add(call.Id, call);
     });
@@ -143,15 +161,15 @@ internal sealed class GroupCalls : NodeWorker
             return;
         }
         call.SentTo = target;
-        call.MayBeProposed = true;
+        call.MayBeProposed = call.Command is not null;
         if (target == _self)
-            ProposeHere(call.Group, call.Command, call.Deadline,
+            ServeHere(call.Group, call.Command, call.Check, call.Deadline,
                 (index, result, error) => _inbox.Post(() => Answered(call, index, result, error)));
         else
             _frames.To(target).Calls.Add(
                 new GroupCall
                 {
-                    CallId = call.Id, GroupId = call.Group.Value, Command = call.Command,
+                    CallId = call.Id, GroupId = call.Group.Value, Command = call.Command, Check = call.Check,
                     TimeoutMs = Milliseconds(call.Deadline - now),
                 });
     }
@@ -192,7 +210,7 @@ internal sealed class GroupCalls : NodeWorker
 
     private void Serve(NodeId from, GroupCall call)
     {
-        if (call.Command is null || call.Command.CommandCase == GroupCommand.CommandOneofCase.None)
+        if (call is { Check: null, Command: null or { CommandCase: GroupCommand.CommandOneofCase.None } })
         {
             _frames.To(from).Replies.Add(
                 CallRecords.Reply(call.CallId, LogIndex.None, default,
@@ -201,9 +219,16 @@ internal sealed class GroupCalls : NodeWorker
             return;
         }
         var deadline = _time.Now + TimeSpan.FromMilliseconds(call.TimeoutMs);
-        ProposeHere(new GroupId(call.GroupId), call.Command, deadline,
+        ServeHere(new GroupId(call.GroupId), call.Command, call.Check, deadline,
             (index, result, error) =>
                 _inbox.Post(() => _frames.To(from).Replies.Add(CallRecords.Reply(call.CallId, index, result, error))));
+    }
+
+    private void ServeHere(GroupId group, GroupCommand? command, RangeCheck? check, MonotonicTime deadline,
+        Action<LogIndex, CommandResult, NodeError?> completed)
+    {
+        if (check is null) ProposeHere(group, command!, deadline, completed);
+        else Checks!.Serve(check, (result, error) => completed(LogIndex.None, result, error));
     }
 
     private void ProposeHere(GroupId group, GroupCommand command, MonotonicTime deadline,

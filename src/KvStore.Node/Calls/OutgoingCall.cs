@@ -1,3 +1,4 @@
+using KvStore.Node.Peer;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
@@ -5,12 +6,14 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Calls;
 
 /// <summary>A call of this node that is not yet answered. Only the worker of the calls touches it.</summary>
-internal sealed class OutgoingCall(ulong id, GroupId group, GroupCommand command, MonotonicTime deadline,
+internal sealed class OutgoingCall(ulong id, GroupId group, GroupCommand? command, MonotonicTime deadline,
     CallRetry retry, Action<LogIndex, CommandResult, NodeError?> completed)
 {
     public ulong Id { get; } = id;
     public GroupId Group { get; } = group;
-    public GroupCommand Command { get; } = command;
+    /// <summary>Null if the call has a <see cref="Check"/> instead.</summary>
+    public GroupCommand? Command { get; } = command;
+    public RangeCheck? Check { get; init; }
     public MonotonicTime Deadline { get; } = deadline;
     public CallRetry Retry { get; } = retry;
     public Action<LogIndex, CommandResult, NodeError?> Completed { get; } = completed;

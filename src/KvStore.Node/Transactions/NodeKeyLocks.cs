@@ -59,9 +59,9 @@ public sealed class NodeKeyLocks
         Release(ByteString.CopyFrom(reservation.Token), except: []);
     }
 
-    /// <inheritdoc cref="ReadRevisionsAsync(IReadOnlyList{KeyspaceId}, IReadOnlyList{KeySpan}, MonotonicTime)"/>
+    /// <summary>The same as the other overload, for one keyspace and with the usual lifetime of the locks.</summary>
     public Task<IReadOnlyList<LockedRevision>?> ReadRevisionsAsync(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys,
-        MonotonicTime deadline) => ReadRevisionsAsync([keyspace], keys, deadline);
+        MonotonicTime deadline) => ReadRevisionsAsync([keyspace], keys, KeyLockTimes.SnapshotLifetime, deadline);
 
     /// <summary>
     /// Takes shared locks on the keys in each keyspace, notes the revision of each range, and releases the locks. For
@@ -70,7 +70,7 @@ public sealed class NodeKeyLocks
     /// <returns>Null if a lock expired before the last one was taken. The caller should try again.</returns>
     /// <exception cref="NodeException">The keys are invalid, or could not be locked before the deadline.</exception>
     public async Task<IReadOnlyList<LockedRevision>?> ReadRevisionsAsync(IReadOnlyList<KeyspaceId> keyspaces,
-        IReadOnlyList<KeySpan> keys, MonotonicTime deadline)
+        IReadOnlyList<KeySpan> keys, TimeSpan lockLifetime, MonotonicTime deadline)
     {
         var plans = keyspaces.Distinct().OrderBy(keyspace => keyspace.Value).Select(each => Plan(each, keys)).ToList();
         if (plans.Count == 0) return [];
@@ -82,7 +82,7 @@ public sealed class NodeKeyLocks
             {
                 var attempt = new TransactionAttempt(plan, _ids.NextWithoutCoordinator());
                 steps.AddRange(plan.Parts.Select((part, i) => new Step(part.Group, attempt, i,
-                    () => attempt.PrepareSnapshot(i, Microseconds(KeyLockTimes.SnapshotLifetime)))));
+                    () => attempt.PrepareSnapshot(i, Microseconds(lockLifetime)))));
             }
             Lock(steps, 0, deadline, error =>
             {

@@ -31,13 +31,24 @@ internal sealed class GetsTogether(int count, TtlClock clock, UnavailableKeys? u
 
     private async ValueTask<(int Gets, int Next)> ReadAsync(int taken, OwnedRange owned, ResultBuffer buffer)
     {
-        var read =
-            await owned.Store.GetManyAsync(_keys.AsMemory(0, taken), _values,
-                SessionOutput.PieceBytesMax - buffer.Length).ConfigureAwait(false);
+        var (read, revision) = (0, Revision.Zero);
+        while (read == 0)
+        {
+            revision = owned.Store.Revision;
+            try
+            {
+                read = await owned.Store.GetManyAsync(_keys.AsMemory(0, taken), _values,
+                    SessionOutput.PieceBytesMax - buffer.Length, revision).ConfigureAwait(false);
+            }
+            catch (CompactedException)
+            {
+                // A later revision was compacted meanwhile, so the keys are read again at the newest one.
+            }
+        }
         for (var i = 0; i < read; i++)
         {
             var value = _values[i].GetValueOrDefault();
-            buffer.Get(_ids[i], _values[i] is not null, value, clock.RemainingMilliseconds(value));
+            buffer.Get(_ids[i], _values[i] is not null, value, clock.RemainingMilliseconds(value), revision);
         }
         return (read, _ends[read - 1]);
     }

@@ -41,18 +41,25 @@ internal sealed class ResultBuffer
         _length += to.Length;
     }
 
-    public void Get(ulong id, bool found, in KvStore.Storage.Engine.KeyValue value, ulong ttlMilliseconds = 0)
+    public void Get(ulong id, bool found, in KvStore.Storage.Engine.KeyValue value, ulong ttlMilliseconds = 0,
+        Revision revision = default)
     {
-        // OperationResult { id = 1, get = 3 { kv = 2 {
+        // OperationResult { id = 1, get = 3 { header = 1 { revision = 3 }, kv = 2 {
         //     value = 2, create = 3, mod = 4, version = 5, lease = 6, ttl_ms = 7 } } }
         var kv = found
             ? WireSize.Delimited(value.Value.Length) + WireSize.Field(value.Create.Value)
                 + WireSize.Field(value.Modified.Value) + WireSize.Field(value.Version) + WireSize.Field(value.Lease)
                 + WireSize.Field(ttlMilliseconds)
             : 0;
-        var get = found ? WireSize.Delimited(kv) : 0;
+        var header = WireSize.Field(revision.Value);
+        var get = (header > 0 ? WireSize.Delimited(header) : 0) + (found ? WireSize.Delimited(kv) : 0);
         var to = Begin(id, WireSize.Delimited(get));
         to.Begin(OperationResult.GetFieldNumber, get);
+        if (header > 0)
+        {
+            to.Begin(1, header);
+            to.Field(3, revision.Value);
+        }
         if (found)
         {
             to.Begin(2, kv);

@@ -169,6 +169,10 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
             TimeSpan.FromMilliseconds(get.MaxStalenessMs), get.Revision == 0 ? null : new Revision(get.Revision)),
             cancellationToken).ConfigureAwait(false);
         var clock = new TtlClock(node, range.Group);
-        return new GetResponse { Kv = answer.Value is { } value ? CommandResponses.ToProto(value, clock) : null };
+        return new GetResponse
+        {
+            Header = new ResponseHeader { Revision = answer.Revision.Value },
+            Kv = answer.Value is { } value ? CommandResponses.ToProto(value, clock) : null,
+        };
     }
 }

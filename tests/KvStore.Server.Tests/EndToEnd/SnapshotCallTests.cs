@@ -80,6 +80,34 @@ public sealed class SnapshotCallTests(SingleNode node) : IClassFixture<SingleNod
         };
     }
 
+    [Fact]
+    public async Task Reads_on_the_session_stream_report_their_revision()
+    {
+        await PutAsync("o/1", "1");
+        var header = (await Kv.PutAsync(new PutRequest { Key = B("o/2") })).Header;
+        var route = new Route { RangeId = header.RangeId, Epoch = header.Epoch };
+        Operation[] plain =
+            [new() { Id = 1, Get = new() { Key = B("o/1") } }, new() { Id = 2, Get = new() { Key = B("o/3") } }];
+        Operation[] mixed =
+        [
+            new() { Id = 3, Get = new() { Key = B("o/3"), Consistency = Consistency.Quorum } },
+            new() { Id = 4, Scan = new() { Start = B("o/"), End = B("o0") } },
+        ];
+        using var session = Kv.Session();
+        await session.RequestStream.WriteAsync(new SessionRequest
+        {
+            Batches =
+            {
+                new Batch { Route = route, Operations = { plain } },
+                new Batch { Route = route, Operations = { mixed } },
+            },
+        });
+        await session.RequestStream.CompleteAsync();
+        var results = (await session.ResponseStream.ReadAllAsync().ToListAsync()).SelectMany(each => each.Results);
+        Assert.Equal(Enumerable.Repeat(header.Revision, 4),
+            results.Select(result => (result.Get?.Header ?? result.Scan?.Header)?.Revision ?? 0));
+    }
+
     private static ByteString B(string text) => ByteString.CopyFromUtf8(text);
 
     private static async Task RefusedAsync<T>(AsyncUnaryCall<T> call, StatusCode code, string cause)

@@ -1,9 +1,11 @@
+using Google.Protobuf;
 using KvStore.Node.Calls;
+using KvStore.Node.Peer;
+using KvStore.Node.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
-using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Reads.Snapshots;
@@ -24,27 +26,32 @@ namespace KvStore.Node.Reads.Snapshots;
 /// revision, or the check fails. A transaction that is finished in only some groups is thus never seen in part.
 /// </item>
 /// </list>
+/// The rounds write no log entry. If they fail twice, shared key locks keep writers away while the revisions are read.
 /// </remarks>
 internal sealed class NodeSnapshots(KvNode node)
 {
     public static readonly TimeSpan HoldTimeToLiveMax = TimeSpan.FromHours(1);
 
-    private const int OptimisticAttempts = 64;
+    private const int OptimisticAttempts = 2;
+
+    /// <summary>Writers wait at most this long for the key locks of a node that fails during a snapshot.</summary>
+    private static readonly TimeSpan LockLifetimeMax = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns a revision for each range that has keys of the scope, in the order of the map.</summary>
     public async Task<IReadOnlyList<RangeRevision>> TakeAsync(SnapshotScope scope, MonotonicTime deadline)
     {
         var parts = scope.Cut(RequireMap());
-        var first = await Task.WhenAll(parts.Select(part => CheckAsync(part, Revision.Zero, deadline)));
+        var first = await Task.WhenAll(parts.Select(part => CheckAsync(part, since: null, deadline)));
         for (var attempt = 0; attempt < OptimisticAttempts; attempt++)
         {
-            var second = await Task.WhenAll(parts.Zip(first, (part, read) => CheckAsync(part, read.Revision, deadline)));
+            var second =
+                await Task.WhenAll(parts.Zip(first, (part, read) => CheckAsync(part, read.Revision, deadline)));
             if (second.All(check => check.IsUnchanged))
                 return [.. parts.Zip(second, (part, check) => new RangeRevision(part.Range, check.Revision))];
             // A failed second round serves as the first round of the next attempt.
             first = second;
         }
-        throw Error(NodeErrorCode.Unavailable, "the keys of the snapshot change too often; try again");
+        return await TakeUnderLocksAsync(scope, deadline);
     }
 
     /// <summary>
@@ -63,7 +70,7 @@ internal sealed class NodeSnapshots(KvNode node)
                 $"time_to_live_ms: the limit is {HoldTimeToLiveMax.TotalMilliseconds}");
         await Task.WhenAll(scope.Cut(RequireMap()).Select(part => HoldAsync(part.Range, new HoldSnapshot
         {
-            Route = new Route { RangeId = part.Range.Id.Value, Epoch = part.Range.Epoch }, Id = id,
+            Route = RouteOf(part.Range), Id = id,
             TimeToLiveUs = (ulong)timeToLive.TotalMicroseconds, HoldsMax = holdsMax,
         }, deadline)));
     }
@@ -89,15 +96,41 @@ internal sealed class NodeSnapshots(KvNode node)
                 $"range {range.Id} already retains history for {hold.HoldsMax} exports or backups; try again when some "
                 + "of them have finished");
 
-    private async Task<(Revision Revision, bool IsUnchanged)> CheckAsync(SnapshotPart part, Revision since,
-        MonotonicTime deadline) =>
-        await node.ReadAsync(new RangeRoute(part.Range.Id, part.Range.Epoch), ReadConsistency.Follower, TimeSpan.Zero,
-            part.Intervals, (owned, intervals) =>
+    private async Task<(Revision Revision, bool IsUnchanged)> CheckAsync(SnapshotPart part, Revision? since,
+        MonotonicTime deadline)
+    {
+        var check = new RangeCheck { Route = RouteOf(part.Range) };
+        foreach (var (start, end) in part.Intervals)
+            check.Intervals.Add(new CheckedInterval
             {
-                var revision = owned.Store.Revision;
-                return ValueTask.FromResult((revision,
-                    intervals.All(keys => owned.Store.IsUnchanged(keys.Start, keys.End, since, revision))));
-            }, CancellationToken.None);
+                Start = UnsafeByteOperations.UnsafeWrap(start), End = UnsafeByteOperations.UnsafeWrap(end),
+            });
+        if (since is { } revision) check.Since = revision.Value;
+        var done = new TaskCompletionSource<(Revision, bool)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.Calls.Check(part.Range.Group, check, deadline, (_, result, error) =>
+        {
+            if (error is null) done.SetResult((result.Revision, result.Flag));
+            else done.SetException(new NodeException(error));
+        });
+        return await done.Task;
+    }
+
+    /// <summary>
+    /// Pauses the writers of the keys. If the locks expire before the last one is taken, as they do on slow disks or
+    /// between distant nodes, the next attempt takes them for longer.
+    /// </summary>
+    private async Task<IReadOnlyList<RangeRevision>> TakeUnderLocksAsync(SnapshotScope scope, MonotonicTime deadline)
+    {
+        var keys = scope.Bounds.Select(bounds => new KeySpan(bounds.Start, bounds.End)).ToList();
+        for (var lifetime = KeyLockTimes.SnapshotLifetime; ; lifetime *= lifetime < LockLifetimeMax ? 2 : 1)
+        {
+            // The call fails once the deadline has passed.
+            if (await node.KeyLocks.ReadRevisionsAsync(scope.Keyspaces, keys, lifetime, deadline) is { } locked)
+                return [.. locked.Select(each => new RangeRevision(each.Range, each.Revision))];
+        }
+    }
+
+    private static Route RouteOf(RangeDescriptor range) => new() { RangeId = range.Id.Value, Epoch = range.Epoch };
 
     /// <summary>The retry delay tells the caller that this node's map may lag behind an upgrade.</summary>
     private ClusterMap RequireMap() =>

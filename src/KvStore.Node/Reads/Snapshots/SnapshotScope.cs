@@ -8,16 +8,15 @@ namespace KvStore.Node.Reads.Snapshots;
 /// <param name="Intervals">They may overlap. If there are none, the snapshot covers all keys.</param>
 internal sealed record SnapshotScope(IReadOnlyList<KeyspaceId> Keyspaces, IReadOnlyList<KeyBounds> Intervals)
 {
+    /// <summary>The intervals that are not empty, or the one interval of all keys.</summary>
+    public IEnumerable<KeyBounds> Bounds => Intervals.Count > 0 ? Intervals.Where(keys => !keys.IsEmpty) : [default];
+
     /// <summary>Returns a part for each range that has keys of the scope, in the order of the map.</summary>
-    public List<SnapshotPart> Cut(ClusterMap map)
-    {
-        var intervals = Intervals.Count > 0 ? Intervals : [default];
-        return
-        [
-            .. map.Ranges.Where(range => Keyspaces.Contains(range.Keyspace))
-                .Select(range => new SnapshotPart(range,
-                    [.. intervals.Select(keys => keys.Within(range)).Where(keys => !keys.IsEmpty)]))
-                .Where(part => part.Intervals.Count > 0),
-        ];
-    }
+    public List<SnapshotPart> Cut(ClusterMap map) =>
+    [
+        .. map.Ranges.Where(range => Keyspaces.Contains(range.Keyspace))
+            .Select(range =>
+                new SnapshotPart(range, [.. Bounds.Select(keys => keys.Within(range)).Where(keys => !keys.IsEmpty)]))
+            .Where(part => part.Intervals.Count > 0),
+    ];
 }

@@ -1,0 +1,43 @@
+using KvStore.Node.Peer;
+using KvStore.Node.Transactions;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Reads.Snapshots;
+
+/// <summary>Serves one round of a snapshot for one range, on the leader of the range's group.</summary>
+internal sealed class RangeChecks(KvNode node)
+{
+    /// <param name="check">The range and its intervals.</param>
+    /// <param name="completed">Called once, on any thread, with the revision and the flag, or with an error.</param>
+    public void Serve(RangeCheck check, Action<CommandResult, NodeError?> completed) =>
+        _ = ServeAsync(check, completed);
+
+    private async Task ServeAsync(RangeCheck check, Action<CommandResult, NodeError?> completed)
+    {
+        CommandResult result;
+        try
+        {
+            var keys = check.Intervals.Select(interval => new KeySpan(interval.Start.Memory, interval.End.Memory));
+            result = await node.ReadAsync(new RangeRoute(new RangeId(check.Route.RangeId), check.Route.Epoch),
+                new AwaitedKeys(keys, node.LeaderPatience), ReadConsistency.Linearizable, TimeSpan.Zero, check,
+                static (owned, check) => ValueTask.FromResult(Evaluate(owned.Store, check)), CancellationToken.None);
+        }
+        catch (Exception e)
+        {
+            completed(default, (e as NodeException)?.Error ?? new NodeError(NodeErrorCode.Internal, e.Message));
+            return;
+        }
+        completed(result, null);
+    }
+
+    private static CommandResult Evaluate(RangeReader store, RangeCheck check)
+    {
+        var (since, revision) = (new Revision(check.Since), store.Revision);
+        var isUnchanged = check.HasSince
+            && check.Intervals.All(keys => store.IsUnchanged(keys.Start.Memory, keys.End.Memory, since, revision));
+        return new CommandResult(CommandStatus.Ok, revision, isUnchanged);
+    }
+}
