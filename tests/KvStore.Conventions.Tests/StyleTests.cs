@@ -10,7 +10,7 @@ public sealed class StyleTests
     // Where libc is not there the runtime's own call has to serve.
     private const string ForWindows = "src/KvStore.Storage/FileSystem/ManagedFile.cs";
     private static readonly string[] Product = ["src"];
-    private static readonly string[] All = ["src", "tests", "jepsen", "tools"];
+    private static readonly string[] All = ["src", "tests", "jepsen", "tools", "samples"];
 
     [Fact]
     public void No_file_is_longer_than_500_lines() =>

@@ -1,0 +1,30 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+
+namespace KvStore.Samples.Tests;
+
+public sealed class ProgramTests
+{
+    public static TheoryData<string> Names =>
+        [.. new DirectoryInfo(SamplesFolder()).GetDirectories().Select(folder => folder.Name)];
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public async Task A_sample_prints_what_its_readme_shows(string name)
+    {
+        var readme = await File.ReadAllTextAsync(Path.Combine(SamplesFolder(), name, "README.md"));
+        var program = Path.Combine(AppContext.BaseDirectory, name + ".dll");
+        using var process = Process.Start(new ProcessStartInfo("dotnet", [program])
+        {
+            RedirectStandardOutput = true, RedirectStandardError = true,
+        })!;
+        var errors = process.StandardError.ReadToEndAsync();
+        var output = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        Assert.True(process.ExitCode == 0, await errors);
+        Assert.Equal(readme.Split("```")[1], "text\n" + output);
+    }
+
+    private static string SamplesFolder([CallerFilePath] string source = "") =>
+        Path.Combine(Path.GetDirectoryName(source)!, "../../samples");
+}
