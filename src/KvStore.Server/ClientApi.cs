@@ -30,15 +30,18 @@ internal sealed class ClientApi(
     private readonly WatchService _watches =
         new(node, ranges, options.ToNodeOptions().WatchBookmarkInterval, access.ForWatches, router);
 
-    public void MapTo(WebApplication web)
+    /// <summary>The same services for callers within the process. It is filled by <see cref="MapTo"/>.</summary>
+    public LocalServices Local { get; } = new();
+
+    public void MapTo(WebApplication web, MonitoringService monitoring)
     {
-        foreach (var service in Services())
+        foreach (var service in Services(monitoring))
         {
-            var traced = TracedCalls.Wrap(Guarded(service), _keyspaces, operations);
+            var traced = TracedCalls.Wrap(Local.Add(Guarded(service)), _keyspaces, operations);
             web.MapGrpcService(_streams.Count(StreamsEndWithServer.Wrap(traced, web.Lifetime.ApplicationStopping)));
         }
         // The watch service and the health service close their streams themselves.
-        web.MapGrpcService(_streams.Count(Guarded(Protocol.V1.Watch.BindService(_watches))));
+        web.MapGrpcService(_streams.Count(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches)))));
         web.MapGrpcHealthChecksService();
     }
 
@@ -47,7 +50,7 @@ internal sealed class ClientApi(
     /// <summary>Completes when all streams have closed, or after the timeout.</summary>
     public Task StreamsEndedAsync(TimeSpan timeout) => _streams.EndedAsync(timeout);
 
-    private IEnumerable<ServerServiceDefinition> Services()
+    private IEnumerable<ServerServiceDefinition> Services(MonitoringService monitoring)
     {
         var limits = new RequestLimits(new CommandLimits { ValueBytesMax = options.ValueBytesMax },
             TimeSpan.FromSeconds(options.SessionTimeToLiveSeconds), (long)options.LeaseMebibytesMax << 20);
@@ -60,13 +63,14 @@ internal sealed class ClientApi(
         return
         [
             SessionBinding.Bind(kv, sessions),
-            Protocol.V1.Locking.Lock.BindService(new LockService(locks)),
+            Protocol.V1.Locking.Lock.BindService(new LockService(locks, access.Gate)),
             Protocol.V1.Locking.Election.BindService(
                 new ElectionService(locks, options.ToNodeOptions().WatchLeaderlessMax)),
             Protocol.V1.Lease.BindService(
                 new LeaseService(node, ranges, router, limits, access.Leases, renewals, time)),
             Protocol.V1.Backup.BindService(new BackupService(node, ranges, router, time)),
             NamedNodeCalls.Wrap(Protocol.V1.Cluster.BindService(cluster), node.Id, router),
+            NamedNodeCalls.Wrap(Protocol.V1.Monitoring.BindService(monitoring), node.Id, router),
             Protocol.V1.Members.BindService(new MembersService(node, router, time)),
             Protocol.V1.Recovery.BindService(new RecoveryService(node, time)),
             Protocol.V1.Users.BindService(access.Users),

@@ -74,7 +74,8 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     /// <summary>To be pasted into the shell that started the cluster.</summary>
     private string FirstSteps(LocalState state)
     {
-        return $"\nTry:\n{WhereItIs(state)}  {Program} put greeting hello\n  {Program} get greeting\n  {Program} "
+        var console = $"{(_store.Certificates.Exist ? "https" : "http")}://{state.Nodes[0].HttpAddress}/";
+        return $"\nWeb console: {console}\n\nTry:\n{WhereItIs(state)}  {Program} put greeting hello\n  {Program} get greeting\n  {Program} "
             + "cluster status\n";
     }
 

@@ -17,6 +17,9 @@ namespace KvStore.Node.Locks;
 /// </summary>
 public sealed class NodeLocks
 {
+    /// <summary>All locks are in the one range of the system keyspace, so any name finds their group.</summary>
+    public const string AnyName = "-";
+
     private readonly ReplicaRegistry _replicas;
     private readonly GroupCalls _calls;
     private readonly LockWaits _waits;
@@ -111,6 +114,21 @@ public sealed class NodeLocks
             ? ReadConsistency.Linearizable : ReadConsistency.Follower;
         return await _reads.InspectAsync(home, consistency,
             (machine, _) => LockDescription.Of(name, home, machine.Locks.Find(name), waitingMax), cancellationToken);
+    }
+
+    /// <summary>Describes the first locks that match, in order of name. The read is linearizable.</summary>
+    /// <param name="matches">Runs on an apply worker, so it must be quick.</param>
+    /// <exception cref="NodeException">This node has no replica of the locks' group, or it has no leader.</exception>
+    public async ValueTask<List<LockDescription>> ListAsync(Func<string, bool> matches, int limit, int waitingMax,
+        CancellationToken cancellationToken)
+    {
+        if (ValidateLocal(AnyName, out var home) is { } error) throw new NodeException(error);
+        var consistency = _replicas.View.Find(home) is { View.IsLeader: true }
+            ? ReadConsistency.Linearizable : ReadConsistency.Follower;
+        return await _reads.InspectAsync(home, consistency,
+            (machine, _) => machine.Locks.All.Where(record => matches(record.Name)).Take(limit)
+                .Select(record => LockDescription.Of(record.Name, home, record, waitingMax)).ToList(),
+            cancellationToken);
     }
 
     /// <summary>

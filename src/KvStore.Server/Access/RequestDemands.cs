@@ -50,6 +50,8 @@ internal sealed class RequestDemands(RangeResolver ranges)
             case ProclaimRequest r: KeyDemands.Lock(demand, KeyRights.Write, r.Name); break;
             case DescribeLockRequest r: KeyDemands.Lock(demand, KeyRights.Read, r.Name); break;
             case LeaderRequest r: KeyDemands.Lock(demand, KeyRights.Read, r.Name); break;
+            // The service leaves out the locks that the caller may not read.
+            case ListLocksRequest: break;
             // Whose a lease is, its group knows: LeaseAccess.
             case OpenSessionRequest or LeaseGrantRequest or LeaseRevokeRequest or LeaseTimeToLiveRequest
                 or LeaseListRequest:

@@ -50,6 +50,23 @@ public sealed record KvStoreServerOptions
     [Setting("The HTTP address for the health checks `/healthz` and `/readyz` and for `/metrics`.")]
     public string HttpAddress { get; init; } = "127.0.0.1:7301";
 
+    /// <summary>Whether the HTTP port serves the web console. The server program enables it by default.</summary>
+    [Setting("Serves the web console at `HttpAddress`.", DefaultText = "true, but false in an embedded node")]
+    public bool ConsoleEnabled { get; init; }
+
+    /// <summary>Whether the console can change keys in a cluster without users.</summary>
+    [Setting("Allows the console to change keys in a cluster without users. With users, their permissions decide.")]
+    public bool ConsoleWrites { get; init; }
+
+    /// <summary>Whether the console shows keys to unauthenticated browsers on other machines.</summary>
+    [Setting("Allows the console to show keys to browsers on other machines although `Tls` is not `required`.")]
+    public bool ConsoleRemoteKeys { get; init; }
+
+    /// <summary>The comma-separated host names under which browsers open the console without TLS.</summary>
+    [Setting("Further host names, separated by commas, under which browsers may open the console without TLS. IP "
+        + "addresses, `localhost` and the node's own host name are always allowed.", AllowedText = "host names")]
+    public string ConsoleHosts { get; init; } = "";
+
     /// <summary>
     /// A string that all initial members share. With the list of members, it determines the cluster id.
     /// </summary>

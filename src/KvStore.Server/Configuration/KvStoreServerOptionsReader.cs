@@ -20,7 +20,8 @@ public static class KvStoreServerOptionsReader
         if (SettingSource.ConfigFile(arguments, environment) is { } file) source.AddJsonFile(file);
         source.AddEnvironment(environment);
         source.AddCommandLine(arguments);
-        return Read(source);
+        var options = Read(source);
+        return source.Find(nameof(options.ConsoleEnabled)) is null ? options with { ConsoleEnabled = true } : options;
     }
 
     /// <summary>Builds validated options from raw settings. Omitted settings have their defaults.</summary>

@@ -9,7 +9,7 @@ namespace KvStore.Server.Grpc;
 internal sealed class EndableCall : ServerCallContext, IDisposable
 {
     /// <summary>Where GetHttpContext looks in a context that is not the stock server's own.</summary>
-    private const string HttpContextKey = "__HttpContext";
+    public const string HttpContextKey = "__HttpContext";
 
     private readonly ServerCallContext _call;
     // Not disposed: End may come after the call.

@@ -4,14 +4,16 @@ using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Hosting;
 using KvStore.Server.Metrics;
+using KvStore.Server.WebConsole;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Health;
 
-/// <summary>The HTTP/1.1 side: /healthz (the process works), /readyz (it serves), /metrics.</summary>
+/// <summary>The HTTP/1.1 side: /healthz (the process works), /readyz (it serves), /metrics, the console.</summary>
 internal static class HttpEndpoints
 {
-    public static RequestDelegate Create(KvNode node, NodeMetrics metrics, OtherPort advice, MetricsAccess access)
+    public static RequestDelegate Create(KvNode node, NodeMetrics metrics, OtherPort advice, MetricsAccess access,
+        ConsoleEndpoints? console)
     {
         var scrape = access.Guard(context =>
         {
@@ -24,16 +26,24 @@ internal static class HttpEndpoints
             "/healthz" => Answer(context, node.Failure?.Message),
             "/readyz" => Answer(context, node.Failure?.Message ?? node.NotReadyReason),
             "/metrics" => scrape(context),
-            _ => NotFound(context, advice),
+            _ when console is not null && ConsoleEndpoints.Serves(context.Request.Path.Value ?? "") =>
+                console.ServeAsync(WithAdvice(context, advice)),
+            _ => NotFound(WithAdvice(context, advice), advice),
         };
+    }
+
+    /// <summary>The SDK reads these headers to explain that it was given the wrong port.</summary>
+    private static HttpContext WithAdvice(HttpContext context, OtherPort advice)
+    {
+        context.Response.Headers[OtherPort.PurposeHeader] = advice.Purpose;
+        context.Response.Headers[OtherPort.ClientPortHeader] = advice.ClientPort.ToString(CultureInfo.InvariantCulture);
+        return context;
     }
 
     private static Task NotFound(HttpContext context, OtherPort advice)
     {
         context.Response.StatusCode = StatusCodes.Status404NotFound;
         context.Response.ContentType = "text/plain; charset=utf-8";
-        context.Response.Headers[OtherPort.PurposeHeader] = advice.Purpose;
-        context.Response.Headers[OtherPort.ClientPortHeader] = advice.ClientPort.ToString(CultureInfo.InvariantCulture);
         return context.Response.WriteAsync(advice.Text);
     }
 

@@ -45,12 +45,13 @@ internal sealed class WebHostFactory(
             () => node.Users.MayExist ? CallerCertificate.Optional : CallerCertificate.Needed));
     }
 
-    /// <summary>Probes have no certificate, but a metrics scraper may authenticate with one.</summary>
+    /// <summary>Probes have no certificate, but a metrics scraper or a browser may authenticate with one.</summary>
     /// <param name="listen">The options of the HTTP port.</param>
     /// <param name="node">Returns null until the node has opened its data directory.</param>
     public void ConfigureHttpPort(ListenOptions listen, Func<KvNode?> node) => Configure(listen, HttpProtocols.Http1,
         limits.ForSmallPort(PlainConnections.Http, nameof(options.HttpAddress)), PlainConnections.Http,
-        () => node() is { Users.MayExist: true } ? CallerCertificate.Optional : CallerCertificate.NotAsked);
+        () => node() is { Users.MayExist: true } || options.ConsoleEnabled
+            ? CallerCertificate.Optional : CallerCertificate.NotAsked);
 
     private void Configure(ListenOptions listen, HttpProtocols protocols, ConnectionLimit limit, string name,
         Func<CallerCertificate> callers)

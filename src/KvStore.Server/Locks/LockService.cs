@@ -2,9 +2,11 @@ using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node.Locks;
 using KvStore.Protocol.V1.Locking;
+using KvStore.Server.Access;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
+using KvStore.StateMachine.Users;
 using Lock = KvStore.Protocol.V1.Locking.Lock;
 
 namespace KvStore.Server.Locks;
@@ -13,9 +15,9 @@ namespace KvStore.Server.Locks;
 /// Implements kvstore.v1.Lock on every node. A node without a replica of the lock's group forwards the calls that read
 /// the lock's state or wait for it to change.
 /// </summary>
-internal sealed class LockService(LockRequests requests) : Lock.LockBase
+internal sealed class LockService(LockRequests requests, AccessGate gate) : Lock.LockBase
 {
-    private const int WaitingDefault = 100;
+    private const int WaitingDefault = 100, ListedMax = 100, ListedWaitingMax = 5;
 
     public override Task<AcquireLockResponse> Acquire(AcquireLockRequest request, ServerCallContext context) =>
         requests.ServeAsync(context, request.Name, CallEffect.Writes, () => requests.AcquireAsync(request, context),
@@ -44,13 +46,41 @@ internal sealed class LockService(LockRequests requests) : Lock.LockBase
             () => DescribeAsync(request, context.CancellationToken),
             (channel, options) => new Lock.LockClient(channel).DescribeAsync(request, options).ResponseAsync);
 
+    public override Task<ListLocksResponse> List(ListLocksRequest request, ServerCallContext context) =>
+        requests.ServeAsync(context, NodeLocks.AnyName, CallEffect.Reads, () => ListAsync(request, context),
+            (channel, options) => new Lock.LockClient(channel).ListAsync(request, options).ResponseAsync);
+
+    private async Task<ListLocksResponse> ListAsync(ListLocksRequest request, ServerCallContext context)
+    {
+        var (caller, limit) = (Caller.Of(context), request.Limit is 0 or > ListedMax ? ListedMax : (int)request.Limit);
+        var locks = await requests.Locks.ListAsync(
+            name => string.CompareOrdinal(name, request.After) > 0 && MayRead(name), limit + 1, ListedWaitingMax,
+            context.CancellationToken).ConfigureAwait(false);
+        return new ListLocksResponse
+        {
+            Locks = { locks.Take(limit).Select(each => new ListedLock { Name = each.Name, State = ToProto(each) }) },
+            More = locks.Count > limit,
+        };
+
+        bool MayRead(string name)
+        {
+            var demand = new AccessRequest(context.Method, Scope.Keys) { WhenCutOff = WhenCutOff.ByLastUsers };
+            KeyDemands.Lock(demand, KeyRights.Read, name);
+            return gate.Check(caller, demand) is null;
+        }
+    }
+
     private async Task<DescribeLockResponse> DescribeAsync(DescribeLockRequest request,
         CancellationToken cancellationToken)
     {
         var limit = request.WaitingLimit == 0
             ? WaitingDefault : (int)Math.Min(request.WaitingLimit, LockLimits.WaitingMax);
-        var description =
-            await requests.Locks.DescribeAsync(request.Name, limit, cancellationToken).ConfigureAwait(false);
+        return ToProto(
+            await requests.Locks.DescribeAsync(request.Name, limit, cancellationToken).ConfigureAwait(false));
+    }
+
+    private static DescribeLockResponse ToProto(LockDescription description)
+    {
         var response = new DescribeLockResponse
         {
             Group = description.Home.Value, Token = description.Token, WaitingCount = (ulong)description.WaitingCount,

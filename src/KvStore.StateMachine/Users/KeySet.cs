@@ -23,6 +23,8 @@ internal sealed class KeySet
         }
     }
 
+    public IReadOnlyList<(byte[] Start, byte[] End)> Intervals => _intervals;
+
     public bool Contains(ReadOnlySpan<byte> key) =>
         EndOfLastUpTo(key) is { } end && (end.Length == 0 || key.SequenceCompareTo(end) < 0);
 

@@ -44,6 +44,10 @@ internal sealed class UserRights
             && ((rights & KeyRights.Write) == 0 || Has(write, key, end));
     }
 
+    /// <summary>The intervals that the user may read, in order. An empty end is the end of the keyspace.</summary>
+    public IReadOnlyList<(byte[] Start, byte[] End)> Readable(string keyspace) =>
+        _named.GetValueOrDefault(keyspace, _others).Read.Intervals;
+
     private static bool Has(KeySet keys, ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? end) =>
         end is { } border ? keys.Contains(key, border.Span) : keys.Contains(key);
 }

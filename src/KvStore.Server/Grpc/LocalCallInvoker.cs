@@ -1,0 +1,162 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Threading.Channels;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.Grpc;
+
+/// <summary>Lets generated gRPC clients call the handlers of <see cref="LocalServices"/>. Thread-safe.</summary>
+internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> handlers, HttpContext origin, string? token)
+    : CallInvoker
+{
+    private readonly X509Certificate2? _certificate = origin.Connection.ClientCertificate;
+    private readonly IPAddress? _address = origin.Connection.RemoteIpAddress;
+    private readonly string _scheme = origin.Request.Scheme;
+    private readonly HostString _host = origin.Request.Host;
+    private readonly CancellationToken _aborted = origin.RequestAborted;
+
+    public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        string? host, CallOptions options, TRequest request)
+    {
+        var handler = (UnaryServerMethod<TRequest, TResponse>)handlers[method.FullName];
+        return new(RunAsync(method, options, call => handler(request, call)), Task.FromResult(Metadata.Empty),
+            () => Status.DefaultSuccess, () => Metadata.Empty, () => { });
+    }
+
+    public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
+    {
+        var handler = (ServerStreamingServerMethod<TRequest, TResponse>)handlers[method.FullName];
+        var (responses, stop) = Stream<TResponse>(method, options, (writer, call) => handler(request, writer, call));
+        return new(responses, Task.FromResult(Metadata.Empty), () => Status.DefaultSuccess, () => Metadata.Empty, stop);
+    }
+
+    public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options)
+    {
+        var handler = (DuplexStreamingServerMethod<TRequest, TResponse>)handlers[method.FullName];
+        var requests = new Pipe<TRequest>(Channel.CreateUnbounded<TRequest>(), CancellationToken.None);
+        var (responses, stop) = Stream<TResponse>(method, options, (writer, call) => handler(requests, writer, call));
+        return new(requests, responses, Task.FromResult(Metadata.Empty), () => Status.DefaultSuccess,
+            () => Metadata.Empty, stop);
+    }
+
+    public override TResponse BlockingUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host,
+        CallOptions options, TRequest request) => throw new NotSupportedException("Local calls are asynchronous.");
+
+    public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options) =>
+        throw new NotSupportedException("The server has no client-streaming calls.");
+
+    private (Pipe<TResponse> Responses, Action Stop) Stream<TResponse>(IMethod method, CallOptions options,
+        Func<IServerStreamWriter<TResponse>, ServerCallContext, Task> handler)
+    {
+        var stop = new CancellationTokenSource();
+        var channel = Channel.CreateBounded<TResponse>(1);
+        _ = ServeAsync();
+        return (new Pipe<TResponse>(channel, CancellationToken.None), stop.Cancel);
+
+        async Task ServeAsync()
+        {
+            using var link = options.CancellationToken.Register(stop.Cancel);
+            try
+            {
+                await RunAsync(method, options.WithCancellationToken(stop.Token), async call =>
+                {
+                    await handler(new Pipe<TResponse>(channel, call.CancellationToken), call).ConfigureAwait(false);
+                    return true;
+                }).ConfigureAwait(false);
+                channel.Writer.Complete();
+            }
+            catch (Exception e)
+            {
+                channel.Writer.Complete(e);
+            }
+        }
+    }
+
+    private async Task<T> RunAsync<T>(IMethod method, CallOptions options, Func<ServerCallContext, Task<T>> handler)
+    {
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(_aborted, options.CancellationToken);
+        if (options.Deadline - DateTime.UtcNow is { } left)
+            cancellation.CancelAfter(left > TimeSpan.Zero ? left : TimeSpan.Zero);
+        // Each call has its own HttpContext, because handlers store the caller in it and calls run concurrently.
+        var http = new DefaultHttpContext { RequestAborted = cancellation.Token };
+        (http.Connection.ClientCertificate, http.Connection.RemoteIpAddress) = (_certificate, _address);
+        (http.Request.Scheme, http.Request.Host) = (_scheme, _host);
+        if (token is not null) http.Request.Headers.Authorization = $"Bearer {token}";
+        foreach (var header in options.Headers ?? []) http.Request.Headers[header.Key] = header.Value;
+        try
+        {
+            return await handler(new Call(method, options, http)).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled }
+            && cancellation.IsCancellationRequested && !_aborted.IsCancellationRequested
+            && !options.CancellationToken.IsCancellationRequested)
+        {
+            throw new RpcException(new Status(StatusCode.DeadlineExceeded, "The cluster did not respond in time."));
+        }
+        finally
+        {
+            await cancellation.CancelAsync().ConfigureAwait(false);
+        }
+    }
+
+    private sealed class Pipe<T>(Channel<T> channel, CancellationToken closed)
+        : IAsyncStreamReader<T>, IClientStreamWriter<T>, IServerStreamWriter<T>
+    {
+        public T Current { get; private set; } = default!;
+
+        public WriteOptions? WriteOptions { get; set; }
+
+        public async Task<bool> MoveNext(CancellationToken cancellationToken)
+        {
+            if (!await channel.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false)) return false;
+            Current = await channel.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+
+        public Task WriteAsync(T message) => channel.Writer.WriteAsync(message, closed).AsTask();
+
+        public async Task WriteAsync(T message, CancellationToken cancellationToken)
+        {
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(closed, cancellationToken);
+            await channel.Writer.WriteAsync(message, either.Token).ConfigureAwait(false);
+        }
+
+        public Task CompleteAsync()
+        {
+            channel.Writer.TryComplete();
+            return Task.CompletedTask;
+        }
+    }
+
+    private sealed class Call : ServerCallContext
+    {
+        public Call(IMethod method, CallOptions options, HttpContext http)
+        {
+            UserState[EndableCall.HttpContextKey] = http;
+            (MethodCore, HostCore, PeerCore) =
+                (method.FullName, http.Request.Host.ToString(), http.Connection.RemoteIpAddress?.ToString() ?? "");
+            (DeadlineCore, RequestHeadersCore) = (options.Deadline ?? DateTime.MaxValue, options.Headers ?? []);
+            CancellationTokenCore = http.RequestAborted;
+        }
+
+        protected override string MethodCore { get; }
+        protected override string HostCore { get; }
+        protected override string PeerCore { get; }
+        protected override DateTime DeadlineCore { get; }
+        protected override Metadata RequestHeadersCore { get; }
+        protected override CancellationToken CancellationTokenCore { get; }
+        protected override Metadata ResponseTrailersCore { get; } = [];
+        protected override AuthContext AuthContextCore => new(null, []);
+        protected override Status StatusCore { get; set; }
+        protected override WriteOptions? WriteOptionsCore { get; set; }
+
+        protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => Task.CompletedTask;
+
+        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
+            throw new NotSupportedException("Local calls do not propagate their context.");
+    }
+}

@@ -1,0 +1,31 @@
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.Grpc;
+
+/// <summary>The handlers of the client port, including their authorization, for calls from within the process.</summary>
+internal sealed class LocalServices : ServiceBinderBase
+{
+    private readonly Dictionary<string, Delegate> _handlers = [];
+
+    /// <summary>Registers a service. All services are registered before the first call.</summary>
+    public ServerServiceDefinition Add(ServerServiceDefinition service)
+    {
+        service.BindService(this);
+        return service;
+    }
+
+    /// <summary>Returns an invoker whose calls have the identity of an HTTP request.</summary>
+    /// <param name="request">Supplies the client certificate and the address. Its headers are not passed on.</param>
+    /// <param name="token">The bearer token of a signed-in user, or null.</param>
+    public CallInvoker For(HttpContext request, string? token) => new LocalCallInvoker(_handlers, request, token);
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        UnaryServerMethod<TRequest, TResponse>? handler) => _handlers[method.FullName] = handler!;
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        ServerStreamingServerMethod<TRequest, TResponse>? handler) => _handlers[method.FullName] = handler!;
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        DuplexStreamingServerMethod<TRequest, TResponse>? handler) => _handlers[method.FullName] = handler!;
+}

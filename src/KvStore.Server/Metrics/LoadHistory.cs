@@ -1,0 +1,74 @@
+using KvStore.Node.Measures;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Raft;
+
+namespace KvStore.Server.Metrics;
+
+/// <summary>Keeps the node's load of the last 15 minutes in memory, for the console's charts. Thread-safe.</summary>
+internal sealed class LoadHistory : IDisposable
+{
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5), Length = TimeSpan.FromMinutes(15);
+
+    private readonly OperationCounts _operations;
+    private readonly Func<double> _diskFreeBytes;
+    private readonly ITimeSource _time;
+    private readonly Timer _timer;
+    private readonly Queue<(MonotonicTime Time, LoadSample Sample)> _samples = new();
+    private (MonotonicTime Time, long[] Durations, long Errors) _previous;
+
+    public LoadHistory(OperationCounts operations, Func<double> diskFreeBytes, ITimeSource time)
+    {
+        (_operations, _diskFreeBytes, _time) = (operations, diskFreeBytes, time);
+        _previous = Totals();
+        _timer = new Timer(_ => Record(), null, Interval, Interval);
+    }
+
+    public List<LoadSample> Read()
+    {
+        lock (_samples)
+        {
+            var now = _time.Now;
+            return [.. _samples.Select(each =>
+                new LoadSample(each.Sample) { AgeMs = (ulong)(now - each.Time).TotalMilliseconds })];
+        }
+    }
+
+    public void Record()
+    {
+        var diskFreeBytes = _diskFreeBytes();
+        lock (_samples)
+        {
+            var current = Totals();
+            var seconds = (current.Time - _previous.Time).TotalSeconds;
+            if (seconds <= 0) return;
+            long[] counts = [.. current.Durations.Zip(_previous.Durations, (after, before) => after - before)];
+            _samples.Enqueue((current.Time, new LoadSample
+            {
+                OperationsPerSecond = counts.Sum() / seconds, P99Seconds = P99(counts),
+                ErrorsPerSecond = (current.Errors - _previous.Errors) / seconds, DiskFreeBytes = diskFreeBytes,
+            }));
+            _previous = current;
+            while (current.Time - _samples.Peek().Time > Length) _samples.Dequeue();
+        }
+    }
+
+    public void Dispose() => _timer.Dispose();
+
+    private static double P99(long[] counts)
+    {
+        var remaining = Math.Ceiling(counts.Sum() * 0.99);
+        if (remaining == 0) return 0;
+        for (var bucket = 0; bucket < DurationCounts.Bounds.Length; bucket++)
+            if ((remaining -= counts[bucket]) <= 0) return DurationCounts.Bounds[bucket];
+        return DurationCounts.Bounds[^1];
+    }
+
+    private (MonotonicTime Time, long[] Durations, long Errors) Totals()
+    {
+        var totals = new long[DurationCounts.Bounds.Length + 1];
+        foreach (var (_, durations) in _operations.Durations)
+            foreach (var (bucket, count) in durations.Read().Index()) totals[bucket] += count;
+        return (_time.Now, totals, _operations.Failures.Sum(failure => failure.Count));
+    }
+}

@@ -1,0 +1,27 @@
+using System.Globalization;
+using Grpc.Core;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Server.Metrics;
+
+/// <summary>Implements kvstore.v1.Monitoring.</summary>
+internal sealed class MonitoringService(MetricReader metrics, LoadHistory history) : Monitoring.MonitoringBase
+{
+    public override Task<MetricsResponse> Metrics(MetricsRequest request, ServerCallContext context) =>
+        Task.FromResult(request.History
+            ? new MetricsResponse { Samples = { history.Read() } } : new MetricsResponse { Gauges = { Gauges() } });
+
+    private IEnumerable<Gauge> Gauges() =>
+        from family in metrics.Read()
+        where family.Kind == MetricKind.Gauge
+        from series in family.Series
+        select new Gauge
+        {
+            Name = family.Name, Value = series.Value,
+            Labels =
+            {
+                series.Labels.ToDictionary(
+                    label => label.Key, label => Convert.ToString(label.Value, CultureInfo.InvariantCulture) ?? ""),
+            },
+        };
+}

@@ -1,0 +1,103 @@
+// The key browser: one level of the tree on the left, and the selected key on the right.
+import { ApiError, call, follow, pause } from "./api.js";
+import { button, card, confirmAction, h, note, show } from "./dom.js";
+import { count, readable, visible } from "./format.js";
+import { KeyPanel } from "./key-panel.js";
+
+const changesShown = 12;
+
+/** @param {View} view */
+export function keysPage(view) {
+  const { session, parameters } = view;
+  if (session.whyKeysAreHidden) return card("Keys", note(session.whyKeysAreHidden));
+  const keyspace = parameters.get("keyspace") ?? session.keyspaces[0] ?? "default";
+  const prefix = parameters.get("prefix") ?? "", isLive = parameters.has("live");
+  const query = { keyspace, key: btoa(prefix) };
+
+  /** @param {Record<string, string>} changes An empty value removes the parameter. */
+  const link = changes => `#/keys?${new URLSearchParams(
+    Object.entries({ ...Object.fromEntries(parameters), ...changes }).filter(([, value]) => value))}`;
+  /** @param {string} folder */
+  const folderLink = folder => link({ prefix: folder, from: "", key: "" });
+
+  const list = h("ul", { className: "tree", ariaLabel: "Keys" }), pager = h("div", "toolbar");
+  const changes = h("ul", { className: "changes", ariaLabel: "Changes" });
+  const panel = new KeyPanel(view, keyspace, key => select(key));
+
+  /** Selects a key without opening the page again, which would move the keyboard focus. @param {string} key */
+  function select(key) {
+    history.pushState(null, "", link({ key }));
+    parameters.set("key", key);
+    return refresh();
+  }
+
+  const refresh = () => view.load(async () => {
+    const selected = parameters.get("key") ?? "";
+    const [page] = await Promise.all([
+      call("keys", { ...query, from: btoa(parameters.get("from") ?? "") }), panel.open(selected)]);
+    show(list, page.items.length === 0 && h("li", "muted", "There are no keys here."),
+      ...page.items.map(item => h("li", {}, itemLink(atob(item.key), item.isFolder))));
+    for (const item of list.querySelectorAll("a"))
+      item.toggleAttribute("data-selected", item.hash === link({ key: selected }));
+    show(pager, parameters.has("from") && h("a", { href: link({ from: "" }) }, "First page"),
+      page.next !== null && h("a", { href: link({ from: atob(page.next) }) }, "Next page"));
+  });
+
+  /** @param {string} key @param {boolean} isFolder */
+  function itemLink(key, isFolder) {
+    const name = readable(key.slice(prefix.length)) || "(the prefix itself)";
+    if (isFolder) return h("a", { href: folderLink(key), className: "folder" }, name);
+    return h("a", { href: link({ key }), onclick: event => (event.preventDefault(), select(key)) }, name);
+  }
+
+  const deletePrefix = () => view.load(async () => {
+    const keys = await call("count", query);
+    const question = `Delete ${count(keys)} ${keys === 1 ? "key" : "keys"} under ${readable(prefix)}?`;
+    if (!await confirmAction(question, "Delete")) return;
+    await call("delete-prefix", query);
+    await refresh();
+  });
+
+  /** Keeps a watch open. Changes cause at most two refreshes per second. */
+  async function followPrefix() {
+    let isStale = false;
+    const timer = setInterval(() => isStale && (isStale = false, refresh()), 500);
+    view.signal.addEventListener("abort", () => clearInterval(timer));
+    while (!view.signal.aborted) {
+      await view.load(async () => {
+        await follow(query, view.signal, reported => {
+          if (reported.length > 0 || !changes.ariaLive) isStale = true;
+          changes.ariaLive = "polite";
+          for (const change of reported.slice(-changesShown))
+            changes.prepend(h("li", {}, h("span", `chip ${change.isDelete ? "critical" : "good"}`,
+              change.isDelete ? "delete" : "put"), ` ${readable(atob(change.key))} `,
+              h("span", "muted", `revision ${change.revision}`)));
+          while (changes.children.length > changesShown) changes.lastChild?.remove();
+        });
+        throw new ApiError(503, "The live view was interrupted, and reconnects.");
+      });
+      changes.ariaLive = null;
+      await pause(1000);
+    }
+  }
+
+  const chooser = h("select", { ariaLabel: "Keyspace" },
+    ...session.keyspaces.map(name => h("option", { value: name, selected: name === keyspace }, visible(name))));
+  chooser.onchange = () => location.hash = `#/keys?${new URLSearchParams({ keyspace: chooser.value })}`;
+  const folders = prefix.match(/[^/]*\/|[^/]+$/g) ?? [];
+  const path = h("nav", { className: "path", ariaLabel: "Prefix" }, h("a", { href: folderLink("") }, "All keys"),
+    ...folders.map((name, index) => h("a", { href: folderLink(folders.slice(0, index + 1).join("")) }, readable(name))));
+
+  refresh();
+  if (isLive) followPrefix();
+  return h("div", "stack",
+    h("div", "toolbar", chooser, path,
+      h("label", {}, h("input", {
+        type: "checkbox", checked: isLive, onchange: () => location.hash = link({ live: isLive ? "" : "1" }),
+      }), " Follow live"),
+      session.whyReadOnly ? h("span", { className: "chip", title: session.whyReadOnly }, "read-only")
+        : button("New key", () => panel.create(prefix)),
+      !session.whyReadOnly && prefix.endsWith("/") && button("Delete prefix", deletePrefix, "danger")),
+    h("div", "browser", h("section", "card", list, pager),
+      h("div", "stack", panel.element, isLive && card("Changes", changes))));
+}

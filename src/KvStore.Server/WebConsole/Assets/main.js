@@ -1,0 +1,112 @@
+// The frame of the console: sign-in, navigation, the theme, and the age of the data.
+import { ApiError, call, messageOf, pause } from "./api.js";
+import { button, h, note, show } from "./dom.js";
+import { duration } from "./format.js";
+import { keysPage } from "./keys.js";
+import { locksPage } from "./locks.js";
+import { overviewPage } from "./overview.js";
+import { rangesPage } from "./ranges.js";
+import { usersPage } from "./users.js";
+
+/** @type {{ path: string, title: string, open: (view: View) => Node, allowed: (session: Session) => boolean }[]} */
+const pages = [
+  { path: "overview", title: "Overview", open: overviewPage, allowed: session => session.maySeeCluster },
+  { path: "ranges", title: "Ranges", open: rangesPage, allowed: session => session.maySeeCluster },
+  { path: "keys", title: "Keys", open: keysPage, allowed: () => true },
+  { path: "locks", title: "Locks and leases", open: locksPage, allowed: () => true },
+  { path: "users", title: "Users and roles", open: usersPage, allowed: session => session.maySeeUsers },
+];
+
+const navigation = h("nav", { ariaLabel: "Pages" }), account = h("span", "toolbar"), age = h("span", "muted");
+const failure = h("div", { role: "alert" }), content = h("main");
+let leaving = new AbortController();
+/** @type {number | null} */
+let loadedAt = null;
+
+async function openPage() {
+  leaving.abort();
+  const { signal } = leaving = new AbortController();
+  let isOpen = false;
+  while (!signal.aborted && !isOpen) {
+    await load(signal, async () => {
+      const session = await call("session");
+      if (!signal.aborted) render(session, signal);
+      isOpen = true;
+    });
+    if (!isOpen) await pause(3000);
+  }
+}
+
+/** @param {Session} session @param {AbortSignal} signal */
+function render(session, signal) {
+  const [path, query] = location.hash.slice(2).split("?");
+  const allowed = pages.filter(each => each.allowed(session));
+  const page = allowed.find(each => each.path === path) ?? allowed[0];
+  document.title = `${page?.title} · KvStore`;
+  show(navigation, ...allowed.map(each =>
+    h("a", { href: `#/${each.path}`, ariaCurrent: each === page ? "page" : null }, each.title)));
+  show(account, h("span", "muted", `${session.user ? `${session.user} on node` : "Node"} ${session.node}`),
+    session.maySignOut && button("Sign out", () => call("sign-out").then(openPage)));
+  content.replaceChildren(page?.open({
+    session, signal, parameters: new URLSearchParams(query), load: task => load(signal, task),
+    async poll(milliseconds, task) {
+      for (let first = true; !signal.aborted; first = false) {
+        if (first || !document.hidden) await load(signal, task);
+        await pause(milliseconds);
+      }
+    },
+  }) ?? "");
+}
+
+/** @param {AbortSignal} signal @param {() => Promise<void>} task */
+async function load(signal, task) {
+  try {
+    await task();
+    if (signal.aborted) return;
+    loadedAt = Date.now();
+    show(failure);
+  } catch (error) {
+    if (signal.aborted) return;
+    if (error instanceof ApiError && error.status === 401) askToSignIn(error.message);
+    else show(failure, h("p", "banner critical", messageOf(error)));
+  }
+  showAge();
+}
+
+/** @param {string} reason */
+function askToSignIn(reason) {
+  leaving.abort();
+  loadedAt = null;
+  for (const part of [navigation, account, failure]) show(part);
+  const name = h("input", { name: "name", autocomplete: "username", required: true });
+  const password = h("input", { name: "password", type: "password", autocomplete: "current-password", required: true });
+  const error = h("p", { className: "muted", role: "alert" }, reason);
+  const form = h("form", "card sign-in", h("h2", {}, "Sign in"), h("label", {}, "User name", name),
+    h("label", {}, "Password", password), h("button", "primary", "Sign in"), error);
+  form.addEventListener("submit", event => {
+    event.preventDefault();
+    call("sign-in", { name: name.value, password: password.value })
+      .then(openPage, refusal => show(error, messageOf(refusal)));
+  });
+  content.replaceChildren(form);
+  name.focus();
+}
+
+function showAge() {
+  const milliseconds = Math.floor((Date.now() - (loadedAt ?? 0)) / 1000) * 1000;
+  show(age, loadedAt !== null && `Updated ${milliseconds < 3000 ? "just now" : `${duration(milliseconds)} ago`}`);
+}
+
+function switchTheme() {
+  const theme = document.documentElement.dataset.theme === "dark" ? "light" : "dark";
+  localStorage.setItem("theme", document.documentElement.dataset.theme = theme);
+}
+
+document.documentElement.dataset.theme =
+  localStorage.getItem("theme") ?? (matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light");
+content.append(note("Loading…"));
+document.body.append(
+  h("header", {}, h("h1", {}, "KvStore"), navigation, age, account, button("Theme", switchTheme)), failure, content);
+addEventListener("hashchange", openPage);
+setInterval(showAge, 1000);
+await openPage();

@@ -1,0 +1,80 @@
+import { call } from "./api.js";
+import { card, h, note, show, table } from "./dom.js";
+import { count, duration, size, visible } from "./format.js";
+
+/** @param {View} view */
+export function overviewPage(view) {
+  const verdict = h("div", { role: "status" }), charts = h("div", "charts");
+  const nodes = h("div", "stack"), groups = h("div", "stack");
+  view.poll(1500, async () => {
+    const overview = await call("overview");
+    show(verdict, verdictOf(overview));
+    show(nodes, nodesCard(overview.nodes), factsCard(overview));
+    show(groups, groupsCard(overview.groups), activityCard(overview));
+  });
+  view.poll(5000, async () => show(charts, ...(await call("charts")).map(chartCard)));
+  return h("div", "stack", verdict, charts, h("div", "columns", nodes, groups));
+}
+
+/** @param {Overview} overview */
+function verdictOf({ problems: [first, ...others], nodes, groups }) {
+  if (!first)
+    return h("p", "banner good", h("strong", {}, "All is well."),
+      ` ${nodes.length === 1 ? "The node is" : `All ${nodes.length} nodes are`} ready,`
+      + ` and all ${groups.length} groups have a leader.`);
+  return h("div", `banner ${first.isCritical ? "critical" : "warning"}`, ...[first, ...others].map(problem =>
+    h("p", {}, h("strong", {}, visible(problem.text)), " ",
+      ...problem.remedy.split("`").map((part, index) => index % 2 ? h("code", {}, part) : part),
+      h("span", "muted", ` Runbook: ${problem.runbook}`))));
+}
+
+/** @param {Chart} chart */
+function chartCard({ title, summary, svg }) {
+  return card(title, h("p", "figure", summary),
+    h("img", { src: `data:image/svg+xml,${encodeURIComponent(svg)}`, alt: `${title} during the last 15 minutes` }));
+}
+
+/** @param {NodeInfo[]} nodes */
+function nodesCard(nodes) {
+  const sorted = nodes.toSorted((a, b) => a.zone.localeCompare(b.zone) || a.id - b.id);
+  return card("Nodes", table(
+    ["Zone", "Node", "Status", "Address", "Release", ">Uptime", ">Leads", ">Free disk"],
+    sorted.map((node, index) => [
+      node.zone === sorted[index - 1]?.zone ? "" : visible(node.zone) || "–",
+      h("span", `node node-${node.id % 6}`, `${node.id}`),
+      h("span", `chip ${{ ready: "good", down: "critical" }[node.health] ?? "warning"}`,
+        node.state === "active" ? node.health : `${node.health}, ${node.state}`),
+      visible(node.address), node.version ?? "–", duration(node.uptimeMs), `${node.leaders} of ${node.replicas}`,
+      size(node.diskFreeBytes),
+    ])));
+}
+
+/** @param {Group[]} groups */
+function groupsCard(groups) {
+  return card("Groups", table(["Group", "Replicas by node", ">Lag in entries", ">Keys"], groups.map(group => [
+    `${group.id}`,
+    h("span", "toolbar", ...group.replicas.map(({ node, role }) =>
+      h("span", `chip ${{ leader: "accent", follower: "", down: "critical" }[role] ?? "warning"}`,
+        role === "follower" ? `${node}` : `${node} ${role}`))),
+    count(group.leader === null ? null : Math.max(...group.replicas.map(replica => replica.lag ?? 0))),
+    count(group.keys),
+  ])));
+}
+
+/** @param {Overview} overview */
+function factsCard({ backupAgeSeconds: backup, certificateSeconds: certificate, clusterVersion }) {
+  return card("Backup and security", h("dl", {},
+    h("dt", {}, "Continuous backup"),
+    h("dd", {}, backup === null ? "Not running" : `Newest recovery point ${duration(backup * 1000)} ago`),
+    h("dt", {}, "Node certificates"),
+    h("dd", {}, certificate === null ? "TLS is off"
+      : certificate < 0 ? "Expired" : `The first expires in ${duration(certificate * 1000)}`),
+    h("dt", {}, "Cluster version"), h("dd", {}, `${clusterVersion}`)));
+}
+
+/** @param {Overview} overview */
+function activityCard({ activities }) {
+  return card("Moves, drains and repairs", activities.length === 0 && note("Nothing is running."),
+    ...activities.map(({ text, progress }) =>
+      h("label", "activity", visible(text), h("progress", progress === null ? {} : { value: progress }))));
+}

@@ -1,0 +1,65 @@
+// The JSON of /console/api/, as the records in the parent folder define it. Bytes are base64.
+type Base64 = string;
+
+interface Query {
+  keyspace?: string; key?: Base64; from?: Base64; value?: Base64; revision?: string; name?: string; password?: string;
+}
+interface Session {
+  node: number; user: string | null; maySignOut: boolean; maySeeCluster: boolean; maySeeUsers: boolean;
+  whyKeysAreHidden: string | null; whyReadOnly: string | null; keyspaces: string[];
+}
+interface Problem { isCritical: boolean; text: string; remedy: string; runbook: string }
+interface NodeInfo {
+  id: number; zone: string; address: string; health: string; state: string; version: string | null;
+  uptimeMs: number | null; leaders: number; replicas: number; diskFreeBytes: number | null;
+}
+interface Replica { node: number; role: string; lag: number | null }
+interface Group { id: number; leader: number | null; keys: number | null; replicas: Replica[] }
+interface Overview {
+  problems: Problem[]; nodes: NodeInfo[]; groups: Group[]; activities: { text: string; progress: number | null }[];
+  clusterVersion: number; backupAgeSeconds: number | null; certificateSeconds: number | null;
+}
+interface Chart { title: string; summary: string; svg: string }
+interface RangeInfo {
+  id: number; keyspace: string; start: Base64; end: Base64; group: number; leader: number; keys: number; bytes: number;
+  operationsPerSecond: number; movingToGroup: number;
+}
+interface KeyVersion { value: Base64; revision: string; version: number; lease: string | null; ttlMs: number }
+interface Change { key: Base64; isDelete: boolean; revision: string }
+interface LeaseInfo { id: string; ttlMs: number | null; remainingMs: number | null }
+interface ListedLock {
+  name: string; holder: LeaseInfo | null; value: Base64; token: string; waitingCount: number; waiting: string[];
+}
+interface Role {
+  name: string; admin: string[]; permissions: { keyspace: string; start: Base64; end: Base64; access: string }[];
+}
+
+interface Responses {
+  "session": Session;
+  "sign-in": undefined;
+  "sign-out": undefined;
+  "overview": Overview;
+  "charts": Chart[];
+  "ranges": RangeInfo[];
+  "keys": { items: { key: Base64; isFolder: boolean }[]; next: Base64 | null };
+  "key": { versions: KeyVersion[] };
+  "count": number;
+  "write": boolean;
+  "delete-prefix": number;
+  "locks": { locks: ListedLock[]; leases: LeaseInfo[]; isTruncated: boolean };
+  "users": { users: { name: string; roles: string[]; hasPassword: boolean }[]; roles: Role[] };
+}
+
+type Child = Node | string | null | undefined | false;
+
+/** What a page receives when it is opened. */
+interface View {
+  session: Session;
+  parameters: URLSearchParams;
+  /** Aborted when the user leaves the page. */
+  signal: AbortSignal;
+  /** Runs a task, and shows its error or the age of its data in the header. */
+  load(task: () => Promise<void>): Promise<void>;
+  /** Loads now, and then repeatedly while the page is visible. */
+  poll(milliseconds: number, task: () => Promise<void>): void;
+}

@@ -1,0 +1,83 @@
+using KvStore.Protocol.V1;
+
+namespace KvStore.Server.WebConsole;
+
+/// <param name="Health">"ready", "not ready" or "down".</param>
+internal sealed record NodeView(ulong Id, string Zone, string Address, string Health, string State, string? Version,
+    ulong? UptimeMs, int Leaders, int Replicas, double? DiskFreeBytes);
+
+/// <param name="Role">The Raft role, or "learner", "stopped" or "down".</param>
+/// <param name="Lag">How many committed entries the replica has yet to apply, if that is known.</param>
+internal sealed record ReplicaView(ulong Node, string Role, ulong? Lag);
+
+internal sealed record GroupView(ulong Id, ulong? Leader, ulong? Keys, ReplicaView[] Replicas);
+
+/// <param name="Progress">From 0 to 1, or null if it is not known.</param>
+internal sealed record ActivityView(string Text, double? Progress);
+
+internal sealed record OverviewView(ProblemView[] Problems, NodeView[] Nodes, GroupView[] Groups,
+    ActivityView[] Activities, uint ClusterVersion, double? BackupAgeSeconds, double? CertificateSeconds);
+
+/// <summary>Combines the cluster map with the reports of all nodes.</summary>
+internal static class ClusterOverview
+{
+    public static async Task<OverviewView> ReadAsync(ConsoleCalls calls)
+    {
+        var map = await calls.MapAsync().ConfigureAwait(false);
+        return Of(map, await Task.WhenAll(map.Nodes.Select(node => NodeReport.ReadAsync(calls, node)))
+            .ConfigureAwait(false));
+    }
+
+    public static OverviewView Of(ClusterMap map, NodeReport[] reports)
+    {
+        var byId = reports.ToDictionary(report => report.Id);
+        GroupView[] groups = [.. map.Groups.Select(group => ViewOf(group, byId))];
+        NodeView[] nodes = [.. reports.Select(report => ViewOf(report, groups))];
+        return new OverviewView([.. ClusterProblems.Find(reports, groups).OrderByDescending(each => each.IsCritical)],
+            nodes, groups, [.. Activities(map, byId, nodes)], map.ClusterVersion,
+            reports.Max(report => report.Max("backup_age_seconds")), reports.Min(report => report.CertificateSeconds));
+    }
+
+    private static GroupView ViewOf(GroupDescriptor group, Dictionary<ulong, NodeReport> reports)
+    {
+        var leader = reports.Values.Where(report => report.Replica(group.GroupId)?.Role == "leader")
+            .MaxBy(report => report.Replica(group.GroupId)!.Term);
+        var leading = leader?.Replica(group.GroupId);
+        return new GroupView(group.GroupId, leader?.Id, leading?.Keys,
+        [
+            .. from replica in @group.Replicas
+            let report = reports.GetValueOrDefault(replica.NodeId)
+            let status = report?.Replica(@group.GroupId)
+            select new ReplicaView(replica.NodeId,
+                report?.Status is null ? "down" : replica.Learner ? "learner" : status?.Role ?? "stopped",
+                leading is null || status is null
+                    ? null : leading.CommitIndex - Math.Min(leading.CommitIndex, status.AppliedIndex)),
+        ]);
+    }
+
+    private static NodeView ViewOf(NodeReport report, GroupView[] groups) => new(report.Id, report.Node.Zone,
+        report.Node.ClientAddress, report.Status is null ? "down" : report.Status.Ready ? "ready" : "not ready",
+        report.Node.State.ToString().ToLowerInvariant(), report.Status?.Version, report.Status?.UptimeMs,
+        groups.Count(group => group.Leader == report.Id),
+        groups.Count(group => group.Replicas.Any(replica => replica.Node == report.Id)),
+        report.Max("disk_free_bytes"));
+
+    private static IEnumerable<ActivityView> Activities(ClusterMap map, Dictionary<ulong, NodeReport> reports,
+        NodeView[] nodes)
+    {
+        foreach (var node in nodes.Where(node => node is { State: "draining" or "leaving", Replicas: > 0 }))
+            yield return new($"Node {node.Id} is draining. Replicas left to move: {node.Replicas}.", null);
+        foreach (var group in map.Groups)
+        {
+            var replicas = reports.Values.Select(report => report.Replica(group.GroupId)).OfType<ReplicaStatus>();
+            var keys = replicas.Max(replica => (double?)replica.Keys);
+            var added = group.Wanted.Where(wanted => group.Replicas.All(had => had.ReplicaId != wanted.ReplicaId));
+            foreach (var replica in group.Replicas.Where(replica => replica.Learner).Concat(added))
+                yield return new($"A replica of group {group.GroupId} is being built on node {replica.NodeId}.",
+                    keys > 0 ? (reports.GetValueOrDefault(replica.NodeId)?.Replica(group.GroupId)?.Keys ?? 0) / keys
+                        : null);
+            if (replicas.FirstOrDefault(replica => replica.Reconciliation.Length > 0) is { } recovering)
+                yield return new($"Group {group.GroupId} is reconciling: {recovering.Reconciliation}.", null);
+        }
+    }
+}

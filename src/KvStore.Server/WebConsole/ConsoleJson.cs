@@ -1,0 +1,30 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+
+namespace KvStore.Server.WebConsole;
+
+/// <summary>The arguments of all console calls. Each call reads the ones that it needs.</summary>
+/// <param name="Key">A key or a prefix.</param>
+/// <param name="From">Where a page of keys starts.</param>
+/// <param name="Value">The value to write, or null to delete the key.</param>
+/// <param name="Revision">The revision that the key must have, or 0 if it must not exist.</param>
+internal sealed record ConsoleQuery(string Keyspace = "default", ReadOnlyMemory<byte> Key = default,
+    ReadOnlyMemory<byte> From = default, byte[]? Value = null, ulong Revision = 0, string Name = "",
+    string Password = "");
+
+/// <summary>The JSON of the console's API, which Assets/types.d.ts mirrors. Bytes are base64.</summary>
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web, RespectNullableAnnotations = true,
+    GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(ConsoleQuery))]
+[JsonSerializable(typeof(SessionView))]
+[JsonSerializable(typeof(OverviewView))]
+[JsonSerializable(typeof(ChartView[]))]
+[JsonSerializable(typeof(RangeView[]))]
+[JsonSerializable(typeof(KeyPage))]
+[JsonSerializable(typeof(KeyHistory))]
+[JsonSerializable(typeof(ChangeView[]))]
+[JsonSerializable(typeof(LocksView))]
+[JsonSerializable(typeof(UsersView))]
+[JsonSerializable(typeof(long))]
+[JsonSerializable(typeof(bool))]
+internal sealed partial class ConsoleJson : JsonSerializerContext;

@@ -1,0 +1,68 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Server.Access;
+using KvStore.StateMachine.Users;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.WebConsole;
+
+/// <summary>What the browser may show. This only hides controls; every call is authorized separately.</summary>
+internal sealed record SessionView(ulong Node, string? User, bool MaySignOut, bool MaySeeCluster, bool MaySeeUsers,
+    string? WhyKeysAreHidden, string? WhyReadOnly, string[] Keyspaces);
+
+/// <summary>Keeps a signed-in user's token in a cookie, and describes that user's permissions.</summary>
+internal sealed class ConsoleSessions(KvNode node, AccessGate gate, ConsolePolicy policy)
+{
+    // Browsers send a cookie to all ports of a host, so each cluster has its own name.
+    private readonly string _cookie = $"__Host-kvstore-{Convert.ToHexStringLower(node.ClusterId.Span)}";
+
+    public string? TokenOf(HttpContext http) => http.Request.Cookies[_cookie];
+
+    public async Task SignInAsync(HttpContext http, ConsoleCalls calls, string name, string password)
+    {
+        var response = await calls.Users.SignInAsync(new() { Name = name, Password = password }, ConsoleCalls.Options);
+        http.Response.Cookies.Append(_cookie, response.Token, Cookie(TimeSpan.FromMilliseconds(response.TtlMs)));
+        http.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
+    public Task SignOutAsync(HttpContext http)
+    {
+        http.Response.Cookies.Delete(_cookie, Cookie(maxAge: null));
+        http.Response.StatusCode = StatusCodes.Status204NoContent;
+        return Task.CompletedTask;
+    }
+
+    public async Task<SessionView> DescribeAsync(HttpContext http, ConsoleCalls calls)
+    {
+        // Unlike WhoAmI, this call works while the node is cut off, when the overview is needed most.
+        var map = await calls.MapAsync().ConfigureAwait(false);
+        var name = gate.LastUsers.IsEmpty ? null : await NameAsync(calls).ConfigureAwait(false);
+        var rights = name is null ? null : gate.LastUsers.RightsOf(name);
+        return new SessionView(node.Id.Value, name, TokenOf(http) is not null, rights?.Admin != AdminRights.None,
+            rights?.Admin.HasFlag(AdminRights.Users) ?? true, policy.WhyKeysAreHidden(http), policy.WhyReadOnly(http),
+            [
+                .. map.Ranges.Select(range => range.Keyspace).Distinct()
+                    .Where(keyspace => keyspace != "system" && rights?.Readable(keyspace).Count != 0),
+            ]);
+    }
+
+    /// <summary>The intervals that the caller may read, in order. An empty end is the end of the keyspace.</summary>
+    public async Task<IReadOnlyList<(byte[] Start, byte[] End)>> ReadableAsync(ConsoleCalls calls, string keyspace) =>
+        (await calls.Users.WhoAmIAsync(new(), ConsoleCalls.Options)).User is { } user
+            ? gate.LastUsers.RightsOf(user.Name)?.Readable(keyspace) ?? [] : [([], [])];
+
+    private static async Task<string?> NameAsync(ConsoleCalls calls)
+    {
+        try
+        {
+            return (await calls.Users.WhoAmIAsync(new(), ConsoleCalls.Options)).User?.Name;
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unavailable)
+        {
+            return null;
+        }
+    }
+
+    private static CookieOptions Cookie(TimeSpan? maxAge) =>
+        new() { HttpOnly = true, Secure = true, SameSite = SameSiteMode.Strict, Path = "/", MaxAge = maxAge };
+}

@@ -1,0 +1,146 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Protocol.V1;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.WebConsole;
+
+/// <param name="Key">A key, or for a folder the common prefix up to and including its '/'.</param>
+internal sealed record KeyItem(byte[] Key, bool IsFolder);
+
+/// <param name="Next">Where the next page starts, or null on the last page.</param>
+internal sealed record KeyPage(List<KeyItem> Items, byte[]? Next);
+
+/// <summary>Revisions and lease ids are strings, because they can exceed the precision of JavaScript.</summary>
+internal sealed record KeyVersion(ReadOnlyMemory<byte> Value, string Revision, ulong Version, string? Lease,
+    ulong TtlMs);
+
+/// <param name="Versions">Newest first. Empty if the key does not exist.</param>
+internal sealed record KeyHistory(List<KeyVersion> Versions);
+
+/// <summary>Lists, reads and changes the keys of one keyspace.</summary>
+internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
+{
+    private const int PageItems = 50, VersionsMax = 20, HistoryBytesMax = 4 << 20;
+
+    /// <summary>Lists one level of the tree. It skips each folder, so the number of keys does not matter.</summary>
+    public async Task<KeyPage> ListAsync(ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> from,
+        IReadOnlyList<(byte[] Start, byte[] End)> readable)
+    {
+        var items = new List<KeyItem>();
+        var position = from.ToArray();
+        while (readable.Within(KeyIntervals.OfPrefix(prefix.Span)).Within((position, [])).FirstOrDefault()
+            is ({ } start, { } end))
+        {
+            var keys = await FirstKeysAsync(start, end).ConfigureAwait(false);
+            if (keys.Count == 0 && end.Length == 0) break;
+            position = end;
+            foreach (var key in keys)
+            {
+                var slash = key.Span[prefix.Length..].IndexOf((byte)'/');
+                var item = new KeyItem(key.Span[..(slash < 0 ? key.Length : prefix.Length + slash + 1)].ToArray(),
+                    IsFolder: slash >= 0);
+                if (items is [.., var last] && last.Key.AsSpan().SequenceEqual(item.Key)) continue;
+                if (items.Count == PageItems) return new KeyPage(items, item.Key);
+                items.Add(item);
+                position = item.IsFolder ? KeyIntervals.OfPrefix(item.Key).End : [.. item.Key, 0];
+            }
+        }
+        return new KeyPage(items, null);
+    }
+
+    /// <summary>Reads the current version and the earlier ones that have not been compacted.</summary>
+    public async Task<KeyHistory> HistoryAsync(ReadOnlyMemory<byte> key)
+    {
+        var versions = new List<KeyVersion>();
+        var entry = await GetAsync(key, revision: 0).ConfigureAwait(false);
+        for (var bytes = 0; entry is not null; bytes += versions[^1].Value.Length)
+        {
+            versions.Add(new KeyVersion(entry.Value.Memory, $"{entry.ModRevision}", entry.Version,
+                entry.Lease == 0 ? null : $"{entry.Lease:x}", entry.TtlMs));
+            if (entry.ModRevision == entry.CreateRevision || versions.Count == VersionsMax || bytes > HistoryBytesMax)
+                break;
+            try
+            {
+                entry = await GetAsync(key, entry.ModRevision - 1).ConfigureAwait(false);
+            }
+            catch (RpcException e) when (e.StatusCode == StatusCode.OutOfRange)
+            {
+                break;
+            }
+        }
+        return new KeyHistory(versions);
+    }
+
+    public async Task<long> CountAsync(ReadOnlyMemory<byte> prefix)
+    {
+        var (start, end) = KeyIntervals.OfPrefix(prefix.Span);
+        var request = new ScanRequest { Keyspace = keyspace, Start = Bytes(start), End = Bytes(end), CountOnly = true };
+        var count = 0L;
+        do
+        {
+            var page = await calls.Kv.ScanAsync(request, ConsoleCalls.Options);
+            (count, request.Resume) = (count + (long)page.Count, page.Next);
+        }
+        while (!request.Resume.IsEmpty);
+        return count;
+    }
+
+    /// <summary>Writes or deletes a key if it still has the given revision. It keeps the key's lease or TTL.</summary>
+    /// <returns>False if the key has changed, in which case nothing was written.</returns>
+    public async Task<bool> WriteAsync(ReadOnlyMemory<byte> key, byte[]? value, ulong revision)
+    {
+        var current = await GetAsync(key, revision: 0).ConfigureAwait(false);
+        if ((current?.ModRevision ?? 0) != revision) return false;
+        var operation = value is null
+            ? new TransactionOperation { Delete = new() { Key = Bytes(key) } }
+            : new TransactionOperation
+            {
+                Put = new()
+                {
+                    Key = Bytes(key), Value = Bytes(value), KeepLease = current?.Lease > 0, KeepTtl = current?.TtlMs > 0,
+                },
+            };
+        var request = new TransactionRequest
+        {
+            Keyspace = keyspace, Compares = { new Compare { Key = Bytes(key), ModRevision = revision } },
+            Success = { operation },
+        };
+        return (await calls.Kv.TransactionAsync(request, ConsoleCalls.Options)).Succeeded;
+    }
+
+    /// <summary>Deletes a folder atomically, and returns the number of keys.</summary>
+    public async Task<long> DeletePrefixAsync(ReadOnlyMemory<byte> prefix)
+    {
+        if (prefix.Span is not [.., (byte)'/'])
+            throw new ConsoleRefusedException(StatusCodes.Status400BadRequest, "The prefix must end with '/'.");
+        var (start, end) = KeyIntervals.OfPrefix(prefix.Span);
+        var request = new TransactionRequest
+        {
+            Keyspace = keyspace,
+            Success = { new TransactionOperation { Delete = new() { Key = Bytes(start), End = Bytes(end) } } },
+        };
+        return (long)(await calls.Kv.TransactionAsync(request, ConsoleCalls.Options)).Results[0].Delete.Deleted;
+    }
+
+    /// <summary>Returns the first keys of an interval. The result is empty only if the interval is.</summary>
+    private async Task<List<ByteString>> FirstKeysAsync(byte[] start, byte[] end)
+    {
+        var request = new ScanRequest
+        {
+            Keyspace = keyspace, Start = Bytes(start), End = Bytes(end), KeysOnly = true, Limit = PageItems + 1,
+        };
+        while (true)
+        {
+            var page = await calls.Kv.ScanAsync(request, ConsoleCalls.Options);
+            if (page.Kvs.Count > 0 || page.Next.IsEmpty) return [.. page.Kvs.Select(entry => entry.Key)];
+            request.Resume = page.Next;
+        }
+    }
+
+    private async Task<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, ulong revision) =>
+        (await calls.Kv.GetAsync(new() { Keyspace = keyspace, Key = Bytes(key), Revision = revision },
+            ConsoleCalls.Options)).Kv;
+
+    private static ByteString Bytes(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
+}

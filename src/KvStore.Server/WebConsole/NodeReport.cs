@@ -1,0 +1,28 @@
+using KvStore.Protocol.V1;
+
+namespace KvStore.Server.WebConsole;
+
+/// <summary>What one node has reported about itself.</summary>
+/// <param name="Status">Null if the node did not respond.</param>
+internal sealed record NodeReport(NodeDescriptor Node, StatusResponse? Status, IReadOnlyList<Gauge> Gauges)
+{
+    public ulong Id => Node.NodeId;
+
+    public static async Task<NodeReport> ReadAsync(ConsoleCalls calls, NodeDescriptor node)
+    {
+        var status = ConsoleCalls.AskNodeAsync(node.NodeId, options => calls.Cluster.StatusAsync(new(), options));
+        var metrics = ConsoleCalls.AskNodeAsync(node.NodeId, options => calls.Monitoring.MetricsAsync(new(), options));
+        await Task.WhenAll(status, metrics).ConfigureAwait(false);
+        return new NodeReport(node, status.Result, [.. metrics.Result?.Gauges ?? []]);
+    }
+
+    /// <summary>The greatest value of the gauge <c>kvstore_NAME</c>, or null if it has no series.</summary>
+    public double? Max(string name) =>
+        Gauges.Where(gauge => gauge.Name == "kvstore_" + name).Max(gauge => (double?)gauge.Value);
+
+    public ReplicaStatus? Replica(ulong group) => Status?.Replicas.FirstOrDefault(replica => replica.GroupId == group);
+
+    /// <summary>The time until the certificate expires, by the node's own clock, or null without TLS.</summary>
+    public double? CertificateSeconds =>
+        Max("certificate_end_seconds") is > 0 and var end ? end - Max("time_seconds") : null;
+}

@@ -1,0 +1,94 @@
+using System.Net;
+using System.Text;
+using KvStore.Server.Configuration;
+using KvStore.Server.Tests.EndToEnd;
+
+namespace KvStore.Server.Tests.WebConsole;
+
+/// <summary>The console's own rules on a node without TLS. tests/console has the tests in a browser.</summary>
+public sealed class ConsoleAccessTests(ConsoleAccessTests.ConsoleNode fixture)
+    : IClassFixture<ConsoleAccessTests.ConsoleNode>
+{
+    [Theory]
+    [InlineData("keys", null, null, HttpStatusCode.OK)]
+    [InlineData("keys", "Origin", "http://other.example", HttpStatusCode.Forbidden)]
+    [InlineData("keys", "Origin", "http://127.0.0.1:1", HttpStatusCode.Forbidden)]
+    [InlineData("keys", "Origin", "null", HttpStatusCode.Forbidden)]
+    [InlineData("keys", "Sec-Fetch-Site", "same-site", HttpStatusCode.Forbidden)]
+    [InlineData("overview", "Host", "rebound.example", HttpStatusCode.Forbidden)]
+    [InlineData("overview", "Host", "console.example", HttpStatusCode.OK)]
+    [InlineData("keys", "Host", "console.example", HttpStatusCode.Forbidden)]
+    [InlineData("keys", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
+    [InlineData("ranges", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
+    [InlineData("locks", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
+    [InlineData("write", null, null, HttpStatusCode.Forbidden)]
+    [InlineData("delete-prefix", null, null, HttpStatusCode.Forbidden)]
+    [InlineData("unknown", null, null, HttpStatusCode.NotFound)]
+    public async Task A_call_is_allowed_by_its_origin_host_and_address(string call, string? header, string? value,
+        HttpStatusCode expected)
+    {
+        using var request = fixture.Call(call, "{}");
+        if (header is not null) request.Headers.Add(header, value);
+        using var response = await fixture.Http.SendAsync(request);
+        Assert.Equal(expected, response.StatusCode);
+    }
+
+    [Theory]
+    [InlineData("{", "application/json")]
+    [InlineData("null", "application/json")]
+    [InlineData("""{"key":"not base64"}""", "application/json")]
+    [InlineData("""{"keyspace":null}""", "application/json")]
+    [InlineData("""{"keyspace":"missing"}""", "application/json")]
+    [InlineData("{}", "text/plain")]
+    public async Task A_malformed_call_is_refused_with_a_reason(string body, string type)
+    {
+        using var request = fixture.Call("keys", body, type);
+        using var response = await fixture.Http.SendAsync(request);
+        Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
+        Assert.NotEmpty((await response.Content.ReadAsStringAsync()).Trim());
+    }
+
+    [Fact]
+    public async Task The_page_has_a_strict_policy_and_still_names_the_client_port()
+    {
+        using var response = await fixture.Http.GetAsync($"http://{fixture.Node.Options.HttpAddress}/");
+        Assert.Equal("text/html", response.Content.Headers.ContentType?.MediaType);
+        Assert.StartsWith("default-src 'none';", response.Headers.GetValues("Content-Security-Policy").Single());
+        Assert.True(response.Headers.Contains("KvStore-Client-Port"));
+    }
+
+    [Fact]
+    public void Only_the_server_program_enables_the_console_by_default()
+    {
+        var environment = new Dictionary<string, string>();
+        Assert.False(new KvStoreServerOptions().ConsoleEnabled);
+        Assert.False(KvStoreServerOptionsReader.Read(new SettingSource()).ConsoleEnabled);
+        Assert.True(KvStoreServerOptionsReader.Read([], environment).ConsoleEnabled);
+        Assert.False(KvStoreServerOptionsReader.Read(["--ConsoleEnabled", "false"], environment).ConsoleEnabled);
+    }
+
+    public sealed class ConsoleNode : IAsyncLifetime
+    {
+        public SingleNode Node { get; } = new();
+
+        public HttpClient Http { get; } = new(new SocketsHttpHandler { UseProxy = false });
+
+        public HttpRequestMessage Call(string name, string body, string type = "application/json") =>
+            new(HttpMethod.Post, $"http://{Node.Options.HttpAddress}/console/api/{name}")
+            {
+                Content = new StringContent(body, Encoding.UTF8, type),
+            };
+
+        public async Task InitializeAsync()
+        {
+            Node.Options = Node.Options with { ConsoleEnabled = true, ConsoleHosts = "console.example" };
+            await Node.InitializeAsync();
+        }
+
+        public Task DisposeAsync()
+        {
+            Http.Dispose();
+            return Node.DisposeAsync();
+        }
+    }
+}

@@ -1,0 +1,182 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { after, before, describe, test } from "node:test";
+import { Cluster, signIn } from "./cluster.js";
+
+/** @type {Cluster} */
+let cluster;
+
+/** @param {import("playwright-core").Page} page @param {string} name */
+const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
+
+/** @param {import("playwright-core").Page} page */
+const listed = page => page.getByRole("list", { name: "Keys" }).getByRole("link");
+
+describe("a cluster without users", () => {
+  before(async () => { cluster = await Cluster.start(); });
+  after(() => cluster.stop());
+
+  test("the overview warns while a node is down", async () => {
+    const page = await cluster.open("overview");
+    await page.getByText("All is well.").waitFor();
+    await page.getByRole("img", { name: /Requests/ }).waitFor();
+    await cluster.kvctl("local", "kill", "3");
+    const killedAt = Date.now();
+    await page.getByRole("status").getByText("Node 3 is down.").waitFor();
+    console.log(`= the overview warned ${Date.now() - killedAt} ms after the kill`);
+    await cluster.kvctl("local", "restart", "3");
+    await page.getByText("All is well.").waitFor();
+    await page.close();
+  });
+
+  test("an edit keeps the TTL, and a conflict overwrites nothing", async () => {
+    await cluster.kvctl("put", "edit/price", '{"cents":12345678901234567890}', "--ttl", "1h");
+    const page = await cluster.open("keys?prefix=edit/");
+    await listed(page).press("Enter");
+    await page.getByLabel("Value").getByText('"cents": 12345678901234567890').waitFor();
+    await click(page, "Edit");
+    await page.getByLabel("Value").fill("second");
+    await click(page, "Save");
+    await page.getByText(/^6 B · expires in/).waitFor();
+    assert.equal(await cluster.kvctl("get", "edit/price"), "second");
+    await click(page, "Diff");
+    assert.equal(await page.locator("ins").textContent(), "+ second\n");
+
+    await click(page, "Edit");
+    await cluster.kvctl("put", "edit/price", "theirs");
+    await page.getByLabel("Value").fill("mine");
+    await click(page, "Save");
+    await page.getByText("Conflict:").waitFor();
+    assert.equal(await cluster.kvctl("get", "edit/price"), "theirs");
+    await page.close();
+  });
+
+  test("keys are created, paged as a tree, and deleted after a question", async () => {
+    await cluster.import(Array.from({ length: 600 }, (_, n) => [`tree/${100 + n % 60}/${n}`, "v"]));
+    const page = await cluster.open("keys?prefix=tree/");
+    await page.getByRole("link", { name: "Next page" }).waitFor();
+    assert.equal(await listed(page).count(), 50);
+    await page.getByRole("link", { name: "Next page" }).click();
+    await page.getByRole("link", { name: "159/" }).click();
+    await page.getByRole("link", { name: "599" }).waitFor();
+    await click(page, "New key");
+    await page.getByRole("textbox", { name: "Key" }).fill("tree/159/new");
+    await click(page, "Save");
+    await page.getByRole("link", { name: "new" }).waitFor();
+    await click(page, "Delete prefix");
+    await page.getByText("Delete 11 keys under tree/159/?").waitFor();
+    await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+    await page.getByText("There are no keys here.").waitFor();
+    assert.equal((await cluster.kvctl("scan", "tree/")).split("\n").length, 590);
+    await page.close();
+  });
+
+  test("a followed prefix shows changes as they happen", async () => {
+    const page = await cluster.open("keys?prefix=live/&key=live/a&live=1");
+    await page.locator(".changes[aria-live]").waitFor({ state: "attached" });
+    await cluster.kvctl("put", "live/a", "arrived");
+    await page.getByLabel("Value").getByText("arrived").waitFor();
+    await cluster.kvctl("del", "live/a");
+    await page.getByRole("list", { name: "Changes" }).getByText("delete").waitFor();
+    await page.getByText("This key does not exist.").waitFor();
+    await page.close();
+  });
+
+  test("markup and control characters are shown as text", async () => {
+    const markup = "<img src=x onerror=alert(1)>";
+    await cluster.import([[`odd/${markup}\u001b\u202e`, `${markup}\u0000\r\n`]]);
+    const page = await cluster.open("keys?prefix=odd/");
+    assert.equal(await listed(page).textContent(), `${markup}\\x1b\\u{202e}`);
+    await listed(page).click();
+    assert.equal(await page.getByLabel("Value").textContent(), `${markup}\\x00\\x0d\n`);
+    assert.equal(await page.locator("img").count(), 0);
+    await click(page, "Edit");
+    assert.match(await page.getByLabel("Value").inputValue(), /00 0d 0a$/);
+    await page.close();
+  });
+
+  test("a lock is listed with its holder", async () => {
+    const holder = cluster.background("elect", "<b>scheduler", "worker-1");
+    try {
+      const page = await cluster.open("locks");
+      await page.getByRole("row", { name: /<b>scheduler [0-9a-f]+ worker-1 \d+ [\d.]+ s/ }).waitFor();
+      await page.close();
+    } finally {
+      holder.kill();
+    }
+  });
+
+  test("another website can neither read nor write", async () => {
+    const other = createServer((_, response) => response.end("another website")).listen(0, "127.0.0.1");
+    await once(other, "listening");
+    const page = await cluster.browser.newPage();
+    try {
+      await page.goto(`http://127.0.0.1:${/** @type {import("node:net").AddressInfo} */ (other.address()).port}/`);
+      const outcomes = await page.evaluate(async api => {
+        const body = JSON.stringify({ key: btoa("forged"), value: btoa("1") });
+        /** @type {RequestInit[]} */
+        const attempts = [{ headers: { "Content-Type": "application/json" } }, { mode: "no-cors" }];
+        const results = await Promise.allSettled(
+          attempts.map(attempt => fetch(`${api}write`, { method: "POST", body, ...attempt })));
+        return results.map(result => result.status);
+      }, `${cluster.origin}/console/api/`);
+      assert.deepEqual(outcomes, ["rejected", "rejected"]);
+      await assert.rejects(cluster.kvctl("get", "forged"), { code: 3 });
+    } finally {
+      await page.close();
+      other.close();
+    }
+  });
+});
+
+describe("a cluster with TLS", () => {
+  before(async () => { cluster = await Cluster.start("--secure", "--nodes", "1"); });
+  after(() => cluster.stop());
+
+  test("without users, a browser needs a certificate", async () => {
+    const page = await cluster.open("keys");
+    await page.getByText("a client certificate is required").waitFor();
+    await page.close();
+  });
+
+  test("a user who is limited to app/ sees nothing else", async () => {
+    await cluster.kvctl("user", "init", "kvctl");
+    await cluster.kvctl("role", "add", "app");
+    await cluster.kvctl("role", "grant", "app", "read", "--prefix", "app/");
+    await cluster.run(["user", "add", "ann", "--role", "app", "--with-password"], "open sesame\n");
+    await cluster.import([["app/colour", "blue"], ["apple", "hidden"], ["secret/plan", "hidden"]]);
+    const holder = cluster.background("elect", "secret", "hidden");
+    try {
+      await once(holder.stdout, "data");
+      const page = await cluster.open("overview");
+      await signIn(page, "ann", "wrong password");
+      await page.getByRole("alert").getByText(/password/).waitFor();
+      await signIn(page, "ann", "open sesame");
+      await listed(page).waitFor();
+      assert.deepEqual(await listed(page).allTextContents(), ["app/"]);
+      assert.deepEqual(await page.getByRole("navigation", { name: "Pages" }).getByRole("link").allTextContents(),
+        ["Keys", "Locks and leases"]);
+
+      await page.goto(`${cluster.origin}/#/keys?prefix=app/&key=app/colour`);
+      await click(page, "Edit");
+      await click(page, "Save");
+      await page.getByText("user ann may not write").waitFor();
+      await page.goto(`${cluster.origin}/#/keys?prefix=secret/&key=secret/plan`);
+      await page.getByText("user ann may not read").waitFor();
+      await page.goto(`${cluster.origin}/#/locks`);
+      await page.getByText("No lock is held.").waitFor();
+      const statuses = await page.evaluate(names => Promise.all(names.map(async name =>
+        (await fetch(`/console/api/${name}`, { method: "POST", headers: { "Content-Type": "application/json" }, body: "{}" })).status)),
+      ["overview", "charts", "ranges", "users", "count"]);
+      assert.deepEqual(statuses, [403, 403, 403, 403, 403]);
+      assert.equal(await page.evaluate(() => document.cookie), "");
+
+      await click(page, "Sign out");
+      await page.getByLabel("Password").waitFor();
+      await page.close();
+    } finally {
+      holder.kill();
+    }
+  });
+});
