@@ -123,9 +123,7 @@ public sealed class NodeLocks
         CancellationToken cancellationToken)
     {
         if (ValidateLocal(AnyName, out var home) is { } error) throw new NodeException(error);
-        var consistency = _replicas.View.Find(home) is { View.IsLeader: true }
-            ? ReadConsistency.Linearizable : ReadConsistency.Follower;
-        return await _reads.InspectAsync(home, consistency,
+        return await _reads.InspectAsync(home, LinearizableAt(home),
             (machine, _) => machine.Locks.All.Where(record => matches(record.Name)).Take(limit)
                 .Select(record => LockDescription.Of(record.Name, home, record, waitingMax)).ToList(),
             cancellationToken);
@@ -154,12 +152,13 @@ public sealed class NodeLocks
     /// <exception cref="NodeException">This node has no replica of the group, or the group has no leader.</exception>
     internal ValueTask<List<LeaseClaims>> ClaimsAsync(GroupId home, IReadOnlyList<ulong> leases,
         CancellationToken cancellationToken) =>
-        _reads.InspectAsync(home,
-            _replicas.View.Find(home) is { View.IsLeader: true }
-                ? ReadConsistency.Linearizable : ReadConsistency.Follower,
+        _reads.InspectAsync(home, LinearizableAt(home),
             (machine, _) => leases.Where(machine.Locks.HasClaim).Select(lease => new LeaseClaims(new LeaseId(lease),
                 machine.Leases.Find(new LeaseId(lease))?.Granter ?? 0, machine.Locks.ClaimsOf(lease))).ToList(),
             cancellationToken);
+
+    private ReadConsistency LinearizableAt(GroupId home) =>
+        _replicas.View.Find(home) is { View.IsLeader: true } ? ReadConsistency.Linearizable : ReadConsistency.Follower;
 
     private void Call(string name, GroupCommand command, MonotonicTime deadline,
         Action<CommandResult, NodeError?> completed, CallRetry retry = CallRetry.UntilAnswered)

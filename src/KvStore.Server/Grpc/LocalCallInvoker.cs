@@ -7,8 +7,8 @@ using Microsoft.AspNetCore.Http;
 namespace KvStore.Server.Grpc;
 
 /// <summary>Lets generated gRPC clients call the handlers of <see cref="LocalServices"/>. Thread-safe.</summary>
-internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> handlers, HttpContext origin, string? token)
-    : CallInvoker
+internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> handlers, HttpContext origin,
+    string? token) : CallInvoker
 {
     private readonly X509Certificate2? _certificate = origin.Connection.ClientCertificate;
     private readonly IPAddress? _address = origin.Connection.RemoteIpAddress;

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Grpc;
 
-/// <summary>The handlers of the client port, including their authorization, for calls from within the process.</summary>
+/// <summary>The handlers of the client port, with their authorization, for calls from within the process.</summary>
 internal sealed class LocalServices : ServiceBinderBase
 {
     private readonly Dictionary<string, Delegate> _handlers = [];

@@ -6,10 +6,11 @@ namespace KvStore.Server.WebConsole;
 /// <param name="Runbook">The heading in docs/operating/monitoring.md.</param>
 internal sealed record ProblemView(bool IsCritical, string Text, string Remedy, string Runbook);
 
-/// <summary>Finds what needs an operator's attention. The rules follow the Prometheus alerts of the same names.</summary>
+/// <summary>Finds what needs an operator's attention. The rules follow the Prometheus alerts.</summary>
 internal static class ClusterProblems
 {
-    private static readonly TimeSpan CertificateWarning = TimeSpan.FromDays(14), BackupWarning = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan CertificateWarning = TimeSpan.FromDays(14);
+    private static readonly TimeSpan BackupWarning = TimeSpan.FromMinutes(10);
 
     public static IEnumerable<ProblemView> Find(NodeReport[] reports, GroupView[] groups)
     {

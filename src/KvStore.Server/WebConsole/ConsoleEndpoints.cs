@@ -27,7 +27,7 @@ internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions ses
         var (path, headers) = (http.Request.Path.Value!, http.Response.Headers);
         headers.ContentSecurityPolicy = ContentSecurityPolicy;
         (headers.XContentTypeOptions, headers.CacheControl) = ("nosniff", "no-store");
-        (headers["Cross-Origin-Resource-Policy"], headers["Cross-Origin-Opener-Policy"]) = ("same-origin", "same-origin");
+        headers["Cross-Origin-Resource-Policy"] = "same-origin";
         try
         {
             policy.CheckHost(http.Request);

@@ -98,7 +98,8 @@ internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
             {
                 Put = new()
                 {
-                    Key = Bytes(key), Value = Bytes(value), KeepLease = current?.Lease > 0, KeepTtl = current?.TtlMs > 0,
+                    Key = Bytes(key), Value = Bytes(value),
+                    KeepLease = current?.Lease > 0, KeepTtl = current?.TtlMs > 0,
                 },
             };
         var request = new TransactionRequest

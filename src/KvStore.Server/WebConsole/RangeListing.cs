@@ -9,6 +9,7 @@ internal static class RangeListing
     public static async Task<RangeView[]> ReadAsync(ConsoleCalls calls)
     {
         var map = await calls.MapAsync().ConfigureAwait(false);
-        return [.. map.Ranges.Select(r => new RangeView(r.RangeId, r.Keyspace, r.Start.Memory, r.End.Memory, r.Group, 0, 0, 0, 0, 0))];
+        return [.. map.Ranges.Select(r =>
+            new RangeView(r.RangeId, r.Keyspace, r.Start.Memory, r.End.Memory, r.Group, 0, 0, 0, 0, 0))];
     }
 }

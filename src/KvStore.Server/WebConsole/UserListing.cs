@@ -22,8 +22,9 @@ internal static class UserListing
             [
                 .. list.Roles.Select(role => new RoleView(role.Name, Names((AdminRights)role.Admin),
                 [
-                    .. role.Permissions.Select(each => new PermissionView(each.Keyspace is "" ? "default" : each.Keyspace,
-                        each.Start.Memory, each.End.Memory, string.Join(" and ", Names((KeyRights)each.Rights)))),
+                    .. role.Permissions.Select(each => new PermissionView(
+                        each.Keyspace is "" ? "default" : each.Keyspace, each.Start.Memory, each.End.Memory,
+                        string.Join(" and ", Names((KeyRights)each.Rights)))),
                 ])),
             ]);
     }
