@@ -35,6 +35,7 @@ public sealed class KvNode : IDisposable
     private readonly NodeRuntime _runtime;
     private readonly ReplicaRegistry _replicas;
     private readonly ReadPath _reads;
+    private readonly ScanPath _scans;
     private readonly LeaseReads _leases;
     private readonly WatchPath _watches;
     private readonly WritePath _writes;
@@ -47,6 +48,7 @@ public sealed class KvNode : IDisposable
         (_runtime, _replicas) = (runtime, runtime.Registry);
         _reads = new ReadPath(
             _replicas, runtime.LeaseTrust, runtime.Transactions.Reads, options.LeaderPatience, services.Time);
+        _scans = new ScanPath(_replicas, _reads, runtime.Transactions, options.LeaderPatience, services.Time);
         _leases = new LeaseReads(_reads, services.Time);
         _watches = new WatchPath(_replicas, runtime.Watches, _reads);
         _writes = runtime.Writes;
@@ -356,7 +358,7 @@ public sealed class KvNode : IDisposable
     public ValueTask<ScanAnswer> ScanAsync(ScanQuery query, CancellationToken cancellationToken)
     {
         ThrowIfFailed();
-        return _reads.ScanAsync(query, cancellationToken);
+        return _scans.ScanAsync(query, cancellationToken);
     }
 
     /// <summary>

@@ -123,13 +123,6 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
             static (path, query) => query.At is null ? (query.Route, path.Awaited(new KeySpan(query.Key))) : null,
             cancellationToken);
 
-    public ValueTask<ScanAnswer> ScanAsync(in ScanQuery query, CancellationToken cancellationToken) =>
-        ReadAsync(Find(query.Route), query.Consistency, query.MaxStaleness, query,
-            static (path, replica, query) => path.ScanAsync(replica, query),
-            static (path, query) =>
-                query.At is null ? (query.Route, path.Awaited(KeySpan.Interval(query.Start, query.End))) : null,
-            cancellationToken);
-
     /// <summary>
     /// Reads of one range by a caller who knows how; <paramref name="read"/> is called again when what it read may be
     /// old.
@@ -196,17 +189,6 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
                 // History was dropped up to a later one meanwhile.
             }
         }
-    }
-
-    private async ValueTask<ScanAnswer> ScanAsync(GroupReplica replica, ScanQuery query)
-    {
-        using var snapshot = Owned(replica, query.Route).Store.Snapshot(query.At);
-        if (query.Kind == ScanResultKind.Count)
-            return new ScanAnswer([], snapshot.Count(query.Start.Span, query.End.Span), false, snapshot.Revision);
-        var (values, more) =
-            await snapshot.ReadPageAsync(query.Start, query.End, query.Order, query.Content, query.Limit,
-                query.BytesMax);
-        return new ScanAnswer(values, values.Count, more, snapshot.Revision);
     }
 
     private async ValueTask<TAnswer> InspectAsync<TAnswer>(GroupReplica replica,

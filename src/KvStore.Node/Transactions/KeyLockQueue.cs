@@ -23,6 +23,10 @@ namespace KvStore.Node.Transactions;
 /// <item>
 /// A parked write holds no lock after it is applied, so it waits only for open parts and goes first at a release.
 /// </item>
+/// <item>
+/// A <see cref="ScanBarrier"/> goes before all waiters. It cannot starve them, because a scan needs a barrier only
+/// while writers hold locks.
+/// </item>
 /// </list>
 /// A waiter waits only for earlier waiters and for parts, and a part's transaction waits only in groups with greater
 /// ids, so there is no cycle. A transaction that takes over a reservation is the exception, which ends when the
@@ -75,6 +79,14 @@ internal sealed class KeyLockQueue
         if (TryEnter(write)) Advance(write);
     }
 
+    public void Add(ScanBarrier barrier) => barrier.Place = _waiters.AddFirst(barrier);
+
+    public void Remove(ScanBarrier barrier)
+    {
+        _waiters.Remove(barrier.Place!);
+        AdvanceFollowers(barrier);
+    }
+
     /// <summary>
     /// Call it after proposing the command that releases a part. The Prepares that wait for the part follow in the log
     /// at once, which saves a consensus round at each hand-over of a contended key.
@@ -90,8 +102,9 @@ internal sealed class KeyLockQueue
         var blocked = _waiters.Where(waiter => waiter.BlockingPart?.Id == id).ToList();
         // An entry applies plain writes before group commands, so a write must wait for the actual release.
         if (blocked.Exists(waiter => waiter is ParkedWrite)) return;
-        foreach (var prepare in blocked.Cast<WaitingPrepare>().Where(prepare => !prepare.IsAbandoned(_time.Now)))
-            Propose(prepare);
+        foreach (var prepare in blocked.Cast<WaitingPrepare>())
+            if (!prepare.IsAbandoned(_time.Now) && FindEarlier(prepare, prepare.Place!.Previous) is null)
+                Propose(prepare);
     }
 
     /// <summary>Removes the waiters that must not wait any longer.</summary>

@@ -34,12 +34,12 @@ internal sealed class LockedReads
         List<(OpenPart Part, KeySpan Keys)>? locks = null;
         foreach (var keys in awaited.Keys)
         {
-            if (keys.End is not { } end)
+            if (keys.End is null)
             {
                 if (open.FindWriter(range.Keyspace, keys.Key.Span) is { } writer) (locks ??= []).Add((writer, keys));
                 continue;
             }
-            foreach (var writer in FindWriters(open, range, keys.Key.Span, end.Span) ?? [])
+            foreach (var writer in FindWriters(open, range, keys) ?? [])
                 (locks ??= []).Add((writer, keys));
         }
         if (locks is null) return null;
@@ -47,6 +47,18 @@ internal sealed class LockedReads
         var read = new LockedRead(locks, now, now + awaited.Patience);
         _calls.Post(() => Add(read));
         return read.Waiter;
+    }
+
+    /// <summary>
+    /// Returns the parts that may write in an interval, or null if there is none. The group may own other ranges of the
+    /// keyspace, whose locks do not count.
+    /// </summary>
+    public static List<OpenPart>? FindWriters(OpenParts open, RangeDescriptor range, KeySpan interval)
+    {
+        var clipped = interval.Within(range);
+        var end = clipped.End!.Value.Span;
+        return end.IsEmpty || clipped.Key.Span.SequenceCompareTo(end) < 0
+            ? open.FindWriters(range.Keyspace, clipped.Key.Span, end) : null;
     }
 
     /// <summary>Fails the reads whose patience has run out.</summary>
@@ -62,15 +74,6 @@ internal sealed class LockedReads
     public void Abandon(NodeError error)
     {
         while (_reads.First is { Value: var read }) End(read, error with { OutcomeUnknown = false });
-    }
-
-    /// <summary>The group may own other ranges of the keyspace, whose locks do not concern this read.</summary>
-    private static List<OpenPart>? FindWriters(OpenParts open, RangeDescriptor range, ReadOnlySpan<byte> start,
-        ReadOnlySpan<byte> end)
-    {
-        if (start.SequenceCompareTo(range.Start.Span) < 0) start = range.Start.Span;
-        if (end.IsEmpty || (!range.End.IsEmpty && range.End.Span.SequenceCompareTo(end) < 0)) end = range.End.Span;
-        return end.IsEmpty || start.SequenceCompareTo(end) < 0 ? open.FindWriters(range.Keyspace, start, end) : null;
     }
 
     private void Add(LockedRead read)

@@ -116,7 +116,7 @@ public sealed class NodeKeyLocks
         if (keys.Count == 0) throw Error(NodeErrorCode.InvalidArgument, "intervals: at least one is required");
         try
         {
-            return TransactionPlan.ForIntervals(keys.Select(ToGet), keyspace, map.Ranges);
+            return TransactionPlan.ForIntervals(keys.Select(span => span.ToGet()), keyspace, map.Ranges);
         }
         catch (TransactionRefusedException e)
         {
@@ -160,13 +160,6 @@ public sealed class NodeKeyLocks
 
     private TimeSpan TimeLeft(MonotonicTime lockedAt) => TimeSpan.FromTicks(
         Math.Max(TimeSpan.TicksPerMillisecond, (KeyLockTimes.ReservationLifetime - (_time.Now - lockedAt)).Ticks));
-
-    private static TransactionGet ToGet(KeySpan keys)
-    {
-        var get = new TransactionGet { Key = UnsafeByteOperations.UnsafeWrap(keys.Key) };
-        if (keys.End is { } end) get.End = UnsafeByteOperations.UnsafeWrap(end);
-        return get;
-    }
 
     private static ulong Microseconds(TimeSpan time) => (ulong)time.TotalMicroseconds;
 

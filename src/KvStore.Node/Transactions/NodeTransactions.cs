@@ -4,6 +4,7 @@ using KvStore.Node.Leases;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Protos.Commands;
@@ -88,6 +89,16 @@ internal sealed class NodeTransactions : ICallInterceptor
         if (_view().Map?.Find(batch.Commands.Route.Range) is not { } range) batch.Applied(results);
         else QueueOf(replica).Add(new ParkedWrite(batch, range.Keyspace, results, _time.Now, _options.LeaderPatience));
     });
+
+    /// <summary>Keeps new transactions from locking the keys for writing, until disposed. Thread-safe.</summary>
+    public IDisposable HoldBackWriters(GroupReplica replica, KeyspaceId keyspace, KeySpan keys)
+    {
+        var read = new Transaction { Success = { new TransactionOperation { Get = keys.ToGet() } } };
+        var barrier = new ScanBarrier(StateMachine.CrossRange.KeyLocks.Of(keyspace, read), _time.Now,
+            disposed => _calls.Post(() => QueueOf(replica).Remove(disposed)));
+        _calls.Post(() => QueueOf(replica).Add(barrier));
+        return barrier;
+    }
 
     /// <summary>Continues the work that a group's applied state shows to be unfinished. Thread-safe.</summary>
     public void Sweep(GroupReplica replica) => _calls.Post(() =>

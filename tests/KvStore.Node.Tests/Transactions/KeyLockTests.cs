@@ -1,9 +1,10 @@
 using System.Text;
 using Google.Protobuf;
+using KvStore.Node.Tests.Watches;
 using KvStore.Node.Transactions;
+using KvStore.Node.Watches;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
-using KvStore.Storage.Engine;
 using static KvStore.Node.Tests.StateMachine.Transactions.Txn;
 
 namespace KvStore.Node.Tests.Transactions;
@@ -18,9 +19,7 @@ public class KeyLockTests
         cluster.CommitWithoutFinish("new");
         var node = cluster.LeaderOf(b).Node;
         var get = cluster.Read(b);
-        var scan = node.ScanAsync(new ScanQuery(cluster.RouteOf(b), Encoding.UTF8.GetBytes(b), default, 1, 1 << 20,
-            ScanContent.KeysAndValues, ScanOrder.Ascending, ScanResultKind.Records, ReadConsistency.Linearizable,
-            default, null), CancellationToken.None).AsTask();
+        var scan = cluster.Scan(b, cluster.LeaderOf(b), ReadConsistency.Linearizable);
         var pinned = node.PinRangeAsync(cluster.RouteOf(b), null, CancellationToken.None).AsTask();
         Assert.Null(world.Run(cluster.Read(b, ReadConsistency.Stale)).Value);
         Assert.Null(world.Get(b + "-other"));
@@ -33,6 +32,73 @@ public class KeyLockTests
         Assert.Equal(written.Modified, world.Run(scan).Values[0].Modified);
         using var range = world.Run(pinned);
         Assert.Equal(written.Modified, range.Revision);
+    }
+
+    [Theory]
+    [InlineData(ReadConsistency.Linearizable)]
+    [InlineData(ReadConsistency.Follower)]
+    public void A_scan_never_shows_a_put_without_a_transaction_that_preceded_it(ReadConsistency consistency)
+    {
+        using var cluster = new TransactionCluster(39);
+        var (world, a, b) = (cluster.World, cluster.A, cluster.B);
+        cluster.CommitWithoutFinish("found by the scan");
+        var scan = cluster.Scan(b, cluster.LeaderOf(consistency == ReadConsistency.Follower ? a : b), consistency);
+        world.RunFor(TimeSpan.FromMilliseconds(20));
+        world.Run(cluster.PutAll("earlier", a + 1, b + 1))[0].Response();
+        world.Put(b + 2, "later");
+
+        // Only the first transaction finishes for now.
+        ulong? first = null;
+        cluster.Drop(command => (command.FinishPart?.Attempt ?? command.ResolvePart?.Attempt) is { } attempt
+            && attempt.Counter != (first ??= attempt.Counter));
+        world.RunFor(TimeSpan.FromMilliseconds(800));
+        Assert.Equal(1, world.StatusOf(cluster.LeaderOf(b), cluster.GroupOf(b)).PreparedParts);
+        cluster.DropNothing();
+
+        Assert.Equal(["found by the scan", "earlier", "later"],
+            world.Run(scan).Values.Select(value => Encoding.UTF8.GetString(value.Value.Span)));
+    }
+
+    [Theory]
+    [InlineData(ReadConsistency.Linearizable)]
+    [InlineData(ReadConsistency.Follower)]
+    public void Overlapping_writers_cannot_starve_a_scan(ReadConsistency consistency)
+    {
+        using var cluster = new TransactionCluster(40);
+        var (world, a, b) = (cluster.World, cluster.A, cluster.B);
+        var isScanned = false;
+        var writers = Enumerable.Range(0, 16).Select(WriteAsync).ToList();
+        world.RunFor(TimeSpan.FromMilliseconds(30));
+        var scan = cluster.Scan(b, cluster.LeaderOf(consistency == ReadConsistency.Follower ? a : b), consistency);
+        world.RunUntil(() => scan.IsCompleted, TimeSpan.FromMilliseconds(200));
+        Assert.NotEmpty(world.Run(scan).Values);
+        isScanned = true;
+        world.Run(Task.WhenAll(writers));
+
+        async Task WriteAsync(int writer)
+        {
+            await world.DelayAsync(TimeSpan.FromMilliseconds(writer));
+            while (!isScanned) (await cluster.PutAll("1", a + writer, b + writer))[0].Response();
+        }
+    }
+
+    [Fact]
+    public void A_watch_from_now_starts_after_an_acknowledged_transaction()
+    {
+        using var cluster = new TransactionCluster(41);
+        var (world, b) = (cluster.World, cluster.B);
+        var node = cluster.LeaderOf(b).Node;
+        var query = new WatchQuery(cluster.RouteOf(b), Encoding.UTF8.GetBytes(b), Encoding.UTF8.GetBytes(b + 0), null);
+        var earlier = world.Run(node.WatchAsync(query, new TestWatch(query), CancellationToken.None));
+        cluster.CommitWithoutFinish("new");
+        var start = node.WatchAsync(query, new TestWatch(query), CancellationToken.None).AsTask();
+        var progress = node.RequestProgressAsync(earlier, CancellationToken.None).AsTask();
+        world.RunFor(TimeSpan.FromMilliseconds(300));
+        Assert.False(start.IsCompleted || progress.IsCompleted);
+
+        cluster.DropNothing();
+        world.Run(Task.WhenAll(start, progress));
+        Assert.Equal("new", world.Get(b, ReadConsistency.Stale));
     }
 
     [Fact]

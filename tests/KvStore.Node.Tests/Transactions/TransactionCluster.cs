@@ -5,6 +5,7 @@ using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
 using static KvStore.Node.Tests.StateMachine.Transactions.Txn;
 
 namespace KvStore.Node.Tests.Transactions;
@@ -58,7 +59,7 @@ internal sealed class TransactionCluster : IDisposable
                 World.RunFor(TimeSpan.FromMilliseconds(50));
             }
         }
-        foreach (var key in Keys) World.PutUntilAcknowledged(key + "-ready", "");
+        foreach (var key in Keys) World.PutUntilAcknowledged(key + "~ready", "");
     }
 
     /// <summary>Proposes a transaction across ranges at the leader of its first key.</summary>
@@ -83,6 +84,12 @@ internal sealed class TransactionCluster : IDisposable
     public Task<GetAnswer> Read(string key, ReadConsistency consistency = ReadConsistency.Linearizable) =>
         LeaderOf(key).Node.GetAsync(new GetQuery(RouteOf(key), Encoding.UTF8.GetBytes(key), consistency, default, null),
             CancellationToken.None).AsTask();
+
+    /// <summary>Scans the keys that start with <paramref name="key"/>.</summary>
+    public Task<ScanAnswer> Scan(string key, VirtualNode at, ReadConsistency consistency) => at.Node.ScanAsync(
+        new ScanQuery(RouteOf(key), Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(key + "~"), 100, 1 << 20,
+            ScanContent.KeysAndValues, ScanOrder.Ascending, ScanResultKind.Records, consistency, default, null),
+        CancellationToken.None).AsTask();
 
     /// <summary>Drops the calls between nodes that match, until <see cref="DropNothing"/>.</summary>
     public void Drop(Func<GroupCommand, bool> matches) => World.Network.Sent = (_, _, frame) =>

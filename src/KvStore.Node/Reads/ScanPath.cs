@@ -1,0 +1,96 @@
+using KvStore.Node.Replicas;
+using KvStore.Node.Time;
+using KvStore.Node.Transactions;
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Reads;
+
+/// <summary>Serves one page of a scan, on the caller's thread.</summary>
+/// <remarks>
+/// Waiting for the write locks that it finds is enough for a get, but not for a scan. Meanwhile another transaction may
+/// commit without having finished here, and a later write to another key may be applied. The scan would show the later
+/// write without the earlier one. A linearizable scan therefore reads only at a revision at which its interval has no
+/// write lock. If new transactions keep arriving, the leader holds them back until the scan has found such a revision,
+/// and a follower takes a shared lock.
+/// </remarks>
+internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTransactions transactions,
+    TimeSpan patience, ITimeSource time)
+{
+    /// <exception cref="NodeException">Why it cannot be answered here and now.</exception>
+    public async ValueTask<ScanAnswer> ScanAsync(ScanQuery query, CancellationToken cancellationToken) =>
+        await TryScanAsync(query, cancellationToken) ?? await ScanBusyIntervalAsync(query, cancellationToken);
+
+    private static KeySpan KeysOf(in ScanQuery query) => KeySpan.Interval(query.Start, query.End);
+
+    private ValueTask<ScanAnswer?> TryScanAsync(ScanQuery query, CancellationToken cancellationToken) =>
+        reads.ReadRangeAsync(query.Route, query.Consistency, query.MaxStaleness, (Path: this, Query: query),
+            static (owned, asked) => asked.Path.TryReadAsync(owned, asked.Query),
+            query.At is null ? reads.Awaited(KeysOf(query)) : AwaitedKeys.None, cancellationToken);
+
+    private async Task<ScanAnswer> ScanBusyIntervalAsync(ScanQuery query, CancellationToken cancellationToken)
+    {
+        var range = replicas.View.Map!.Find(query.Route.Range)!;
+        var keys = KeysOf(query).Within(range);
+        var deadline = time.Now + patience;
+        using var barrier = replicas.View.Find(range.Group) is { View.IsLeader: true } leader
+            ? transactions.HoldBackWriters(leader, range.Keyspace, keys) : null;
+        while (time.Now < deadline)
+        {
+            var answer = barrier is not null
+                ? await TryScanAsync(query, cancellationToken)
+                : await TryScanLockedAsync(query, range, keys, deadline, cancellationToken);
+            if (answer is not null) return answer;
+        }
+        throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
+            "transactions across ranges kept keys of the scanned interval locked; try again")
+        {
+            RetryAfter = TimeSpan.FromMilliseconds(10),
+        });
+    }
+
+    private async ValueTask<ScanAnswer?> TryScanLockedAsync(ScanQuery query, RangeDescriptor range, KeySpan keys,
+        MonotonicTime deadline, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await transactions.KeyLocks.ReadRevisionsAsync(range.Keyspace, [keys], deadline) is [var locked]
+                ? await TryScanAsync(query with { At = locked.Revision }, cancellationToken) : null;
+        }
+        catch (NodeException e) when (e.Error.Code is NodeErrorCode.Compacted or NodeErrorCode.DeadlineExceeded)
+        {
+            // The caller has chosen neither this revision nor this deadline.
+            return null;
+        }
+    }
+
+    /// <summary>Returns null if the scan must be linearizable and its interval has a write lock.</summary>
+    private async ValueTask<ScanAnswer?> TryReadAsync(OwnedRange owned, ScanQuery query)
+    {
+        using var snapshot = query is { At: null, Consistency: not (ReadConsistency.Stale or ReadConsistency.Bounded) }
+            ? SnapshotWithoutWriters(owned, KeysOf(query)) : owned.Store.Snapshot(query.At);
+        if (snapshot is null) return null;
+        if (query.Kind == ScanResultKind.Count)
+            return new ScanAnswer([], snapshot.Count(query.Start.Span, query.End.Span), false, snapshot.Revision);
+        var (values, more) = await snapshot.ReadPageAsync(
+            query.Start, query.End, query.Order, query.Content, query.Limit, query.BytesMax);
+        return new ScanAnswer(values, values.Count, more, snapshot.Revision);
+    }
+
+    private RangeSnapshot? SnapshotWithoutWriters(OwnedRange owned, KeySpan keys)
+    {
+        while (true)
+        {
+            var snapshot = owned.Store.Snapshot();
+            var machine = replicas.View.Find(owned.Descriptor.Group)?.Machine;
+            var hasWriters = machine is null || (machine.Parts.Open is { } open
+                && LockedReads.FindWriters(open, owned.Descriptor, keys) is not null);
+            // The locks belong to the snapshot's revision only if nothing was published in between.
+            if (!hasWriters && owned.Store.Revision <= snapshot.Revision) return snapshot;
+            snapshot.Dispose();
+            if (hasWriters) return null;
+        }
+    }
+}
