@@ -2,6 +2,7 @@ using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Consensus;
 
@@ -31,7 +32,8 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     public bool IsEmpty => _batches.Count == 0 && _groupCommands.Count == 0 && _appended.Count == 0;
 
     /// <summary>
-    /// While set, batches wait until their deadline. Group commands continue, because they keep leases alive.
+    /// While set, batches wait until their deadline, and the Prepares of transactions are sent back to be repeated.
+    /// Other group commands continue, because they keep leases alive and release key locks.
     /// </summary>
     public bool HoldsBatches { get; set; }
 
@@ -109,6 +111,11 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
             if (proposal.Deadline < now)
             {
                 proposal.Completed(LogIndex.None, default, NotProposedInTime());
+                continue;
+            }
+            if (HoldsBatches && proposal.Command.PreparePart is { Kind: PartKind.Transaction })
+            {
+                proposal.Completed(LogIndex.None, default, AwaitsCheckpoint());
                 continue;
             }
             named |= proposal.NamedByIndex;
@@ -200,6 +207,12 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
             RetryAfter = TimeSpan.FromMilliseconds(100),
         },
     };
+
+    private NodeError AwaitsCheckpoint() =>
+        new(NodeErrorCode.Unavailable, $"the log of group {replica.Group} is full until a checkpoint completes")
+        {
+            RetryAfter = TimeSpan.FromMilliseconds(50),
+        };
 
     private static NodeError NotProposedInTime() =>
         new(NodeErrorCode.DeadlineExceeded, "the deadline passed before the write was proposed");

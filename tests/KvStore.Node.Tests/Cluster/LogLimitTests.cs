@@ -1,4 +1,5 @@
 using KvStore.Node.Calls;
+using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -52,6 +53,21 @@ public sealed class LogLimitTests : IDisposable
         Assert.NotEqual(LogIndex.None, _cluster.OpenSession(Busy));
         var error = Assert.Throws<NodeException>(() => _cluster.Run(waiting)).Error;
         Assert.Equal((NodeErrorCode.DeadlineExceeded, false), (error.Code, error.OutcomeUnknown));
+    }
+
+    [Fact]
+    public void Transactions_across_ranges_wait_for_a_late_checkpoint_too()
+    {
+        Leader.Workers.Stalled = CheckpointWorker;
+        _ = PutUntilOneWaits();
+        var transaction = Txn.Of(Txn.Put("a", Value), Txn.Put(IdleKey, Value));
+        transaction.AcrossRanges = true;
+        var waiting = _cluster.Propose(Leader, _cluster.RangeOf("a"), Txn.Command(transaction));
+        _cluster.RunFor(TimeSpan.FromSeconds(1));
+        Assert.False(waiting.IsCompleted);
+
+        Leader.Workers.Stalled = null;
+        Assert.True(_cluster.Run(waiting)[0].Response().Succeeded);
     }
 
     [Fact]
