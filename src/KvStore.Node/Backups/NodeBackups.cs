@@ -1,4 +1,5 @@
 using KvStore.Node.Calls;
+using KvStore.Node.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.History;
@@ -47,7 +48,7 @@ internal sealed class NodeBackups(KvNode node)
     /// <inheritdoc cref="ChangePage.Read"/>
     public ValueTask<ChangePage> ReadChangesAsync(RangeRoute route, Revision after, ulong skip, Revision through,
         CancellationToken cancellationToken) =>
-        node.ReadAsync(route, ReadConsistency.Follower, TimeSpan.Zero, (after, skip, through),
+        node.ReadAsync(route, AwaitedKeys.None, ReadConsistency.Follower, TimeSpan.Zero, (after, skip, through),
             static (owned, asked) =>
                 ValueTask.FromResult(ChangePage.Read(owned, asked.after, asked.skip, asked.through)),
             cancellationToken);
