@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node.Calls;
 using KvStore.Node.Locks;
+using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
@@ -143,6 +144,25 @@ public sealed class LockTests : IDisposable
         var lease = Grant(TimeToLive, _cluster.RangeOf(Far).Group);
         Assert.Equal(NodeErrorCode.LeaseElsewhere,
             Assert.Throws<NodeException>(() => _cluster.Run(Claim(lease))).Error.Code);
+    }
+
+    [Fact]
+    public void A_transaction_across_ranges_is_fenced_as_a_whole()
+    {
+        var token = Acquire(Grant());
+        Assert.Equal(CommandStatus.Ok, WriteBoth("held"));
+        Assert.True(Release(token));
+        Acquire(Grant());
+        Assert.Equal(CommandStatus.Fenced, WriteBoth("late"));
+        Assert.Equal(("held", "held"), (_cluster.Get(Far), _cluster.Get(Near)));
+
+        CommandStatus WriteBoth(string value)
+        {
+            var command = Txn.Command(Txn.Of(Txn.Put(Far, value), Txn.Put(Near, value)));
+            (command.Transaction.AcrossRanges, command.Fence) = (true, new Fence { Lock = Lock, Token = token });
+            var range = _cluster.RangeOf(Far);
+            return _cluster.Run(_cluster.Propose(_cluster.WaitForLeaderOf(range.Group), range, command))[0].Status;
+        }
     }
 
     private LeaseId Grant() => Grant(TimeToLive);

@@ -79,6 +79,35 @@ public sealed class KeyRightsTests(UserCluster cluster) : IClassFixture<UserClus
     }
 
     [Fact]
+    public async Task The_one_forbidden_key_of_a_transaction_or_reservation_is_named()
+    {
+        var app = cluster.Dial(await cluster.AddAsync("across", On("across/"), On("zone/", KvAccess.Read)));
+        var (allowed, forbidden) = (B("across/1"), B("zone/1"));
+        var transaction = new TransactionRequest
+        {
+            AcrossRanges = true,
+            Success =
+            {
+                new TransactionOperation { Put = new() { Key = allowed } },
+                new TransactionOperation { Put = new() { Key = forbidden } },
+            },
+        };
+        var reservation = new ReserveKeysRequest
+        {
+            Intervals = { new KeyInterval { Key = allowed }, new KeyInterval { Key = forbidden } },
+        };
+        AnyCall[] answers =
+        [
+            await AnyCall.MakeAsync(app, "Kv/Transaction", transaction),
+            await AnyCall.MakeAsync(app, "Kv/ReserveKeys", reservation),
+        ];
+
+        Assert.All(answers, answer => Assert.Equal(ErrorCode.PermissionDenied, answer.Code));
+        Assert.All(answers, answer => Assert.Contains("write the key 'zone/1'", answer.Text, StringComparison.Ordinal));
+        Assert.Null(await cluster.Root.GetAsync("across/1"));
+    }
+
+    [Fact]
     public async Task What_is_checked_is_what_would_be_carried_out()
     {
         var (route, at) = await PlaceOfAsync("one/k");

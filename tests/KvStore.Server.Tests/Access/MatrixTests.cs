@@ -173,6 +173,10 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
                 (IMessage?)Operation.Descriptor.Fields[(int)each.OperationCase].Accessor.GetValue(each))),
             .. operations.Select(each => ("Kv/Session",
                 (IMessage?)new SessionRequest { Batches = { new Batch { Route = route, Operations = { each } } } })),
+            ("Kv/ReserveKeys", new ReserveKeysRequest
+            {
+                Intervals = { new KeyInterval { Key = ByteString.CopyFromUtf8($"{Secret}/reserved") } },
+            }),
             ("Watch/Watch", new WatchRequest { Create = new() { WatchId = 1, Key = Key } }),
             ("Lock/Acquire", claim), ("Election/Campaign", claim), ("Lock/Release", release),
             ("Election/Resign", release), ("Lock/Withdraw", new WithdrawClaimRequest { Name = Secret, Lease = lease }),
