@@ -17,7 +17,7 @@ internal sealed class SessionAnswersCheck(Findings findings)
     {
         if (session.IsNone
             || answer.Status is CommandStatus.SessionExpired or CommandStatus.EpochNotMatch
-                or CommandStatus.FenceUnregistered or CommandStatus.ResourceExhausted)
+                or CommandStatus.FenceUnregistered or CommandStatus.ResourceExhausted or CommandStatus.KeyLocked)
             return;
         if (_answers.TryAdd((session, sequence), answer)) return;
         var first = _answers[(session, sequence)];

@@ -78,7 +78,8 @@ internal sealed class SimulatedClient
                     _sessions.Remove(range.Group);
                     return new WriteOutcome(WriteKnowledge.Unknown, default);
                 }
-                if (reply.Answer.Status is not (CommandStatus.EpochNotMatch or CommandStatus.FenceUnregistered))
+                if (reply.Answer.Status is not (CommandStatus.EpochNotMatch or CommandStatus.FenceUnregistered
+                    or CommandStatus.KeyLocked))
                 {
                     _run.OperationAnswered();
                     return new WriteOutcome(WriteKnowledge.Done, reply.Answer);
@@ -114,6 +115,42 @@ internal sealed class SimulatedClient
             }
             if (_run.IsHalted || _run.Cluster.Clock.Now > since + Patience) return null;
             await BackOffAsync(range.Group, reply.Error);
+        }
+    }
+
+    /// <summary>
+    /// Repeats a call that may safely run twice, at the leader of a group or at any node, until it is answered, its
+    /// revision is compacted, or the client's patience ends.
+    /// </summary>
+    public async Task<Reply<T>> CallAsync<T>(GroupId? leaderOf, Func<VirtualNode, Task<T>> call)
+    {
+        var until = _run.Cluster.Clock.Now + Patience;
+        while (true)
+        {
+            var node = leaderOf is { } group ? Target(group) : Random.Pick(_run.Cluster.Nodes);
+            var reply = await _run.ClientNetwork.CallAsync<T>(node, AttemptTime(), Send);
+            if (reply.IsAnswered) _run.OperationAnswered();
+            if (reply.IsAnswered || reply.Error?.Code == NodeErrorCode.Compacted || _run.IsHalted
+                || _run.Cluster.Clock.Now > until)
+                return reply;
+            await BackOffAsync(leaderOf ?? GroupId.Meta, reply.Error);
+        }
+
+        async void Send(VirtualNode node, Action<Reply<T>> answer)
+        {
+            var watched = _run.Answers.Watch(node, answer);
+            try
+            {
+                watched(Reply<T>.Of(await call(node)));
+            }
+            catch (NodeException refused)
+            {
+                watched(Reply<T>.Refused(refused.Error));
+            }
+            catch (LifeEndedException)
+            {
+                _run.Cluster.Trace.Line(() => $"client {Number}: node {node.Id} died during a call");
+            }
         }
     }
 

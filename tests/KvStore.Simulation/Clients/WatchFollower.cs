@@ -1,6 +1,8 @@
+using System.Text;
 using KvStore.Node;
 using KvStore.Node.Watches;
 using KvStore.Simulation.Checks;
+using KvStore.Simulation.CrossGroup;
 using KvStore.Simulation.World;
 using KvStore.Storage.Engine;
 
@@ -21,7 +23,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
             var node = client.Random.Pick(client.Run.Cluster.Nodes);
             var asked = leg.First == 0 ? leg.Query.From?.Value : leg.Position + 1;
             var acknowledged = client.Run.Freshness.Expect(leg.Range, ReadConsistency.Quorum, default).Value;
-            var (consumer, life) = (new Consumer(), node.Life);
+            var (consumer, life, called) = (new Consumer(), node.Life, client.Time);
             var query = leg.Query with { From = asked is { } from ? new Revision(from) : null };
             var reply =
                 await client.Run.ClientNetwork.CallAsync<Watch>(node,
@@ -30,6 +32,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
             if (reply.IsAnswered)
             {
                 check.Opened(leg, reply.Answer!.First.Value, acknowledged);
+                if (asked is null && client.Run.CrossesGroups) CheckStartByKey(leg, called);
                 await ConsumeAsync(leg, node, life, consumer, reply.Answer, isDone);
                 continue;
             }
@@ -39,6 +42,11 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
                 client.Random.Between(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(100)));
         }
     }
+
+    private void CheckStartByKey(WatchLeg leg, long called) =>
+        client.Run.CrossGroup.Freshness.Observed("watch", leg.Range,
+            new KeyInterval(Encoding.UTF8.GetString(leg.Query.Start.Span), Encoding.UTF8.GetString(leg.Query.End.Span)),
+            called, leg.Position);
 
     private void Refused(WatchLeg leg, ulong asked, NodeError error)
     {

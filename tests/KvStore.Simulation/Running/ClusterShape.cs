@@ -17,6 +17,20 @@ internal sealed record ClusterShape
     /// <summary>There are more nodes than replicas of a group, so that these can move.</summary>
     public required bool HasSpareNodes { get; init; }
 
+    /// <summary>
+    /// The same cluster with two to four data groups. A snapshot cannot ask for quorum reads, so leader leases are
+    /// disabled if the clocks exceed their bound.
+    /// </summary>
+    public ClusterShape WithSeveralGroups(ulong seed)
+    {
+        var groups = 2 + VirtualRandom.Stream(seed, "groups").Next(3);
+        return this with
+        {
+            DataGroups = groups,
+            Configure = options => Configure(options) with { DataGroups = groups, LeaseReads = ClocksKeepTheirBound },
+        };
+    }
+
     public static ClusterShape Of(ulong seed, bool hasSpareNodes)
     {
         var random = VirtualRandom.Stream(seed, "shape");

@@ -2,6 +2,7 @@ using System.Text;
 using KvStore.Raft;
 using KvStore.Simulation.Checks;
 using KvStore.Simulation.Clients;
+using KvStore.Simulation.CrossGroup;
 using KvStore.Simulation.Faults;
 using KvStore.Simulation.Workloads;
 using KvStore.Simulation.World;
@@ -17,6 +18,8 @@ namespace KvStore.Simulation.Running;
 /// </summary>
 internal sealed class SimulationRun : IDisposable
 {
+    private const int ClientsPerCrossGroupWorkload = 8;
+
     private readonly Nemesis _nemesis;
     private readonly ReplicaBook _book;
     private readonly FaultPlan _plan;
@@ -30,6 +33,8 @@ internal sealed class SimulationRun : IDisposable
     {
         (Seed, Options) = (seed, options);
         Shape = ClusterShape.Of(seed, options.HasSpareNodes);
+        CrossesGroups = WorkloadList.CrossesGroups(options.Workload);
+        if (CrossesGroups) Shape = Shape.WithSeveralGroups(seed);
         Cluster = new VirtualCluster(seed, Shape.Nodes, options.Trace)
         {
             Configure = options.OnOneMachine
@@ -51,6 +56,7 @@ internal sealed class SimulationRun : IDisposable
         new ReplicaWatch(Cluster, _book);
         _plan = FaultPlan.Of(seed, options.Duration);
         _nemesis = new Nemesis(this, _plan);
+        CrossGroup = new CrossGroupScene(this, _plan);
         _workloads = WorkloadList.Make(this, options.Workload);
     }
 
@@ -65,6 +71,11 @@ internal sealed class SimulationRun : IDisposable
     public FreshnessCheck Freshness { get; }
     public SessionAnswersCheck SessionAnswers { get; }
     public AnswersCheck Answers { get; }
+
+    /// <summary>Whether a workload spans groups. Only then is <see cref="CrossGroup"/> active.</summary>
+    public bool CrossesGroups { get; }
+
+    public CrossGroupScene CrossGroup { get; }
 
     public TimeSpan ThinkTimeMin => TimeSpan.FromMilliseconds(20);
     public TimeSpan ThinkTimeMax => TimeSpan.FromMilliseconds(150);
@@ -125,7 +136,9 @@ internal sealed class SimulationRun : IDisposable
             StartCluster();
             RunUnderFaults();
             new Recovery(this).Run();
+            if (CrossesGroups) SettleTransactions();
             ReadEverything();
+            if (CrossesGroups) CrossGroup.WaitUntilSettled();
             Answers.Finish();
         }
         catch (SimulationException stuck)
@@ -136,6 +149,7 @@ internal sealed class SimulationRun : IDisposable
         {
             Findings.Report("exception", unexpected.ToString());
         }
+        if (Findings.First is null && CrossesGroups) CrossGroup.Finish();
         if (Findings.First is null)
             foreach (var workload in _workloads) workload.Finish();
         return Outcome();
@@ -153,7 +167,9 @@ internal sealed class SimulationRun : IDisposable
 
     private void RunUnderFaults()
     {
-        var count = Options.Clients ?? Shape.Clients;
+        var count =
+            Options.Clients ?? (CrossesGroups ? ClientsPerCrossGroupWorkload * _workloads.Count : Shape.Clients);
+        if (CrossesGroups) CrossGroup.Start();
         for (var i = 0; i < count; i++) Watch(_workloads[i % _workloads.Count].RunAsync(new SimulatedClient(this, i)));
         if (_workloads.All(workload => workload.Faults == FaultSource.Plan))
         {
@@ -183,6 +199,14 @@ internal sealed class SimulationRun : IDisposable
             Findings.Report("client", mistake.ToString());
         }
         _clientsRunning--;
+    }
+
+    private void SettleTransactions()
+    {
+        CrossGroup.WaitUntilSettled();
+        if (IsHalted) return;
+        Watch(new ContentionCheck(this).RunAsync());
+        WaitForClients();
     }
 
     private void ReadEverything()

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using KvStore.Node.Watches;
 using KvStore.Simulation.Checks;
 using KvStore.Simulation.Clients;
+using KvStore.Simulation.CrossGroup;
 using KvStore.Simulation.Running;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -13,7 +14,7 @@ namespace KvStore.Simulation.Workloads;
 /// <summary>
 /// Clients that write bursts and watch at the same time: one key, a prefix or a whole range, from now, from an old
 /// revision or from one that is not there yet, with small queues and a short history, so that watches fall behind and
-/// are compacted away.
+/// are compacted away. In a run across groups, the writes are <see cref="BlindWrites"/>.
 /// </summary>
 internal sealed class WatchWorkload : IWorkload
 {
@@ -27,10 +28,10 @@ internal sealed class WatchWorkload : IWorkload
     private bool _isLooking;
     private long _values;
 
-    public WatchWorkload(SimulationRun run)
+    public WatchWorkload(SimulationRun run, string name)
     {
-        _run = run;
-        _log = new CommittedWrites(run.Cluster);
+        (_run, Name) = (run, name);
+        _log = run.CrossesGroups ? run.CrossGroup.Log : new CommittedWrites(run.Cluster);
         _check = new WatchCheck(run.Findings, _log);
         var (before, queue, history) = (run.Cluster.Configure, 300 + run.Cluster.Seed % 7 * 500,
             200 + run.Cluster.Seed % 5 * 200);
@@ -41,12 +42,13 @@ internal sealed class WatchWorkload : IWorkload
         };
     }
 
-    public string Name => "watch";
+    public string Name { get; }
 
     public async Task RunAsync(SimulatedClient client)
     {
         if (!_isLooking) Look();
-        await Task.WhenAll(WriteAsync(client), WatchAsync(client));
+        var writes = _run.CrossesGroups ? new BlindWrites(Prefixes, Keys).RunAsync(client) : WriteAsync(client);
+        await Task.WhenAll(writes, WatchAsync(client));
     }
 
     public async Task ReadAllAsync(SimulatedClient client)

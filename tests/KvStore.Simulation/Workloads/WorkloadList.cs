@@ -1,3 +1,4 @@
+using KvStore.Simulation.CrossGroup;
 using KvStore.Simulation.Running;
 
 namespace KvStore.Simulation.Workloads;
@@ -6,7 +7,10 @@ namespace KvStore.Simulation.Workloads;
 internal static class WorkloadList
 {
     /// <summary>Which runs that name no workload have it.</summary>
-    private enum Runs { Usual, Transactions, Elections, WhenNamed }
+    private enum Runs { Usual, Transactions, Elections, WhenNamed, AcrossGroups }
+
+    /// <summary>The name that selects all workloads across groups.</summary>
+    private const string AllAcrossGroups = "cross";
 
     /// <summary>
     /// Of so many seeds one has transactions, one elections, and the others the rest: with all of them in every run
@@ -23,20 +27,34 @@ internal static class WorkloadList
         ("lock", run => new LockWorkload(run, Fencing.On), Runs.Usual),
         ("lock-without-fencing", run => new LockWorkload(run, Fencing.Off), Runs.WhenNamed),
         ("election", run => new ElectionWorkload(run), Runs.Elections),
-        ("watch", run => new WatchWorkload(run), Runs.WhenNamed),
+        ("watch", run => new WatchWorkload(run, "watch"), Runs.WhenNamed),
         ("lease", run => new LeaseWorkload(run), Runs.Usual),
         ("lease-deadlines", run => new LeaseDeadlines(run), Runs.WhenNamed),
         ("sessions", run => new AbandonedSessions(run), Runs.Usual),
+        ("cross-bank", run => new TransferWorkload(run, "cross-bank"), Runs.AcrossGroups),
+        ("cross-fence", run => new FencedTransferWorkload(run, "cross-fence"), Runs.AcrossGroups),
+        ("cross-append", run => new ListAppendWorkload(run, "cross-append"), Runs.AcrossGroups),
+        ("cross-skew", run => new WriteSkewWorkload(run, "cross-skew"), Runs.AcrossGroups),
+        ("cross-phantom", run => new PhantomWorkload(run, "cross-phantom"), Runs.AcrossGroups),
+        ("cross-order", run => new OrderedWritesWorkload(run, "cross-order"), Runs.AcrossGroups),
+        ("cross-restore", run => new RestoreWorkload(run, "cross-restore"), Runs.AcrossGroups),
+        ("cross-watch", run => new WatchWorkload(run, "cross-watch"), Runs.AcrossGroups),
     ];
 
-    public static IReadOnlyList<string> Names { get; } = [.. All.Select(each => each.Name)];
+    public static IReadOnlyList<string> Names { get; } = [.. All.Select(each => each.Name), AllAcrossGroups];
+
+    public static bool CrossesGroups(string? names) =>
+        names is not null && All.Any(each => each.Runs == Runs.AcrossGroups && IsNamed(each.Name, each.Runs, names));
 
     /// <summary>Some workloads by name, or those of the seed, which the clients share.</summary>
     public static IReadOnlyList<IWorkload> Make(SimulationRun run, string? names)
     {
         var ofSeed = (run.Seed % SeedsInTurn) switch { TransactionsAt => Runs.Transactions,
             ElectionsAt => Runs.Elections, _ => Runs.Usual };
-        return [.. All.Where(each => names is null ? each.Runs == ofSeed : names.Split(',').Contains(each.Name)).Select(
+        return [.. All.Where(each => names is null ? each.Runs == ofSeed : IsNamed(each.Name, each.Runs, names)).Select(
             each => each.Make(run))];
     }
+
+    private static bool IsNamed(string name, Runs runs, string names) =>
+        names.Split(',').Any(given => given == name || given == AllAcrossGroups && runs == Runs.AcrossGroups);
 }

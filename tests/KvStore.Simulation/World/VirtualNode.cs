@@ -51,6 +51,9 @@ internal sealed class VirtualNode
     /// <summary>When its process last stood still.</summary>
     public MonotonicTime StoodStill { get; private set; }
 
+    /// <summary>How far its wall clock is ahead of the true time.</summary>
+    public TimeSpan WallClockError { get; set; }
+
     /// <summary>Changes the settings of the next start.</summary>
     public Func<NodeOptions, NodeOptions>? Configure { get; set; }
 
@@ -74,7 +77,7 @@ internal sealed class VirtualNode
             new NodeServices(disk, RecordStores(new MemoryRecordStoreFactory(disk)), Life, _cluster.Network.Join(Life),
                 Workers, _cluster.LoggersOf(Id), _cluster.Seed * 1000 + Id.Value * 100 + (ulong)_starts++)
         {
-            Observer = _cluster.Observe(this), WallClock = () => _cluster.WallClock,
+            Observer = _cluster.Observe(this), WallClock = () => _cluster.WallClock + WallClockError,
         };
         _node = KvNode.Open(options, services);
         _node.Start();

@@ -1,0 +1,46 @@
+using System.Globalization;
+using KvStore.Simulation.Checks;
+using KvStore.Simulation.World;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Simulation.CrossGroup;
+
+/// <summary>Accounts in all ranges whose balances add up to zero. An absent account has a balance of zero.</summary>
+internal sealed class Bank(string label, int accountsPerRange, Findings findings)
+{
+    public const string Check = "bank total";
+
+    public string Label => label;
+
+    /// <summary>One interval per range.</summary>
+    public IReadOnlyList<KeyInterval> Spans { get; } =
+        [.. Steps.RangeLetters.Select(letter => KeyInterval.Under($"{letter}-{label}/"))];
+
+    public bool Has(string key) => Spans.Any(span => span.Contains(key));
+
+    public string PickAccount(VirtualRandom random) => Account(random.Next(Spans.Count), random);
+
+    /// <summary>Two accounts in different ranges.</summary>
+    public (string From, string To) PickPair(VirtualRandom random)
+    {
+        var from = random.Next(Spans.Count);
+        return (Account(from, random), Account((from + 1 + random.Next(Spans.Count - 1)) % Spans.Count, random));
+    }
+
+    /// <summary>The put that adds an amount to the value that was read.</summary>
+    public static TransactionOperation Add(string account, string? value, long amount) =>
+        Steps.Put(account, (BalanceOf(value) + amount).ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>Checks one state of all accounts. Null means that it could not be read.</summary>
+    public void Audit(string source, IEnumerable<KeyValuePair<string, string>>? state)
+    {
+        var accounts = state?.Where(pair => Has(pair.Key)).ToList() ?? [];
+        if (accounts.Sum(account => BalanceOf(account.Value)) is var total and not 0)
+            findings.Report(Check, $"in {source}, the balances add up to {total}: {string.Join(" ", accounts)}");
+    }
+
+    private string Account(int range, VirtualRandom random) => $"{Spans[range].Start}{random.Next(accountsPerRange)}";
+
+    private static long BalanceOf(string? value) =>
+        value is null ? 0 : long.Parse(ValueTag.PayloadOf(value), CultureInfo.InvariantCulture);
+}

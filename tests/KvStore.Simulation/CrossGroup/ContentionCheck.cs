@@ -1,0 +1,40 @@
+using KvStore.Simulation.Clients;
+using KvStore.Simulation.Running;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Simulation.CrossGroup;
+
+/// <summary>
+/// In the healed cluster, several clients write the same keys and name them in different orders. Each client must
+/// finish soon. Under faults a deadlock would go unnoticed, because the deadlines of the requests resolve it.
+/// </summary>
+internal sealed class ContentionCheck(SimulationRun run)
+{
+    public const string Name = "no deadlock or starvation";
+
+    private const int Clients = 8, TransactionsEach = 5;
+
+    /// <summary>The transactions need less than a second. The rest allows for changes of leaders.</summary>
+    private static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(8);
+
+    public async Task RunAsync()
+    {
+        var writers = Task.WhenAll(Enumerable.Range(0, Clients).Select(WriteAsync));
+        if (await Task.WhenAny(writers, run.Cluster.DelayAsync(TimeMax)) == writers) await writers;
+        else
+            run.Findings.Report(Name,
+                $"{Clients} clients have not finished {TransactionsEach} transactions each on the same keys within "
+                + $"{TimeMax.TotalSeconds} s without faults", SimulationVerdict.Stuck);
+    }
+
+    private async Task WriteAsync(int number)
+    {
+        var caller = new CrossGroupCaller(new SimulatedClient(run, run.NewHistoryNumber()));
+        var letters = Steps.RangeLetters;
+        for (var done = 0; done < TransactionsEach && !run.IsHalted;)
+        {
+            var puts = letters.Select((_, i) => Steps.Put($"{letters[(number + i) % letters.Count]}-hot", "hot"));
+            if (await caller.TransactAsync(new Transaction { Success = { puts } }) is not null) done++;
+        }
+    }
+}

@@ -1,0 +1,69 @@
+using KvStore.Simulation.Checks;
+using KvStore.Simulation.Faults;
+using KvStore.Simulation.Running;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Simulation.CrossGroup;
+
+/// <summary>What the workloads across groups share in one run: their pace, the stored history and its checks.</summary>
+internal sealed class CrossGroupScene
+{
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly SimulationRun _run;
+
+    public CrossGroupScene(SimulationRun run, FaultPlan plan)
+    {
+        _run = run;
+        Pace = new Pace(run.Cluster, plan);
+        Log = new CommittedWrites(run.Cluster);
+        Writes = new AtomicWritesCheck(run.Findings, Log);
+        Freshness = new KeyFreshnessCheck(run.Findings, Log, Writes);
+    }
+
+    public Pace Pace { get; }
+    public CommittedWrites Log { get; }
+    public AtomicWritesCheck Writes { get; }
+    public KeyFreshnessCheck Freshness { get; }
+
+    public IEnumerable<RangeDescriptor> Ranges =>
+        _run.KnownMap!.Ranges.Where(range => range.Keyspace == KeyspaceId.Default);
+
+    public RangeDescriptor RangeOf(string key) => _run.RangeOf(key)!;
+
+    /// <summary>Call this when the faults begin.</summary>
+    public void Start()
+    {
+        Pace.Start();
+        LookRepeatedly();
+    }
+
+    /// <summary>After all clients have ended, every group must release its key locks and commit records.</summary>
+    public void WaitUntilSettled()
+    {
+        new Recovery(_run).Wait(() => !Leftovers().Any(), () => string.Join("; ", Leftovers()));
+        Log.Look();
+    }
+
+    public void Finish()
+    {
+        Writes.Finish(Ranges.Select(range => range.Id));
+        Freshness.Finish();
+    }
+
+    private void LookRepeatedly()
+    {
+        Log.Look();
+        _run.Cluster.Clock.After(LookInterval, LookRepeatedly);
+    }
+
+    /// <summary>Key locks belong to parts, so none remains without one.</summary>
+    private IEnumerable<string> Leftovers() =>
+        from node in _run.Cluster.Up
+        where !_run.Machines.IsDamaged(node)
+        from replica in node.Node.Status().Replicas
+        where replica.PreparedParts + replica.CommitRecords > 0
+        select $"group {replica.Group} on node {node.Id} still has {replica.PreparedParts} prepared parts and "
+            + $"{replica.CommitRecords} commit records";
+}

@@ -1,0 +1,66 @@
+using KvStore.Simulation.Running;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Simulation.CrossGroup;
+
+/// <summary>
+/// A table on both sides of a range boundary has two or three rows, once it has been filled. Each client scans it, and
+/// inserts or deletes a row provided that both intervals are unchanged. A missed insert or tombstone breaks the limits.
+/// </summary>
+internal sealed class PhantomWorkload(SimulationRun run, string name) : TeamWorkload<PhantomWorkload.Table>(run, name)
+{
+    private const int RowsMin = 2, RowsMax = 3;
+
+    /// <summary>The intervals that meet at the initial range boundaries. No other workload has keys in them.</summary>
+    private static readonly KeyInterval[][] Adjacent =
+    [
+        [new("f~", "g"), new("g", "g!")], [new("m~", "n"), new("n", "n!")], [new("s~", "t"), new("t", "t!")],
+    ];
+
+    private long _rows;
+
+    internal sealed record Table(IReadOnlyList<KeyInterval> Spans)
+    {
+        /// <summary>When a client first knew that the table had its minimum of rows.</summary>
+        public long FilledAt { get; set; } = long.MaxValue;
+    }
+
+    protected override Table NewTeam(string label) => new(Teams.Count < Adjacent.Length
+        ? Adjacent[Teams.Count] : [.. Steps.RangeLetters.Select(letter => KeyInterval.Under($"{letter}-{label}/"))]);
+
+    protected override async Task StepAsync(CrossGroupCaller caller, Table table, int member)
+    {
+        var (called, random) = (caller.Client.Time, caller.Random);
+        switch (random.Next(10))
+        {
+            case 0: await ReadLastAsync(caller, table); return;
+            case 1: Count(table, called, (await caller.ReadSnapshotAsync(table.Spans))?.Count, "a snapshot"); return;
+        }
+        var (transaction, rows) = (new Transaction(), new List<string>());
+        foreach (var span in table.Spans)
+        {
+            if (await caller.ScanAsync(span) is not var (found, revision)) return;
+            rows.AddRange(found.Keys);
+            transaction.Compares.Insert(random.Next(transaction.Compares.Count + 1), Steps.Unchanged(span, revision));
+        }
+        transaction.Success.Add(rows.Count > RowsMin
+            ? Steps.Delete(random.Pick(rows)) : Steps.Put($"{random.Pick(table.Spans).Start} {_rows++}", "row"));
+        if (await caller.TransactAsync(transaction) is { Succeeded: true })
+            Count(table, called, rows.Count, "the scans of a committed transaction");
+    }
+
+    protected override async Task ReadLastAsync(CrossGroupCaller caller, Table table)
+    {
+        var called = caller.Client.Time;
+        // Adjacent intervals are read as one, which the coordinator has to split.
+        var spans = table.Spans is [var low, var high] ? [new KeyInterval(low.Start, high.End)] : table.Spans;
+        Count(table, called, (await caller.ReadAtomicallyAsync(spans))?.Count, "a transaction");
+    }
+
+    private void Count(Table table, long called, int? rows, string source)
+    {
+        if (rows > RowsMax || rows < RowsMin && table.FilledAt < called)
+            Report($"in {source}, the table at {table.Spans[0]} has {rows} rows instead of {RowsMin} to {RowsMax}");
+        if (rows >= RowsMin) table.FilledAt = Math.Min(table.FilledAt, Run.Cluster.Clock.Now.Nanoseconds);
+    }
+}
