@@ -1,3 +1,5 @@
+using KvStore.Simulation.CrossGroup;
+
 namespace KvStore.Simulation.CommandLine;
 
 /// <summary>Runs seeds one after the other until enough are done or one fails.</summary>
@@ -45,6 +47,10 @@ internal sealed class Explorer(TextWriter output)
 /// </summary>
 internal readonly record struct Limits(ulong? Runs, TimeSpan? Time, TimeSpan? Simulated)
 {
+    /// <summary>The number of cross-group commits that is enough.</summary>
+    public ulong? Commits { get; init; }
+
     public bool Reached(Totals totals) =>
-        (ulong)totals.Seeds >= Runs || totals.Elapsed >= Time || totals.Simulated >= Simulated;
+        (ulong)totals.Seeds >= Runs || totals.Elapsed >= Time || totals.Simulated >= Simulated
+        || (ulong)totals.CountOf(CrossGroupCaller.Commits) >= Commits;
 }

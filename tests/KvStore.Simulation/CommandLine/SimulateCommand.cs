@@ -17,12 +17,13 @@ internal static class SimulateCommand
     private const string Help = """
         usage: simulate [--seed N [--trace | --shrink]] [--runs N] [--hours H] [--minutes M] [--from SEED]
                         [--workload NAME[,NAME]] [--seconds S] [--clients C] [--without FAULTS] [--one-machine]
-                        [--spare-nodes]
+                        [--spare-nodes] [--commits N]
           --seed N        runs one seed; --trace prints a readable log of every event
           --shrink        minimizes a failing seed: less time, fewer faults and fewer clients
           --runs N        runs N seeds (default: 10)
           --hours H       runs seeds until H hours were simulated
           --minutes M     runs seeds until M minutes have passed
+          --commits N     stops early when N transactions have committed across groups
           --from SEED     sets the first seed (default: 1)
           --workload      runs only the named workloads: {0}
           --seconds S     sets the simulated seconds under faults (default: 150)
@@ -53,7 +54,7 @@ internal static class SimulateCommand
             }
             return (int)Run(new Arguments(args,
                 ["seed", "runs", "from", "minutes", "hours", "workload", "seconds", "clients", "without", "plant",
-                    "plants", "world"],
+                    "plants", "world", "commits"],
                 ["trace", "shrink", "one-machine", "spare-nodes"]), output);
         }
         catch (UsageException wrong)
@@ -89,8 +90,11 @@ internal static class SimulateCommand
             ? TimeSpan.FromMinutes(minutes) : (TimeSpan?)null;
         var simulated = arguments.Number("hours", 1, 1_000_000) is { } hours
             ? TimeSpan.FromHours(hours) : (TimeSpan?)null;
-        return explorer.Run(arguments.Number("from", 0, ulong.MaxValue / 2) ?? 1,
-            new Limits(runs ?? (time is null && simulated is null ? RunsDefault : null), time, simulated), options);
+        var limits = new Limits(runs ?? (time is null && simulated is null ? RunsDefault : null), time, simulated)
+        {
+            Commits = arguments.Number("commits", 1, long.MaxValue),
+        };
+        return explorer.Run(arguments.Number("from", 0, ulong.MaxValue / 2) ?? 1, limits, options);
     }
 
     private static SimulationVerdict RunPlants(string names, Arguments arguments, TextWriter output)

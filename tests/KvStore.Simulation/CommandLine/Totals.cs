@@ -17,6 +17,8 @@ internal sealed class Totals
     public TimeSpan Simulated { get; private set; }
     public TimeSpan Elapsed => _watch.Elapsed;
 
+    public long CountOf(string what) => _counts.GetValueOrDefault(what);
+
     public void Add(SimulationOutcome outcome)
     {
         Seeds++;
