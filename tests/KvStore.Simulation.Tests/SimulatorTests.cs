@@ -44,4 +44,14 @@ public class SimulatorTests
         Assert.True(outcome.Verdict == SimulationVerdict.Passed, outcome.ToString());
         Assert.True(outcome.Counts["campaigns won"] > 10 && outcome.Counts["proclamations"] > 10, outcome.ToString());
     }
+
+    [Fact]
+    public void Transactions_across_groups_keep_their_guarantees_under_faults()
+    {
+        var options = new SimulationOptions { Workload = "cross", Clients = 32, Duration = TimeSpan.FromSeconds(5) };
+        var outcome = Simulator.Run(3, options);
+        Assert.True(outcome.Verdict == SimulationVerdict.Passed, outcome.ToString());
+        Assert.InRange(outcome.Counts["cross-group commits"], 100, long.MaxValue);
+        Assert.Equal(outcome.TraceHash, Simulator.Run(3, options).TraceHash);
+    }
 }
