@@ -56,12 +56,15 @@ internal sealed class WatchWorkload : IWorkload
         _log.Look();
         var limit = _run.Cluster.Clock.Now + TimeSpan.FromSeconds(40);
         var follower = new WatchFollower(client, _check);
+        // Other workloads may still write, so the goal is fixed first.
+        var newest = _current.ToDictionary(leg => leg, leg => _log.NewestOf(leg.Range));
+        bool IsCaughtUp(WatchLeg leg) => leg.Position >= newest[leg];
         await Task.WhenAll(
             _current.Where(leg => !leg.IsOver).Select(
                 leg => follower.FollowAsync(leg, () => IsCaughtUp(leg) || _run.Cluster.Clock.Now > limit)));
         foreach (var leg in _current)
             if (!leg.IsOver && !IsCaughtUp(leg))
-                _run.Findings.Report(WatchCheck.Name, $"{leg}: it never comes to {_log.NewestOf(leg.Range)}",
+                _run.Findings.Report(WatchCheck.Name, $"{leg}: it never comes to {newest[leg]}",
                     SimulationVerdict.Stuck);
         _log.Look();
     }
@@ -74,8 +77,6 @@ internal sealed class WatchWorkload : IWorkload
         _run.Count("watches that compaction ended", _check.Compacted);
         _run.Count("changes of leaders", _run.Leaderships);
     }
-
-    private bool IsCaughtUp(WatchLeg leg) => leg.Position >= _log.NewestOf(leg.Range);
 
     private async void Look()
     {
