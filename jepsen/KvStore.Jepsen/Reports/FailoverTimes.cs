@@ -11,6 +11,8 @@ namespace KvStore.Jepsen.Reports;
 /// <param name="Times">Sorted.</param>
 internal sealed record FailoverTimes(IReadOnlyList<TimeSpan> Times)
 {
+    private static readonly string[] Reads = ["get", "read", "run-read", "snapshot", "audit"];
+
     public static FailoverTimes None { get; } = new([]);
 
     public TimeSpan P50 => Percentile(50);
@@ -19,7 +21,7 @@ internal sealed record FailoverTimes(IReadOnlyList<TimeSpan> Times)
 
     public static FailoverTimes Of(IReadOnlyList<Fault> faults, IReadOnlyList<Entry> entries, GroupMap groups)
     {
-        var writes = entries.Where(e => e.Outcome == Outcome.Completed && e.Op is not ("get" or "read"))
+        var writes = entries.Where(e => e.Outcome == Outcome.Completed && !Reads.Contains(e.Op))
             .Select(e => (Entry: e, Group: groups.GroupOf(e.Key))).OrderBy(w => w.Entry.Return).ToList();
         var times = from fault in faults
                     from @group in fault.LeaderlessGroups

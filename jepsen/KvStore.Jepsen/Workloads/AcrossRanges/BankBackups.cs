@@ -15,6 +15,7 @@ internal sealed class BankBackups : IAsyncDisposable
     private readonly Task _continuous;
     private readonly Lazy<Task> _full;
     private readonly List<(string Location, long From, long Until)> _fullBackups = [];
+    private readonly TaskCompletionSource _hasFullBackup = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string _lastError = "none";
 
     /// <summary>Starts the continuous backup.</summary>
@@ -50,11 +51,13 @@ internal sealed class BankBackups : IAsyncDisposable
             $"the continuous backup did not catch up in {CatchUpTimeMax.TotalSeconds} s; last error: {_lastError}");
     }
 
+    /// <summary>Stops the backups, but first waits for a full backup if the faults have prevented all so far.</summary>
     /// <returns>The finished full backups, each with the period in which it was taken.</returns>
     public async Task<IReadOnlyList<(string Location, long From, long Until)>> StopAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_continuous, _full.Value).ConfigureAwait(false);
+        await Task.WhenAny(_hasFullBackup.Task, _full.Value, Task.Delay(CatchUpTimeMax, _stop.Token))
+            .ConfigureAwait(false);
+        await CancelAsync().ConfigureAwait(false);
         return _fullBackups.Count > 0 ? _fullBackups
             : throw new InvalidOperationException($"no full backup succeeded; last error: {_lastError}");
     }
@@ -62,9 +65,15 @@ internal sealed class BankBackups : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         // A failure was either reported by StopAsync, or the run has already failed for another reason.
-        await ((Task)StopAsync()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _store.Dispose();
         _stop.Dispose();
+    }
+
+    private async Task CancelAsync()
+    {
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAll(_continuous, _full.Value).ConfigureAwait(false);
     }
 
     /// <summary>The backup is interrupted regularly, and must resume without a gap.</summary>
@@ -93,6 +102,7 @@ internal sealed class BankBackups : IAsyncDisposable
                 .ConfigureAwait(false))
                 continue;
             _fullBackups.Add((location, from, _site.Recorder.Now));
+            _hasFullBackup.TrySetResult();
             await Task.Delay(pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             pause *= 2;
         }

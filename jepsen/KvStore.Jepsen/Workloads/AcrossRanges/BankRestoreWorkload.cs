@@ -68,6 +68,6 @@ internal sealed class BankRestoreWorkload : IWorkload
             .ConfigureAwait(false);
         var state = await Bank.ScanAsync(await client.SnapshotAsync().ConfigureAwait(false), [KvRange.Prefix(prefix)])
             .ConfigureAwait(false);
-        await actor.ReadAsync(prefix, op, period, _ => Task.FromResult(state)).ConfigureAwait(false);
+        await actor.ReadAsync("", op, period, _ => Task.FromResult(state)).ConfigureAwait(false);
     }
 }
