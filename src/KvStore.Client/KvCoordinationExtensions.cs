@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using KvStore.Client.Elections;
 using KvStore.Client.Leases;
 using KvStore.Client.Locks;
@@ -15,6 +16,23 @@ public static class KvCoordinationExtensions
     /// <inheritdoc cref="KvTransaction.CommitAsync"/>
     public static ValueTask<KvTransactionResult> CommitAsync(this KvTransaction transaction,
         CancellationToken cancellationToken) => transaction.CommitAsync(null, cancellationToken);
+
+    // C# 12, the default for .NET 8, recognizes params only on arrays. Newer versions bind to the instance methods.
+
+    /// <inheritdoc cref="KvTransaction.When"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static KvTransaction When(this KvTransaction transaction, params KvCompare[] compares) =>
+        transaction.When(compares);
+
+    /// <inheritdoc cref="KvTransaction.Then"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static KvTransaction Then(this KvTransaction transaction, params KvOperation[] operations) =>
+        transaction.Then(operations);
+
+    /// <inheritdoc cref="KvTransaction.Else"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static KvTransaction Else(this KvTransaction transaction, params KvOperation[] operations) =>
+        transaction.Else(operations);
 
     /// <inheritdoc cref="KvLeases.GrantAsync"/>
     public static Task<KvLease> GrantAsync(this IKvLeases leases, TimeSpan timeToLive,

@@ -10,15 +10,14 @@ public sealed class KvJsonSerializer : IKvSerializer
 {
     private const string Guarded = "Trimming and Native AOT disable JsonSerializer.IsReflectionEnabledByDefault.";
 
-    private readonly JsonSerializerOptions _options;
+    /// <summary>Null in <see cref="Default"/> until its first use, so that untyped clients load no JSON code.</summary>
+    private JsonSerializerOptions? _options;
 
     /// <summary>Creates a serializer with a copy of the given options.</summary>
     public KvJsonSerializer(JsonSerializerOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
-        _options = new JsonSerializerOptions(options);
-        _options.TypeInfoResolver ??= ReflectionIfEnabled();
-        _options.MakeReadOnly();
+        _options = Complete(new JsonSerializerOptions(options));
     }
 
     /// <summary>
@@ -33,11 +32,18 @@ public sealed class KvJsonSerializer : IKvSerializer
         _options = context.Options;
     }
 
+    private KvJsonSerializer()
+    {
+    }
+
     /// <summary>
     /// The serializer that clients use by default. It uses reflection and <see cref="JsonSerializerDefaults.Web"/>, so
     /// it writes property names in camel case and reads them in any case.
     /// </summary>
-    public static KvJsonSerializer Default { get; } = new(new JsonSerializerOptions(JsonSerializerDefaults.Web));
+    public static KvJsonSerializer Default { get; } = new();
+
+    private JsonSerializerOptions Options =>
+        _options ??= Complete(new JsonSerializerOptions(JsonSerializerDefaults.Web));
 
     /// <inheritdoc/>
     public KvBytes Serialize<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, TypeInfo<T>());
@@ -45,11 +51,18 @@ public sealed class KvJsonSerializer : IKvSerializer
     /// <inheritdoc/>
     public T? Deserialize<T>(KvBytes bytes) => JsonSerializer.Deserialize(bytes.Span, TypeInfo<T>());
 
-    private JsonTypeInfo<T> TypeInfo<T>() => _options.TryGetTypeInfo(typeof(T), out var info)
+    private JsonTypeInfo<T> TypeInfo<T>() => Options.TryGetTypeInfo(typeof(T), out var info)
         ? (JsonTypeInfo<T>)info
         : throw new NotSupportedException(
             $"The serializer has no JSON metadata for {typeof(T)}. Add [JsonSerializable] for that type to a "
             + "JsonSerializerContext, and set KvClientOptions.Serializer to a KvJsonSerializer with that context.");
+
+    private static JsonSerializerOptions Complete(JsonSerializerOptions options)
+    {
+        options.TypeInfoResolver ??= ReflectionIfEnabled();
+        options.MakeReadOnly();
+        return options;
+    }
 
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Guarded)]
     [UnconditionalSuppressMessage("AOT", "IL3050", Justification = Guarded)]

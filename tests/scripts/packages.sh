@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The packages as their users meet them, warnings being errors: the programs of docs/start, a client and a node in a host, in new projects outside the checkout. Installed beside other gRPC packages;
-# by project references into a checkout inside another repository, with central package versions and without; trimmed; native; the client newer than the node. And kvctl as a .NET tool.
+# by project references into a checkout inside another repository, with central package versions and without; trimmed; native; the client newer than the node; the client on .NET 8; KvStore.Testing. And kvctl as a .NET tool.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 build_product
@@ -12,7 +12,7 @@ cleanup() {
   local pid
   for pid in "${pids[@]}"; do kill "$pid" 2>/dev/null && wait "$pid" || true; done
   "$kvctl" local down --wipe --directory "$directory/cluster" >/dev/null 2>&1 || true
-  rm -rf "$directory" "$packages"/{kvstore.client,kvstore.server,kvstore.backup,kvctl}/{"$version","$newer"}
+  rm -rf "$directory" "$packages"/{kvstore.client,kvstore.server,kvstore.backup,kvstore.testing,kvctl}/{"$version","$newer"}
 }
 trap cleanup EXIT
 cd "$directory"
@@ -97,12 +97,38 @@ with_node "packages" service/out/app
 tour "packages, three nodes" "$KVCTL_ENDPOINTS" service/out/app
 
 project small "$(package KvStore.Client $version)"
-client_program >small/Program.cs
+features=$root/tests/scripts/packages/Features.cs
+client_program | sed '/^await using var client/a await Features.CheckAsync(client);' >small/Program.cs
+cp "$features" small/
 for kind in Trimmed Aot; do
   [ $kind = Trimmed ] || command -v clang >/dev/null || command -v gcc >/dev/null || { echo "skipped native: neither clang nor gcc is installed"; continue; }
   quietly dotnet publish small -c Release --use-current-runtime -p:Publish$kind=true -p:CppCompilerAndLinker="$(command -v clang || command -v gcc)" -o small/$kind
   tour "packages, $kind" "$KVCTL_ENDPOINTS" small/$kind/app
 done
+
+# The program carries the .NET 8 runtime, so it cannot roll forward. The framework also selects C# 12.
+project net8 "$(package KvStore.Client $version)"
+sed -i 's/net10.0/net8.0/' net8/app.csproj
+cp "$features" net8/
+cat >net8/Program.cs <<'END'
+await using var client = await KvStore.Client.KvClient.ConnectAsync($"{args[0]};Timeout=1m;ConnectTimeout=1m");
+await Features.CheckAsync(client);
+Console.WriteLine(Environment.Version.Major);
+END
+quietly dotnet publish net8 -c Release --use-current-runtime --self-contained -p:DisableTransitiveFrameworkReferenceDownloads=true -o net8/out
+runtime=$(net8/out/app "$KVCTL_ENDPOINTS")
+[ "$runtime" = 8 ] || { echo "the program for .NET 8 ran on .NET $runtime"; exit 1; }
+echo "= packages, .NET 8"
+
+project testing "$(package KvStore.Testing $version)"
+cp "$features" testing/
+cat >testing/Program.cs <<'END'
+await using var cluster = await KvStore.Testing.KvTestCluster.StartAsync();
+await Features.CheckAsync(cluster.Client);
+END
+quietly dotnet build testing -c Release -o testing/out
+quietly testing/out/app
+echo "= packages, KvStore.Testing"
 
 # A checkout inside another repository with rules of its own, which end where it begins.
 mkdir -p other/kvstore

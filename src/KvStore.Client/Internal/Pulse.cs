@@ -13,7 +13,8 @@ internal sealed class Pulse : IDisposable
     private readonly Func<bool> _sweep;
     private readonly ITimer _timer;
     private int _idle;
-    private bool _beating;
+    /// <summary>1 while the timer runs. .NET 8 cannot exchange a Boolean atomically.</summary>
+    private int _beating;
     private volatile bool _disposed;
 
     /// <param name="time">Drives the timer.</param>
@@ -29,8 +30,8 @@ internal sealed class Pulse : IDisposable
     /// <summary>Something is pending from now on. Call it after making it visible to the sweep.</summary>
     public void Beat()
     {
-        if (Volatile.Read(ref _beating)) return;
-        if (!Interlocked.Exchange(ref _beating, true)) Arm();
+        if (Volatile.Read(ref _beating) != 0) return;
+        if (Interlocked.Exchange(ref _beating, 1) == 0) Arm();
     }
 
     public void Dispose()
@@ -52,8 +53,8 @@ internal sealed class Pulse : IDisposable
         {
             // What became pending after the sweep and saw the flag still set is found by sweeping again.
             _idle = 0;
-            Interlocked.Exchange(ref _beating, false);
-            if (!_sweep() || Interlocked.Exchange(ref _beating, true)) return;
+            Interlocked.Exchange(ref _beating, 0);
+            if (!_sweep() || Interlocked.Exchange(ref _beating, 1) != 0) return;
         }
         Arm();
     }
