@@ -150,12 +150,12 @@ internal sealed record CommandContext(CliConsole Console, string Endpoints, Cred
         });
         try
         {
-            return await KvClient.ConnectAsync(Endpoints, options, cancellationToken).ConfigureAwait(false);
+            return await KvClient.ConnectAsync([Endpoints], options, cancellationToken).ConfigureAwait(false);
         }
         catch (KvPermissionDeniedException) when (Credentials.User?.Password.Value.AsSetByEarlierReleases is { } marked)
         {
             options.Password = marked;
-            var client = await KvClient.ConnectAsync(Endpoints, options, cancellationToken).ConfigureAwait(false);
+            var client = await KvClient.ConnectAsync([Endpoints], options, cancellationToken).ConfigureAwait(false);
             Console.Error.WriteLine($"kvctl: the stored password of {options.User} includes the byte order mark of "
                 + $"its file, so other clients cannot use it; set it again with kvctl user password {options.User}");
             return client;

@@ -15,6 +15,15 @@ public sealed class BackupLibraryTests(SingleNode node) : IClassFixture<SingleNo
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Fact]
+    public async Task A_client_with_a_prefix_is_refused()
+    {
+        await using var client = await node.ConnectAsync();
+        using var store = new KvBackupStore(Backups);
+        await Assert.ThrowsAsync<ArgumentException>(() => store.CreateBackupAsync(client.WithPrefix("app/")));
+        await Assert.ThrowsAsync<ArgumentException>(() => store.RestoreAsync(client.WithPrefix("app/")));
+    }
+
+    [Fact]
     public async Task A_range_of_several_files_is_backed_up_listed_verified_pruned_and_restored()
     {
         await using var client = await node.ConnectAsync();
