@@ -5,6 +5,7 @@ using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Placement;
@@ -117,6 +118,8 @@ public sealed class GroupStateMachine
     internal LockTable Locks => _locks;
     /// <summary>Only on the apply worker, but for what is known.</summary>
     internal FenceTable Fences => _fences;
+    /// <summary>The hand-off that the group takes part in. Immutable; safe to read from any thread.</summary>
+    internal HandOffStatus HandOffs { get; } = HandOffStatus.None;
     /// <summary>What remains to be reconciled after a recovery. Immutable; safe to read from any thread.</summary>
     internal ReconciliationAgenda Reconciliation => _reconciler.Agenda;
 

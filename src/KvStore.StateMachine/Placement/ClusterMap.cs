@@ -7,6 +7,9 @@ namespace KvStore.StateMachine.Placement;
 /// </summary>
 public sealed class ClusterMap
 {
+    /// <summary>More range ids than the entries that a recovery loses can have assigned. Frozen.</summary>
+    private const ulong RangeIdsSkipped = 10_000;
+
     private readonly Dictionary<RangeId, RangeDescriptor> _rangesById;
     private readonly Dictionary<GroupId, GroupDescriptor> _groupsById;
     private readonly Dictionary<NodeId, NodeDescriptor> _nodesById;
@@ -36,11 +39,15 @@ public sealed class ClusterMap
     /// <summary>The next revision, with what is given in the place of what this one has.</summary>
     public ClusterMap Next(
         uint? clusterVersion = null, IReadOnlyList<NodeDescriptor>? nodes = null, NodeId? lastNode = null,
-        IReadOnlyList<GroupDescriptor>? groups = null, ReplicaId? lastReplica = null, int? replicasPerGroup = null) =>
-        new(ClusterId, Revision + 1, clusterVersion ?? ClusterVersion, nodes ?? Nodes, groups ?? Groups, Ranges,
-            Keyspaces, lastNode ?? LastNode, lastReplica ?? LastReplica)
+        IReadOnlyList<GroupDescriptor>? groups = null, ReplicaId? lastReplica = null, int? replicasPerGroup = null,
+        IReadOnlyList<RangeDescriptor>? ranges = null, RangeId? lastRange = null,
+        IReadOnlyList<HandOff>? handOffs = null, IReadOnlyList<HandOff>? endedHandOffs = null) =>
+        new(ClusterId, Revision + 1, clusterVersion ?? ClusterVersion, nodes ?? Nodes, groups ?? Groups,
+            ranges ?? Ranges, Keyspaces, lastNode ?? LastNode, lastReplica ?? LastReplica)
         {
             ReplicasPerGroup = replicasPerGroup ?? ReplicasPerGroup, Recoveries = Recoveries,
+            HandOffs = handOffs ?? HandOffs, EndedHandOffs = endedHandOffs ?? EndedHandOffs,
+            StoredLastRange = lastRange ?? (ranges is null ? StoredLastRange : LastRange),
         };
 
     /// <summary>The first map of the next epoch. It skips revisions, which lost nodes may have shown clients.</summary>
@@ -49,6 +56,9 @@ public sealed class ClusterMap
             LastReplica)
         {
             ReplicasPerGroup = ReplicasPerGroup, Recoveries = [.. Recoveries, recovery],
+            HandOffs = HandOffs, EndedHandOffs = EndedHandOffs,
+            StoredLastRange = ClusterVersion < ClusterVersions.MovingRanges
+                ? StoredLastRange : new RangeId(LastRange.Value + RangeIdsSkipped),
         };
 
     public ReadOnlyMemory<byte> ClusterId { get; }
@@ -64,6 +74,15 @@ public sealed class ClusterMap
     public int ReplicasPerGroup { get; init; }
     /// <summary>Each time that a quorum was lost for good, oldest first. Their number is the cluster's epoch.</summary>
     public IReadOnlyList<RecoveryMark> Recoveries { get; init; } = [];
+    /// <summary>The hand-offs that have not ended, in order of id. A group takes part in at most one.</summary>
+    public IReadOnlyList<HandOff> HandOffs { get; init; } = [];
+    /// <summary>The most recently ended hand-offs, oldest first, so that callers can learn their outcome.</summary>
+    public IReadOnlyList<HandOff> EndedHandOffs { get; init; } = [];
+    /// <summary>The greatest id that a range ever had or was promised. Ids are never reused.</summary>
+    public RangeId LastRange =>
+        new(Math.Max(StoredLastRange.Value, Ranges.Select(range => range.Id.Value).DefaultIfEmpty().Max()));
+    /// <summary>Zero until the ranges change for the first time, so that older maps keep their encoding.</summary>
+    internal RangeId StoredLastRange { get; init; }
     /// <summary>By node id.</summary>
     public IReadOnlyList<NodeDescriptor> Nodes { get; }
     /// <summary>By group id.</summary>
@@ -90,6 +109,11 @@ public sealed class ClusterMap
     }
 
     public RangeDescriptor? Find(RangeId range) => _rangesById.GetValueOrDefault(range);
+    /// <summary>The hand-off in which the group takes part, or null.</summary>
+    public HandOff? HandOffOf(GroupId group) =>
+        HandOffs.FirstOrDefault(handOff => handOff.SourceGroup == group || handOff.TargetGroup == group);
+    /// <summary>The running or recently ended hand-off with this id, or null.</summary>
+    public HandOff? FindHandOff(ulong id) => HandOffs.Concat(EndedHandOffs).FirstOrDefault(handOff => handOff.Id == id);
     public GroupDescriptor? Find(GroupId group) => _groupsById.GetValueOrDefault(group);
     public NodeDescriptor? Find(NodeId node) => _nodesById.GetValueOrDefault(node);
     public KeyspaceDescriptor? FindKeyspace(string name) => Keyspaces.FirstOrDefault(k => k.Name == name);

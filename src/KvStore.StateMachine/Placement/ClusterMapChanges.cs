@@ -33,6 +33,8 @@ internal static class ClusterMapChanges
             ChangeClusterMap.ChangeOneofCase.ReplicasPerGroup => SetReplicas(map, command.ReplicasPerGroup),
             ChangeClusterMap.ChangeOneofCase.GiveUpNodes =>
                 NodeChanges.GiveUp(map, ClusterMapRecords.FromRecord(command.GiveUpNodes)),
+            >= ChangeClusterMap.ChangeOneofCase.BeginHandOff and <= ChangeClusterMap.ChangeOneofCase.EndHandOff =>
+                HandOffChanges.Apply(map, command),
             _ => MapChange.Refused("the change is not known"),
         };
     }

@@ -32,6 +32,9 @@ internal static class ClusterMapRecords
                 new NodeId(record.LastNodeId), new ReplicaId(record.LastReplicaId))
         {
             ReplicasPerGroup = (int)record.ReplicasPerGroup, Recoveries = [.. record.Recoveries.Select(FromRecord)],
+            HandOffs = [.. record.HandOffs.Select(HandOff.FromRecord)],
+            EndedHandOffs = [.. record.EndedHandOffs.Select(HandOff.FromRecord)],
+            StoredLastRange = new RangeId(record.LastRangeId),
         };
 
     public static RecoveryMark FromRecord(RecoveryRecord record) =>
@@ -53,6 +56,9 @@ internal static class ClusterMapRecords
         Ranges = { map.Ranges.Select(RangeRecords.ToRecord) },
         Keyspaces = { map.Keyspaces.Select(ToRecord) },
         Recoveries = { map.Recoveries.Select(ToRecord) },
+        HandOffs = { map.HandOffs.Select(handOff => handOff.ToRecord()) },
+        EndedHandOffs = { map.EndedHandOffs.Select(handOff => handOff.ToRecord()) },
+        LastRangeId = map.StoredLastRange.Value,
     };
 
     public static NodeRecord ToRecord(NodeDescriptor node) =>

@@ -36,6 +36,9 @@ public static class ClusterVersions
     /// <summary>Transactions span ranges and groups, and keys can be reserved.</summary>
     public const uint CrossRange = 3;
 
+    /// <summary>Ranges split, move between groups and merge.</summary>
+    public const uint MovingRanges = 3;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 3;
 

@@ -16,6 +16,12 @@ public sealed class OwnedRanges(IReadOnlyDictionary<RangeId, OwnedRange> ranges)
 
 public sealed record OwnedRange(RangeDescriptor Descriptor, RangeReader Store)
 {
+    /// <summary>
+    /// A hand-off has stopped the range's writes, and another group may already own its keys. Only stale reads may be
+    /// served from it.
+    /// </summary>
+    public bool IsClosed { get; init; }
+
     internal HeldHistory Held { get; init; } = HeldHistory.None;
     internal SnapshotHolds SnapshotHolds { get; init; } = SnapshotHolds.None;
 }

@@ -143,14 +143,18 @@ public sealed class RangeSnapshot : IDisposable
     /// the keys' then newest records. The snapshot was taken with <see cref="SnapshotHistory.All"/>. Sorting the part
     /// before the compaction revision takes 24 bytes of memory a key.
     /// </summary>
-    public IEnumerable<(RecordId Id, byte[] Record)> Records(Revision from)
+    public IEnumerable<(RecordId Id, byte[] Record)> Records(Revision from) => RecordsIn(from, default, default);
+
+    /// <summary>The same for the keys in [start, end). An empty end is that of the range.</summary>
+    public IEnumerable<(RecordId Id, byte[] Record)> RecordsIn(Revision from, ReadOnlyMemory<byte> start,
+        ReadOnlyMemory<byte> end)
     {
         var compacted = Description.CompactRevision;
         Invariant.That(_pin.Revision <= compacted, "records are read under a pin on all history");
         if (from <= compacted)
-            foreach (var pair in Read(RecordsUpTo(compacted, from))) yield return pair;
+            foreach (var pair in Read(RecordsUpTo(compacted, from, start, end))) yield return pair;
         var after = from <= compacted ? compacted : new Revision(from.Value - 1);
-        foreach (var pair in Read(JournalIds(after))) yield return pair;
+        foreach (var pair in Read(JournalIds(after, start, end))) yield return pair;
     }
 
     /// <summary>
@@ -160,7 +164,7 @@ public sealed class RangeSnapshot : IDisposable
     public IEnumerable<(RecordId Id, byte[] Record)> RecordsAfter(Revision revision)
     {
         Invariant.That(_pin.Revision <= revision, "records are read under a pin on what was before them");
-        return Read(JournalIds(revision));
+        return Read(JournalIds(revision, default, default));
     }
 
     internal Pin? Fork() => _pin.Fork();
@@ -188,14 +192,15 @@ public sealed class RangeSnapshot : IDisposable
         return record;
     }
 
-    private IEnumerable<RecordId[]> RecordsUpTo(Revision compacted, Revision from)
+    private IEnumerable<RecordId[]> RecordsUpTo(Revision compacted, Revision from, ReadOnlyMemory<byte> start,
+        ReadOnlyMemory<byte> end)
     {
         var page = new IndexPage();
         var ids = new List<RecordId>();
-        byte[]? next = [];
+        byte[]? next = start.ToArray();
         do
         {
-            next = _index.ReadAscending(next, default, compacted, page);
+            next = _index.ReadAscending(next, end.Span, compacted, page);
             for (int i = 0; i < page.Count; i++) if (page[i].Modified >= from.Value) ids.Add(IdOf(page[i]));
         }
         while (next is not null);
@@ -207,17 +212,18 @@ public sealed class RangeSnapshot : IDisposable
             yield return ids.GetRange(i, Math.Min(Leaf.Capacity, ids.Count - i)).ToArray();
     }
 
-    private IEnumerable<RecordId[]> JournalIds(Revision after)
+    private IEnumerable<RecordId[]> JournalIds(Revision after, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
     {
+        var wanted = Description with { Start = start, End = end };
         var page = new IndexPage();
         var place = _index.JournalStart;
         var more = true;
         while (more)
         {
             more = _index.ReadJournal(ref place, after, Revision, page);
-            var ids = new RecordId[page.Count];
-            for (int i = 0; i < ids.Length; i++) ids[i] = IdOf(page[i]);
-            yield return ids;
+            var (ids, count) = (new RecordId[page.Count], 0);
+            for (int i = 0; i < ids.Length; i++) if (wanted.Holds(page.Key(i))) ids[count++] = IdOf(page[i]);
+            yield return count == ids.Length ? ids : ids[..count];
         }
     }
 

@@ -1,0 +1,75 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.HandOffs;
+
+/// <summary>
+/// Reads the moving records of a source range, with their history, as chunks for the target. The source does not
+/// compact meanwhile, so a reader on any replica can continue at the target's position. One thread at a time uses it,
+/// and it may wait for the disk.
+/// </summary>
+internal sealed class ChunkReader(OutgoingHandOff source) : IDisposable
+{
+    private RangeSnapshot? _snapshot;
+    /// <summary>Its current record is the first one at or after <see cref="_position"/>.</summary>
+    private IEnumerator<(RecordId Id, byte[] Record)>? _records;
+    private RecordPosition? _position;
+
+    /// <summary>Whether the target has every record that the source has published. After Close, that is all.</summary>
+    public bool IsCaughtUp(RecordPosition target) => target.Revision > source.Store.Revision.Value;
+
+    /// <summary>Reads the chunk that starts at a position. Reading on at the end of the last chunk is cheap.</summary>
+    /// <param name="from">The target's position, or the end of the previous chunk.</param>
+    /// <param name="sourceTime">The current group time of the source.</param>
+    /// <param name="bytesMax">The chunk ends with the record that reaches this size.</param>
+    /// <exception cref="SnapshotEndedException">The hand-off has ended, or the replica's store was replaced.</exception>
+    /// <exception cref="RecordDamagedException">A record is not what was written.</exception>
+    public StageRecords Read(RecordPosition from, ulong sourceTime, int bytesMax = HandOffSteps.ChunkBytes)
+    {
+        var hasMore = (_records is not null && from.Equals(_position)) || Seek(from);
+        var chunk = new StageRecords
+        {
+            From = from, CompactRevision = _snapshot!.Description.CompactRevision.Value, SourceTimeUs = sourceTime,
+        };
+        // An exception must not leave the reader in the middle of a chunk.
+        _position = null;
+        for (var bytes = 0; hasMore && bytes < bytesMax; hasMore = _records.MoveNext())
+        {
+            chunk.Records.Add(UnsafeByteOperations.UnsafeWrap(_records!.Current.Record));
+            bytes += _records.Current.Record.Length;
+        }
+        if (hasMore)
+        {
+            var next = _records!.Current.Id;
+            chunk.To = _position = new RecordPosition { Revision = next.Revision.Value, Sub = next.Sub };
+            return chunk;
+        }
+        // A replica that is behind the target has nothing to add.
+        chunk.To = from.Revision > _snapshot.Revision.Value
+            ? from : new RecordPosition { Revision = _snapshot.Revision.Next.Value };
+        Dispose();
+        return chunk;
+    }
+
+    public void Dispose()
+    {
+        _records?.Dispose();
+        _snapshot?.Dispose();
+        (_records, _snapshot) = (null, null);
+    }
+
+    /// <returns>Whether there is a record at or after the position.</returns>
+    private bool Seek(RecordPosition from)
+    {
+        Invariant.That(from.Revision > 0, "a position comes from the target, which starts at revision 1");
+        Dispose();
+        var moved = source.HandOff.Moved;
+        _snapshot = source.Store.Snapshot(null, SnapshotHistory.All);
+        _records = _snapshot.RecordsIn(new Revision(from.Revision), moved.Start, moved.End)
+            .SkipWhile(record => record.Id.Revision.Value == from.Revision && record.Id.Sub < from.Sub)
+            .GetEnumerator();
+        return _records.MoveNext();
+    }
+}

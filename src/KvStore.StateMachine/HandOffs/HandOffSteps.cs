@@ -1,0 +1,96 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.HandOffs;
+
+/// <summary>Builds the commands that the driver of a hand-off proposes, and reads their results.</summary>
+internal static class HandOffSteps
+{
+    /// <summary>The size at which a chunk of records, or a piece of the closed state, is cut.</summary>
+    public const int ChunkBytes = 256 << 10;
+
+    /// <summary>For the source group.</summary>
+    public static GroupCommand Start(HandOff handOff) => Step(handOff, new() { Start = new StartHandOff() });
+
+    /// <summary>For the target group. Without a chunk, the step only asks for the target's progress.</summary>
+    public static GroupCommand Stage(HandOff handOff, StageRecords? chunk = null) =>
+        Step(handOff, new() { Stage = chunk ?? new StageRecords() });
+
+    /// <summary>For the target group. The first step of a round has no answers.</summary>
+    /// <param name="handOff">The hand-off.</param>
+    /// <param name="asked">The announced leases whose owners have answered <see cref="RegisterLeases"/>.</param>
+    /// <param name="ended">Those of them that are not alive.</param>
+    public static GroupCommand AdmitLeases(HandOff handOff, IEnumerable<LeaseTicket> asked,
+        IReadOnlyCollection<ulong> ended) => Step(handOff, new()
+    {
+        AdmitLeases = new AdmitLeases
+        {
+            Registered = { asked.ExceptBy(ended, ticket => ticket.Lease) }, Ended = { ended },
+        },
+    });
+
+    /// <summary>One command for each owner of announced leases. <see cref="EndedLeases"/> reads its result.</summary>
+    public static IEnumerable<(GroupId Owner, GroupCommand Command)> RegisterLeases(HandOff handOff,
+        IEnumerable<LeaseTicket> announced) =>
+        announced.GroupBy(ticket => new LeaseId(ticket.Lease).Owner, ticket => ticket.Lease).Select(leases =>
+            (leases.Key, new GroupCommand
+            {
+                Reconcile = new() { RegisterLeases = new() { Group = handOff.TargetGroup.Value, Leases = { leases } } },
+            }));
+
+    public static IReadOnlyCollection<ulong> EndedLeases(in CommandResult registered) =>
+        EndLeases.Parser.ParseFrom(registered.Response ?? []).Leases;
+
+    /// <summary>For the source group.</summary>
+    public static GroupCommand Close(HandOff handOff) => Step(handOff, new() { Close = new CloseRange() });
+
+    /// <summary>For the target group, once it has all records and no unsettled lease.</summary>
+    /// <param name="closed">The source's hand-off after Close.</param>
+    /// <param name="offset">The target's <see cref="HandOffProgress.StateBytes"/>.</param>
+    /// <param name="sourceTime">The current group time of the source.</param>
+    public static GroupCommand Seal(OutgoingHandOff closed, ulong offset, ulong sourceTime)
+    {
+        Invariant.That(closed.Phase == SourcePhase.Closed, "only a closed range has a final state");
+        var rest = closed.ClosedState.Memory[(int)Math.Min(offset, (ulong)closed.ClosedState.Length)..];
+        return Step(closed.HandOff, new()
+        {
+            Seal = new SealHandOff
+            {
+                Offset = offset, TotalBytes = (ulong)closed.ClosedState.Length, SourceTimeUs = sourceTime,
+                Piece = UnsafeByteOperations.UnsafeWrap(rest[..Math.Min(rest.Length, ChunkBytes)]),
+            },
+        });
+    }
+
+    /// <summary>For the target group and then the source group, with the outcome from the cluster map.</summary>
+    public static GroupCommand Finish(HandOff decided)
+    {
+        Invariant.That(decided.Phase != HandOffPhase.Copying, "only the meta group decides a hand-off");
+        return Step(decided, new() { Finish = new FinishHandOff() });
+    }
+
+    /// <summary>For the meta group, once the target is sealed or the ranges of a merge are closed.</summary>
+    public static GroupCommand Commit(HandOff handOff) =>
+        new() { ChangeClusterMap = new() { CommitHandOff = handOff.Id } };
+
+    /// <summary>For the meta group.</summary>
+    public static GroupCommand Abort(HandOff handOff, string reason) =>
+        new() { ChangeClusterMap = new() { AbortHandOff = new() { Id = handOff.Id, Reason = reason } } };
+
+    /// <summary>For the meta group, once both groups have applied <see cref="Finish"/>.</summary>
+    public static GroupCommand End(HandOff handOff) => new() { ChangeClusterMap = new() { EndHandOff = handOff.Id } };
+
+    /// <summary>Reads the successful result of Stage, AdmitLeases or Seal.</summary>
+    public static HandOffProgress ProgressOf(in CommandResult result) =>
+        HandOffProgress.Parser.ParseFrom(result.Response ?? []);
+
+    private static GroupCommand Step(HandOff handOff, HandOffStep step)
+    {
+        step.HandOff = handOff.ToRecord();
+        return new GroupCommand { HandOffStep = step };
+    }
+}

@@ -1,0 +1,53 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Placement;
+
+/// <summary>A move, split or merge as the cluster map records it (docs/internals/ranges.md).</summary>
+/// <param name="Id">The revision of the map that began it.</param>
+/// <param name="Sources">The ranges before the hand-off: one, or for a merge two in key order.</param>
+/// <param name="Moved">The range that the target group owns after a commit.</param>
+/// <param name="Kept">The part that stays in the source group after a split; otherwise null.</param>
+public sealed record HandOff(ulong Id, IReadOnlyList<RangeDescriptor> Sources, RangeDescriptor Moved,
+    RangeDescriptor? Kept)
+{
+    public HandOffPhase Phase { get; init; }
+
+    /// <summary>Whether a merge may compact history that no backup needs.</summary>
+    public bool DropsHistory { get; init; }
+
+    /// <summary>Identifies the request that began it; 0 for none.</summary>
+    public ulong RequestId { get; init; }
+
+    /// <summary>Why it was begun, for operators.</summary>
+    public string Reason { get; init; } = "";
+
+    public string AbortReason { get; init; } = "";
+
+    /// <summary>The proposer's wall clock at the beginning.</summary>
+    public long UnixTimeMilliseconds { get; init; }
+
+    public RangeDescriptor Source => Sources[0];
+
+    public GroupId SourceGroup => Source.Group;
+
+    /// <summary>In a merge, this is the source group.</summary>
+    public GroupId TargetGroup => Moved.Group;
+
+    public bool IsMerge => Sources.Count > 1;
+
+    internal HandOffRecord ToRecord() => new()
+    {
+        Id = Id, Phase = (uint)Phase, Sources = { Sources.Select(RangeRecords.ToRecord) }, Moved = Moved.ToRecord(),
+        Kept = Kept?.ToRecord(), DropsHistory = DropsHistory, RequestId = RequestId, Reason = Reason,
+        AbortReason = AbortReason, UnixTimeMs = UnixTimeMilliseconds,
+    };
+
+    internal static HandOff FromRecord(HandOffRecord record) =>
+        new(record.Id, [.. record.Sources.Select(RangeRecords.FromRecord)], RangeRecords.FromRecord(record.Moved),
+            record.Kept is null ? null : RangeRecords.FromRecord(record.Kept))
+        {
+            Phase = (HandOffPhase)record.Phase, DropsHistory = record.DropsHistory, RequestId = record.RequestId,
+            Reason = record.Reason, AbortReason = record.AbortReason, UnixTimeMilliseconds = record.UnixTimeMs,
+        };
+}

@@ -1,0 +1,90 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Placement;
+
+/// <summary>
+/// Decides which hand-offs a cluster map allows. The reasons are part of the state hash, so their wording is frozen.
+/// </summary>
+internal static class HandOffRules
+{
+    public const int RangesMax = 1024;
+
+    /// <summary>The most bytes of keys and values that two ranges may have together to be merged. Frozen.</summary>
+    public const long MergeBytesMax = 16L << 20;
+
+    /// <summary>Locks need leases of their own group, and lease ids that etcd clients choose name no owner.</summary>
+    public static bool IsPinned(ClusterMap map, RangeDescriptor range) =>
+        range.Keyspace == KeyspaceId.System || range.Keyspace == KeyspaceId.Etcd || map.Find(range.Keyspace) is null;
+
+    /// <summary>Whether a cut before this key leaves every colocation unit whole.</summary>
+    public static bool IsUnitBoundary(RangeDescriptor range, ReadOnlySpan<byte> key) =>
+        range.Colocation != Colocation.Keyspace && (key.IndexOf((byte)'/') is var slash)
+        && (slash < 0 || slash == key.Length - 1);
+
+    /// <summary>Why the hand-off cannot begin, or null if it can.</summary>
+    public static string? Refusal(ClusterMap map, BeginHandOff command)
+    {
+        if (SourceRefusal(map, command.Route) is { } reason) return reason;
+        var (range, target) = (map.Find(new RangeId(command.Route.RangeId))!, new GroupId(command.TargetGroup));
+        if (map.Find(target) is null) return $"group {target} does not exist";
+        if (target == GroupId.Meta) return $"group {target} is the meta group, which takes no ranges";
+        if (target == range.Group) return $"range {range.Id} is already in group {target}; choose another group";
+        return CutRefusal(map, range, command) ?? BusyRefusal(map, range.Group) ?? BusyRefusal(map, target);
+    }
+
+    /// <summary>Why the merge cannot begin, or null if it can.</summary>
+    public static string? Refusal(ClusterMap map, BeginMerge command)
+    {
+        if ((SourceRefusal(map, command.First) ?? SourceRefusal(map, command.Second)) is { } reason) return reason;
+        var first = map.Find(new RangeId(command.First.RangeId))!;
+        var second = map.Find(new RangeId(command.Second.RangeId))!;
+        if (!Precedes(first, second) && !Precedes(second, first))
+            return $"ranges {first.Id} and {second.Id} are not neighbours, so they cannot be merged";
+        return first.Group == second.Group ? BusyRefusal(map, first.Group)
+            : $"range {first.Id} is in group {first.Group} and range {second.Id} is in group {second.Group}; "
+            + "move one of them to the other's group before the merge";
+    }
+
+    /// <summary>Whether the upper range starts where the lower one ends.</summary>
+    public static bool Precedes(RangeDescriptor lower, RangeDescriptor upper) =>
+        lower.Keyspace == upper.Keyspace && !lower.End.IsEmpty && lower.End.Span.SequenceEqual(upper.Start.Span);
+
+    private static string? SourceRefusal(ClusterMap map, Route? route)
+    {
+        var id = new RangeId(route?.RangeId ?? 0);
+        if (map.Find(id) is not { } range) return $"range {id} does not exist";
+        if (range.Epoch != route!.Epoch)
+            return $"range {id} has moved: its epoch is {range.Epoch}, not {route.Epoch}";
+        if (IsPinned(map, range))
+            return $"range {id} belongs to the keyspace '{map.Find(range.Keyspace)?.Name}', whose ranges never move";
+        var running = map.HandOffs.FirstOrDefault(other =>
+            other.Moved.Id == id || other.Kept?.Id == id || other.Sources.Any(source => source.Id == id));
+        return running is null ? null : $"range {id} is already part of hand-off {running.Id}; wait until that ends";
+    }
+
+    private static string? CutRefusal(ClusterMap map, RangeDescriptor range, BeginHandOff command)
+    {
+        var key = command.SplitKey.Span;
+        if (command.Part == HandOffPart.Whole)
+            return key.IsEmpty ? null : "a split key was given, but not which part of the range moves";
+        if (command.Part is not (HandOffPart.Upper or HandOffPart.Lower)) return "the part that moves is not known";
+        if (range.Colocation == Colocation.Keyspace)
+            return $"range {range.Id} belongs to a keyspace that is never split";
+        if (key.Length > CommandLimits.KeyBytesMax)
+            return $"the split key has {key.Length} bytes; the limit is {CommandLimits.KeyBytesMax}";
+        if (!range.Contains(key)) return $"the split key is outside range {range.Id}";
+        if (key.SequenceEqual(range.Start.Span))
+            return $"the split key is the start of range {range.Id}, so the lower part would be empty";
+        if (!IsUnitBoundary(range, key))
+            return "the split key is inside a colocation unit; split at the unit's prefix, or allow cuts inside the "
+                + "prefix with kvctl range spread";
+        var splits = map.HandOffs.Count(other => other is { Phase: HandOffPhase.Copying, Kept: not null });
+        return map.Ranges.Count + splits < RangesMax
+            ? null : $"the cluster has reached its limit of {RangesMax} ranges; merge ranges first";
+    }
+
+    private static string? BusyRefusal(ClusterMap map, GroupId group) => map.HandOffOf(group) is { } running
+        ? $"group {group} is busy with hand-off {running.Id}; wait until that ends" : null;
+}
