@@ -14,6 +14,8 @@ public sealed class Bank(KvClient client)
     private const long OpeningBalance = 100;
     private const long Amount = 30;
 
+    private static readonly TimeSpan AuditPause = TimeSpan.FromMilliseconds(50);
+
     /// <summary>One name for each range of the default keyspace.</summary>
     private static readonly string[] Owners = ["ann", "ian", "pat", "zoe"];
 
@@ -41,6 +43,7 @@ public sealed class Bank(KvClient client)
             var total = (await ReadBalancesAsync()).Sum();
             if (total != Accounts * OpeningBalance)
                 throw new InvalidDataException($"A snapshot has a total of {total}.");
+            await Task.Delay(AuditPause);
         }
         var transfers = (await callers).Sum();
         if (!(await ReadBalancesAsync()).SequenceEqual(_expected))

@@ -71,10 +71,8 @@ public sealed class WorkQueueTests(SingleNode node)
         var queue = new KvWorkQueue(one, "effects");
         var id = await queue.EnqueueAsync("work");
         var job = (await queue.TryTakeAsync(RecipeNode.Long))!;
-        var apart =
-            await Assert.ThrowsAsync<KvNotColocatedException>(
-                () => job.CompleteAsync([KvOperation.Put("elsewhere/1", "x")]));
-        Assert.Equal("elsewhere/1", apart.Key.ToString());
+        await Assert.ThrowsAsync<KvPreconditionFailedException>(
+            () => job.CompleteAsync([KvOperation.SetTimeToLive("elsewhere/missing", null)]));
         Assert.Equal(1, await queue.CountAsync());
         var result =
             await job.CompleteAsync(

@@ -1,0 +1,42 @@
+using KvStore.Client.Tests.Fakes;
+using KvStore.Server.Tests.EndToEnd;
+
+namespace KvStore.Cli.Tests;
+
+public sealed class AcrossRangesTests(SingleNode node) : IClassFixture<SingleNode>
+{
+    private static readonly string[] Claim =
+        ["txn", "--when", "missing(email/a)", "--then", "put user/1 a", "--then", "put email/a 1", "--timeout", "60s"];
+
+    [Fact]
+    public async Task A_transaction_crosses_ranges_only_with_the_option_and_a_snapshot_shows_it()
+    {
+        var refused = await CliRun.OfAsync(Claim, node.Endpoint);
+        Assert.Equal(2, refused.ExitCode);
+        Assert.Contains("--across-ranges", refused.Error, StringComparison.Ordinal);
+        Assert.Equal(0, (await CliRun.OfAsync([.. Claim, "--across-ranges"], node.Endpoint)).ExitCode);
+        Assert.Equal(4, (await CliRun.OfAsync([.. Claim, "--across-ranges"], node.Endpoint)).ExitCode);
+        Assert.Equal((0, "email/a\t1\nuser/1\ta\n"), await ScanAsync());
+        Assert.Equal((0, "user/1\n"), await ScanAsync("--reverse", "--limit", "1", "--keys-only"));
+        Assert.Equal((0, "1\n"), await ScanAsync("email/", "--count"));
+        Assert.Equal((2, ""), await ScanAsync("--consistency", "stale"));
+    }
+
+    [Fact]
+    public async Task Below_cluster_version_3_the_error_names_the_upgrade_command()
+    {
+        await using var cluster = await FakeCluster.StartAsync(nodes: 1);
+        foreach (var command in (string[][])[[.. Claim, "--across-ranges"], ["scan", "--snapshot"]])
+        {
+            var run = await CliRun.OfAsync(command, cluster.Addresses[1]);
+            Assert.Equal(1, run.ExitCode);
+            Assert.Contains("kvctl cluster upgrade", run.Error, StringComparison.Ordinal);
+        }
+    }
+
+    private async Task<(int, string)> ScanAsync(params string[] options)
+    {
+        var run = await CliRun.OfAsync(["scan", "--snapshot", "--timeout", "60s", .. options], node.Endpoint);
+        return (run.ExitCode, run.Output);
+    }
+}

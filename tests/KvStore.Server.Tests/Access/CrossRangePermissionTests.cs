@@ -1,0 +1,62 @@
+using KvStore.Client;
+using KvStore.Client.Transactions;
+using KvStore.Client.Users;
+using static KvStore.Server.Tests.Access.UserCluster;
+
+namespace KvStore.Server.Tests.Access;
+
+/// <summary>The groups of this cluster are on two different nodes, so the parts of a transaction are too.</summary>
+public sealed class CrossRangePermissionTests(UserCluster cluster) : IClassFixture<UserCluster>
+{
+    [Theory]
+    [InlineData(KvTransport.Session)]
+    [InlineData(KvTransport.Unary)]
+    public async Task One_forbidden_key_refuses_the_whole_transaction_and_is_named(KvTransport transport)
+    {
+        var (a, h, u) = ($"a/{transport}", $"h/{transport}", $"u/{transport}");
+        var app = cluster.Connect(await cluster.AddAsync($"{transport}", On(a), On(h), On(u, KvAccess.Read)),
+            options => options.Transport = transport);
+        Func<Task>[] forbidden =
+        [
+            async () => await app.Transaction().AcrossRanges()
+                .Then(KvOperation.Put(a, "1"), KvOperation.Put(u, "1"), KvOperation.Put(h, "1")).CommitAsync(),
+            () => app.RunAsync(tx => IncrementAsync(tx, a, u, h)),
+        ];
+        foreach (var call in forbidden)
+        {
+            var refusal = await Assert.ThrowsAsync<KvPermissionDeniedException>(call);
+            Assert.Contains(u, refusal.Message, StringComparison.Ordinal);
+            Assert.Equal(KvOutcome.NotApplied, refusal.Outcome);
+        }
+        await app.RunAsync(async tx =>
+        {
+            Assert.Equal([null, null, null], await tx.GetAsync([a, h, u]));
+            await IncrementAsync(tx, a, h);
+        });
+        Assert.Equal(["1", "1", null], (await cluster.Root.GetAsync([a, h, u])).Select(entry => entry?.ValueText));
+    }
+
+    [Fact]
+    public async Task A_reader_takes_snapshots_of_its_own_keys_and_retries_without_a_reservation()
+    {
+        var reader = cluster.Connect(
+            await cluster.AddAsync("reader", On("a/read/", KvAccess.Read), On("h/read/", KvAccess.Read)));
+        var counted = await reader.RunAsync(async tx =>
+        {
+            var count = await tx.CountAsync("a/read/") + await tx.CountAsync("h/read/");
+            if (tx.Attempt <= 4) await cluster.Root.PutAsync($"h/read/{tx.Attempt}", "1");
+            return (count, tx.Attempt);
+        });
+        Assert.Equal((4, 5), counted);
+        var snapshot = await reader.SnapshotAsync([KvRange.Prefix("a/read/"), KvRange.Prefix("h/read/")]);
+        Assert.Equal(4, await snapshot.CountAsync("h/read/"));
+        await Assert.ThrowsAsync<KvPermissionDeniedException>(() => reader.SnapshotAsync());
+        await Assert.ThrowsAsync<KvPermissionDeniedException>(
+            () => reader.RunAsync(async tx => await tx.GetAsync("u/secret")));
+    }
+
+    private static async Task IncrementAsync(IKvTransactionContext tx, params string[] keys)
+    {
+        foreach (var key in keys) await tx.IncrementAsync(key);
+    }
+}
