@@ -92,6 +92,21 @@ public sealed class SnapshotExportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Below_cluster_version_3_each_keyspace_is_scanned_in_turn()
+    {
+        var etcd = _root.Keyspace("etcd");
+        await _root.PutAsync("k", "first");
+        var (map, exported) = (await _root.Cluster.MapAsync() with { ClusterVersion = 2 }, new List<string>());
+        await new ExportReader(_root, TextWriter.Null).ReadAsync(new KvSnapshotScope(["default", "etcd"], KvRange.All),
+            map, (keyspace, entry) =>
+            {
+                exported.Add($"{keyspace} {entry.ValueText}");
+                Task.Run(async () => await etcd.PutAsync("k", "later")).GetAwaiter().GetResult();
+            }, default);
+        Assert.Equal(["default first", "etcd later"], exported);
+    }
+
+    [Fact]
     public async Task A_hold_is_renewed_also_after_a_renewal_has_failed()
     {
         await _root.Roles.AddAsync("app");

@@ -14,7 +14,7 @@ namespace KvStore.Backup.Full;
 /// </summary>
 internal sealed class PendingBackup : IAsyncDisposable
 {
-    /// <summary>After a longer interruption, the snapshots that were begun are too old to be worth completing.</summary>
+    /// <summary>After a longer interruption, the backup would be too old to be worth completing.</summary>
     public static readonly TimeSpan ResumableFor = TimeSpan.FromHours(1);
 
     /// <summary>

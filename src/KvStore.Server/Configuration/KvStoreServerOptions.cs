@@ -278,9 +278,10 @@ public sealed record KvStoreServerOptions
         Min = 100, Max = 1_000_000_000)]
     public int HistoryRevisionsKept { get; init; } = 1_000_000;
 
-    /// <summary>The maximum history in MiB that a range retains for a continuous backup.</summary>
+    /// <summary>The maximum history in MiB that a range retains for backups and exports.</summary>
     [Setting("The maximum history that each range retains beyond the normal retention until a continuous backup "
-        + "(`kvctl backup run`) has stored it. Above it, history is discarded and the backup has a gap.",
+        + "(`kvctl backup run`) has stored it. Above it, history is discarded and the backup has a gap. The same limit "
+        + "applies to the snapshots of full backups and exports.",
         Max = 1_048_576)]
     public int BackupHistoryMebibytesMax { get; init; } = 1024;
 

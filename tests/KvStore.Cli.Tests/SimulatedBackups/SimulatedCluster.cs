@@ -36,6 +36,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     /// <summary>Stands for users and roles, which kvctl takes as they come.</summary>
     public byte[] Users { get; set; } = [];
 
+    /// <summary>The version that kvctl is told.</summary>
+    public int ClusterVersion { get; set; } = (int)world.Map.ClusterVersion;
+
     /// <summary>A range whose holds get no answer.</summary>
     public ulong Unreachable { get; set; }
 
@@ -51,8 +54,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
             new KvRange(range.Start.ToArray(), range.End.ToArray())))];
 
     public Task<KvClusterMap> MapAsync(CancellationToken cancellationToken) => Task.FromResult(
-        new KvClusterMap(Convert.ToHexString(world.Map.ClusterId.Span), 0, (int)world.Map.ClusterVersion, [], [],
-            Ranges));
+        new KvClusterMap(Convert.ToHexString(world.Map.ClusterId.Span), 0, ClusterVersion, [], [], Ranges));
 
     public List<KvEntry> Entries(string keyspace) =>
         [.. Ranges.Where(range => range.Keyspace == keyspace).SelectMany(range => Read(range, 0, default).Entries)];

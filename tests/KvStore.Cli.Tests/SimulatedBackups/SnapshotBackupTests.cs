@@ -8,7 +8,7 @@ using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
 
 namespace KvStore.Cli.Tests.SimulatedBackups;
 
-/// <summary>A full backup reads one snapshot, on a cluster that keeps only two revisions unless they are held.</summary>
+/// <summary>A full backup reads one snapshot, on a cluster that keeps two revisions unless more are held.</summary>
 public sealed class SnapshotBackupTests
 {
     [Fact]
@@ -48,6 +48,19 @@ public sealed class SnapshotBackupTests
         Done(scene.CreateAsync(scene.Cluster));
         Assert.Contains("all keys are read from a new one", Assert.Single(scene.Told), StringComparison.Ordinal);
         Assert.Equal(["second", "second"], Restore(scene));
+    }
+
+    [Fact]
+    public void Below_cluster_version_3_each_range_has_its_own_snapshot()
+    {
+        using var scene = NewScene();
+        scene.Cluster.ClusterVersion = 2;
+        scene.Options = scene.Options with
+        {
+            FullBackup = scene.Options.FullBackup with { Progress = new Once(() => Overwrite(scene, "second")) },
+        };
+        Assert.Null(Done(scene.CreateAsync(scene.Cluster)).Manifest.Snapshot);
+        Assert.Equal(["first", "second"], Restore(scene));
     }
 
     [Fact]
@@ -130,5 +143,10 @@ public sealed class SnapshotBackupTests
         Done(scene.RestoreAsync(target, at: null));
         return [.. target.Entries("default").Where(entry => entry.KeyText.EndsWith("/kept", StringComparison.Ordinal))
             .Select(entry => entry.ValueText)];
+    }
+
+    private sealed class Once(Action? action) : IProgress<KvBackupProgress>
+    {
+        public void Report(KvBackupProgress value) => Interlocked.Exchange(ref action, null)?.Invoke();
     }
 }

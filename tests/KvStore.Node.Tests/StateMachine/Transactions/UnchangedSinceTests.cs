@@ -60,7 +60,8 @@ public sealed class UnchangedSinceTests : IDisposable
         _group.Apply(Batch([.. Enumerable.Range(0, 2000).Select(i => Put($"b/{i}", "v"))]));
         _group.Apply(Put("c", "v"));
         var (store, steps) = (_group.Store, 0);
-        Assert.True(store.IsUnchanged(Bytes("b/").Memory, Bytes("b0").Memory, new(2000), store.Revision, () => steps++));
+        Assert.True(
+            store.IsUnchanged(Bytes("b/").Memory, Bytes("b0").Memory, new(2000), store.Revision, () => steps++));
         Assert.InRange(steps, 1, 100);
     }
 

@@ -1,0 +1,106 @@
+using Google.Protobuf;
+using KvStore.Backup.Continuous;
+using KvStore.Backup.Encryption;
+using KvStore.Backup.Files;
+using KvStore.Client;
+using KvStore.Client.History;
+using KvStore.StateMachine.Protos.Commands;
+using static KvStore.Cli.Tests.SimulatedBackups.BackupScene;
+
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+/// <summary>Each transaction writes one number to keys of two ranges, so a restore must find them equal.</summary>
+public sealed class RestoredTransactionTests
+{
+    private static readonly string[] Pairs = ["ah", "ou", "ua"];
+
+    [Theory]
+    [InlineData(1UL)]
+    [InlineData(2UL)]
+    public void No_second_and_no_newest_state_has_half_a_transaction_although_clocks_are_wrong(ulong seed)
+    {
+        using var scene = new BackupScene(seed, nodes: 3);
+        foreach (var (node, seconds) in scene.World.Nodes.Zip([-3.3, 0, 2.6]))
+            node.WallClockError = TimeSpan.FromSeconds(seconds);
+        // Plain writes overtake a transaction whose last step is lost and repeated.
+        scene.World.Network.Filter = (_, _, frame) =>
+            frame.Calls.All(call => call.Command?.FinishPart is null) || scene.Random.Chance(60);
+        foreach (var pair in Pairs) _ = WriteAsync(scene, pair);
+        scene.Pass(1);
+        scene.Save(4);
+        for (var step = 0; step < 6; step++)
+        {
+            scene.Save(1);
+            Restore(scene, at: null);
+        }
+        var window = Assert.Single(scene.Covered);
+        Assert.True(window.Until - window.From >= 3);
+        var restored = new List<int>();
+        for (var at = window.From; at <= window.Until; at++) restored.Add(Restore(scene, at));
+        Assert.Equal(restored.Order(), restored);
+        Assert.True(restored[^1] > restored[0]);
+    }
+
+    [Fact]
+    public void The_newest_state_ends_where_an_unreachable_range_does_and_says_so()
+    {
+        using var scene = new BackupScene(1);
+        foreach (var pair in Pairs) _ = WriteAsync(scene, pair);
+        scene.Save(4);
+        scene.Cluster.Unreachable = scene.World.RangeOf("h").Id.Value;
+        scene.Save(13);
+        Assert.True(Restore(scene, at: null) > 0);
+        Assert.Contains($"range {scene.Cluster.Unreachable} is not stored beyond", scene.Told[^1],
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_segment_that_is_cut_short_covers_no_second_of_a_write_that_it_lacks()
+    {
+        using var scene = new BackupScene(1);
+        using var file = new BackupFileWriter(new BackupFolder(scene.Storage, ""), (BackupKey?)null);
+        var copier = new RangeCopier(new LogRange(1, "default", 0, 0, 5), file, [], scene);
+        var mark = new KvHistoryMark(Revision: 4, Second: 11);
+        Add(revision: 1, second: 12, earliest: 10);
+        Add(revision: 2, second: 10, earliest: 10);
+        Assert.Equal((1UL, 10, 12), (copier.Range.Through, copier.Range.Second, copier.Range.LatestSecond));
+        Add(revision: 3, second: 13, earliest: 13);
+        Add(revision: 4, second: 13, earliest: 13);
+        Assert.Equal((3UL, 11, 13), (copier.Range.Through, copier.Range.Second, copier.Range.LatestSecond));
+
+        void Add(ulong revision, long second, long earliest) => copier.Add(
+            new KvChange(new KvEntry("k", "v", 1, revision, revision, default), second) { EarliestSecond = earliest },
+            mark);
+    }
+
+    /// <returns>The sum of the numbers.</returns>
+    private static int Restore(BackupScene scene, long? at)
+    {
+        using var world = scene.NewCluster();
+        var target = new SimulatedCluster(world, scene.Life);
+        Done(scene.RestoreAsync(target, at));
+        var values = target.Entries("default").ToDictionary(entry => entry.KeyText, entry => entry.ValueText);
+        return Pairs.Sum(pair => int.Parse(
+            Assert.Single(pair.Select(range => values.GetValueOrDefault($"{range}/{pair}", "0")).Distinct()), null));
+    }
+
+    private static async Task WriteAsync(BackupScene scene, string pair)
+    {
+        var (world, range) = (scene.World, scene.World.RangeOf(pair));
+        for (var number = 1; ; number++)
+        {
+            var transaction = new Transaction { AcrossRanges = true };
+            foreach (var letter in pair)
+                transaction.Success.Add(new TransactionOperation
+                {
+                    Put = new TransactionPut
+                    {
+                        Key = ByteString.CopyFromUtf8($"{letter}/{pair}"), Value = ByteString.CopyFromUtf8($"{number}"),
+                    },
+                });
+            if (world.LeaderOf(range.Group) is { } leader)
+                await world.Propose(leader, range, new Command { Transaction = transaction });
+            await world.DelayAsync(scene.Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(60)));
+        }
+    }
+}
