@@ -18,4 +18,6 @@ run cross-bank membership,kill 6s
 run write-skew pause 4s
 run phantom partition 4s
 run bank-restore kill 6s
+run stream kill,partition 5s
+run scheduler kill,pause 5s
 rm -rf "$out"

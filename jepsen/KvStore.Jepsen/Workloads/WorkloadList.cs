@@ -40,6 +40,13 @@ internal static class WorkloadList
             () => new PhantomWorkload(), RosterHistory.Judge),
         new("bank-restore", "cross-bank with full and continuous backups, which are restored and audited",
             () => new BankRestoreWorkload(), BankHistory.Judge),
+        new("stream", "an event stream with an outbox, whose consumers must handle each event once",
+            () => new StreamWorkload(), EffectHistory.Judge),
+        new("scheduler", "one-off and cron jobs whose workers fail or pause, and must complete each occurrence once",
+            () => new SchedulerWorkload(), EffectHistory.Judge)
+        {
+            CallsWaitForOthers = true,
+        },
         new("set", "keys that are only added, and scans that must see them", () => new SetWorkload(), SetHistory.Judge),
         new("watch", "puts, deletes, and resumed watches that must report all of them",
             () => new WatchWorkload(), WatchHistory.Judge),

@@ -1,0 +1,81 @@
+using System.Globalization;
+using KvStore.Client;
+using KvStore.Client.Locks;
+using KvStore.Client.Recipes;
+using KvStore.Jepsen.Recording;
+
+namespace KvStore.Jepsen.Workloads;
+
+/// <summary>
+/// Clients schedule one-off jobs beside a cron job that runs every second. Workers count each occurrence in another
+/// group; some fail, and some pause beyond their lease first. <see cref="EffectHistory"/> checks that every occurrence
+/// was completed exactly once.
+/// </summary>
+internal sealed class SchedulerWorkload : IWorkload
+{
+    private const string Effects = "a/ran/", CronJob = "tick";
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(100);
+
+    private static readonly KvLockOptions Unrenewed = new()
+    {
+        TimeToLive = TimeSpan.FromSeconds(1), Renewal = KvLockRenewal.None,
+    };
+
+    private int _jobs;
+
+    public async Task StepAsync(Actor actor, CancellationToken stop)
+    {
+        if (actor.Role == ActorRole.Writer)
+        {
+            var job = Interlocked.Increment(ref _jobs).ToString(CultureInfo.InvariantCulture);
+            await actor.WriteAsync(job, EffectHistory.Submit, null, async client =>
+            {
+                await ScheduleAsync(client, job, KvSchedule.Once(DateTimeOffset.UtcNow)).ConfigureAwait(false);
+                return null;
+            }).ConfigureAwait(false);
+        }
+        await actor.WriteAsync("worker", "work", null, async client =>
+        {
+            await ScheduleAsync(client, CronJob, KvSchedule.Cron("* * * * * *")).ConfigureAwait(false);
+            return await WorkAsync(client, actor.Random.Next(10)).ConfigureAwait(false);
+        }).ConfigureAwait(false);
+        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+    }
+
+    public Task<bool> FinishAsync(Actor actor) =>
+        FinalReads.RepeatAsync(() => actor.ReadAsync("worker", EffectHistory.Count, async client =>
+        {
+            await SchedulerOf(client).DeleteAsync(CronJob).ConfigureAwait(false);
+            // A job that stays beyond this limit is reported as lost.
+            var limit = Task.Delay(TimeSpan.FromSeconds(90));
+            while (!limit.IsCompleted && await client.CountAsync("scheduler/jobs/jobs/").ConfigureAwait(false) > 0)
+                if (!await WorkAsync(client, luck: 9).ConfigureAwait(false))
+                    await Task.Delay(Rest).ConfigureAwait(false);
+            return await EffectHistory.ReadCountsAsync(client, Effects).ConfigureAwait(false);
+        }));
+
+    private static KvScheduler SchedulerOf(KvClient client) => new(client, "jobs");
+
+    private static Task<DateTimeOffset> ScheduleAsync(KvClient client, string job, KvSchedule schedule) =>
+        SchedulerOf(client).ScheduleAsync(job, schedule with
+        {
+            MissedRuns = KvMissedRuns.RunAll, MaxAttempts = int.MaxValue, RetryDelay = TimeSpan.Zero,
+        });
+
+    /// <param name="luck">With 0 the worker pauses beyond its lease, and with 1 it fails.</param>
+    /// <returns>False if no job was available.</returns>
+    private static async Task<bool> WorkAsync(KvClient client, int luck)
+    {
+        var options = luck == 0 ? Unrenewed : Unrenewed with { Renewal = KvLockRenewal.Automatic };
+        await using var run = await SchedulerOf(client).TryTakeAsync(options).ConfigureAwait(false);
+        if (run is null) return false;
+        if (luck == 0) await Task.Delay(Unrenewed.TimeToLive * 1.3).ConfigureAwait(false);
+        var name = run.Job != CronJob ? run.Job
+            : EffectHistory.Tick + run.ScheduledFor.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
+        if (luck == 1) await run.FailAsync("The workload fails one attempt in ten.").ConfigureAwait(false);
+        else
+            await run.CompleteAsync(async transaction =>
+                await transaction.IncrementAsync(Effects + name).ConfigureAwait(false)).ConfigureAwait(false);
+        return true;
+    }
+}

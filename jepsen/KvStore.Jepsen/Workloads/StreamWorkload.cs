@@ -1,0 +1,61 @@
+using System.Globalization;
+using KvStore.Client;
+using KvStore.Client.Recipes;
+using KvStore.Jepsen.Recording;
+
+namespace KvStore.Jepsen.Workloads;
+
+/// <summary>
+/// Clients append events together with a row in another group, and competing consumers of one consumer group count each
+/// event in a third group. <see cref="EffectHistory"/> checks that every event was handled exactly once.
+/// </summary>
+internal sealed class StreamWorkload : IWorkload
+{
+    private const string Rows = "a/outbox/", Effects = "u/handled/", Group = "counter";
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(60);
+    private int _events;
+
+    public async Task StepAsync(Actor actor, CancellationToken stop)
+    {
+        if (actor.Role == ActorRole.Reader)
+        {
+            await actor.WriteAsync(Group, "consume", null,
+                async client => await ConsumeAsync(client).ConfigureAwait(false)).ConfigureAwait(false);
+        }
+        else
+        {
+            var id = Interlocked.Increment(ref _events).ToString(CultureInfo.InvariantCulture);
+            await actor.WriteAsync(id, EffectHistory.Submit, null, async client => await client.RunAsync(transaction =>
+            {
+                transaction.Put(Rows + id, "");
+                return StreamOf(client).AppendAsync(transaction, [id]);
+            }).ConfigureAwait(false)).ConfigureAwait(false);
+        }
+        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+    }
+
+    public Task<bool> FinishAsync(Actor actor) =>
+        FinalReads.RepeatAsync(() => actor.ReadAsync(Group, EffectHistory.Count, async client =>
+        {
+            // An append with an unknown outcome can still commit, so only rows from before the last batch count.
+            var before = await client.SnapshotAsync(Rows).ConfigureAwait(false);
+            int handled;
+            do handled = await ConsumeAsync(client).ConfigureAwait(false);
+            while (handled > 0);
+            var counts = await EffectHistory.ReadCountsAsync(client, Effects).ConfigureAwait(false);
+            await foreach (var row in before.ScanAsync(Rows).ConfigureAwait(false))
+                counts.TryAdd(row.KeyText[Rows.Length..], 0);
+            return counts;
+        }));
+
+    private static KvEventStream StreamOf(KvClient client) => new(client, "events");
+
+    private static Task<int> ConsumeAsync(KvClient client) => StreamOf(client).ConsumeBatchAsync(Group,
+        async (transaction, item) =>
+        {
+            // An event without its row is counted under a name that nobody submitted.
+            var hasRow = await transaction.GetAsync(Rows + item.Data).ConfigureAwait(false) is not null;
+            await transaction.IncrementAsync(Effects + item.Data + (hasRow ? "" : " without its row"))
+                .ConfigureAwait(false);
+        }, batchSize: 20);
+}

@@ -1,0 +1,35 @@
+using Cronos;
+
+namespace KvStore.Client.Internal.Recipes;
+
+/// <summary>The occurrences of a scheduled job: either one time, or a cron expression with a time zone.</summary>
+internal sealed record JobTimes(DateTimeOffset? Once = null, string? Cron = null, string? TimeZone = null)
+{
+    public static CronExpression Parse(string expression)
+    {
+        var fields = expression.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries).Length;
+        try
+        {
+            return CronExpression.Parse(expression, fields == 6 ? CronFormat.IncludeSeconds : CronFormat.Standard);
+        }
+        catch (Exception e) when (e is CronFormatException or ArgumentException)
+        {
+            throw new KvInvalidArgumentException(
+                $"'{expression}' is not a valid cron expression: {e.Message}", inner: e);
+        }
+    }
+
+    /// <summary>The first occurrence after the given time, or null if there is none.</summary>
+    public DateTimeOffset? After(DateTimeOffset time) => Cron is null
+        ? Once > time ? Once : null
+        : Parse(Cron).GetNextOccurrence(time, Zone())?.ToUniversalTime();
+
+    /// <summary>The last occurrence at or before the given time, or null if there is none.</summary>
+    public DateTimeOffset? AtOrBefore(DateTimeOffset time) => Cron is null
+        ? Once <= time ? Once : null
+        : Parse(Cron).GetPreviousOccurrence(time, Zone(), inclusive: true)?.ToUniversalTime();
+
+    private TimeZoneInfo Zone() => TimeZone is null ? TimeZoneInfo.Utc
+        : TimeZoneInfo.TryFindSystemTimeZoneById(TimeZone, out var zone) ? zone
+        : throw new KvInvalidArgumentException($"The time zone '{TimeZone}' is not installed on this machine.");
+}

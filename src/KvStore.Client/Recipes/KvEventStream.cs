@@ -1,0 +1,212 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using KvStore.Client.Internal.Recipes;
+using KvStore.Client.Transactions;
+
+namespace KvStore.Client.Recipes;
+
+/// <summary>An append-only sequence of events with consumer groups. Needs cluster version 3. Thread-safe.</summary>
+/// <remarks>
+/// Events have consecutive versions from 1 on. An append can be part of any transaction, which is the outbox pattern.
+/// A consumer group handles the events in order, and its checkpoint commits together with the handler's writes, so
+/// those writes take effect exactly once. Effects outside the store happen at least once. All appends write one key, so
+/// spread a heavy load over several streams.
+/// </remarks>
+/// <example>
+/// <code>
+/// var orders = new KvEventStream(client, "orders");
+/// await orders.AppendAsync(["placed 17"], expectedVersion: 0);
+/// await orders.ConsumeAsync("statistics", async (tx, e) => await tx.IncrementAsync("statistics/orders"));
+/// </code>
+/// </example>
+public sealed class KvEventStream
+{
+    private const int BatchSizeDefault = 100;
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(1);
+
+    private readonly IKvClient _client;
+    private readonly string _versionKey, _eventPrefix, _groupPrefix;
+
+    /// <summary>Creates a handle to a stream, whose keys and locks start with <c>stream/NAME/</c>.</summary>
+    /// <param name="client">The client whose default keyspace holds the stream.</param>
+    /// <param name="name">The stream's name, 1 to 500 bytes without <c>/</c>.</param>
+    /// <exception cref="KvInvalidArgumentException">The name is invalid.</exception>
+    public KvEventStream(IKvClient client, string name)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        (_client, Name) = (client, RecipeNames.Part(name, "stream name"));
+        (_versionKey, _eventPrefix, _groupPrefix) =
+            ($"stream/{Name}/version", $"stream/{Name}/events/", $"stream/{Name}/groups/");
+    }
+
+    /// <summary>The stream's name.</summary>
+    public string Name { get; }
+
+    /// <summary>Returns the version of the last event, or 0 if no event was ever appended.</summary>
+    public async Task<long> GetVersionAsync(CancellationToken cancellationToken = default) =>
+        NumberOf(await _client.GetAsync(_versionKey, null, cancellationToken).ConfigureAwait(false));
+
+    /// <summary>Returns the version of the last event that a group has handled, or 0 for a new group.</summary>
+    public async Task<long> GetCheckpointAsync(string group, CancellationToken cancellationToken = default) =>
+        NumberOf(await _client.GetAsync(GroupKey(group), null, cancellationToken).ConfigureAwait(false));
+
+    /// <summary>Appends events atomically.</summary>
+    /// <param name="events">The events' data, each within the size limit of a value.</param>
+    /// <param name="expectedVersion">The version that the stream must have, or null for any.</param>
+    /// <param name="cancellationToken">Cancels the call. The events may still be appended.</param>
+    /// <returns>The stream's new version.</returns>
+    /// <exception cref="KvPreconditionFailedException">The stream has another version. Nothing was changed.</exception>
+    public Task<long> AppendAsync(IReadOnlyList<KvBytes> events, long? expectedVersion = null,
+        CancellationToken cancellationToken = default) =>
+        _client.RunAsync(transaction => AppendAsync(transaction, events, expectedVersion, cancellationToken), null,
+            cancellationToken);
+
+    /// <summary>Appends events as part of a transaction, so that they commit together with its other writes.</summary>
+    /// <param name="transaction">A transaction of the client, or of the prefix view, that this stream uses.</param>
+    /// <param name="events">The events' data, each within the size limit of a value.</param>
+    /// <param name="expectedVersion">The version that the stream must have, or null for any.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The version that the stream has if the transaction commits.</returns>
+    /// <exception cref="KvPreconditionFailedException">The stream has another version.</exception>
+    public async Task<long> AppendAsync(IKvTransactionContext transaction, IReadOnlyList<KvBytes> events,
+        long? expectedVersion = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        ArgumentNullException.ThrowIfNull(events);
+        var version = NumberOf(await transaction.GetAsync(_versionKey, cancellationToken).ConfigureAwait(false));
+        if (expectedVersion is { } expected && expected != version)
+            throw new KvPreconditionFailedException(
+                $"append to stream '{Name}': the stream has version {version}, but {expected} was expected");
+        foreach (var data in events) transaction.Put(EventKey(++version), data);
+        if (events.Count > 0) transaction.Put(_versionKey, version.ToString(CultureInfo.InvariantCulture));
+        return version;
+    }
+
+    /// <summary>Reads the events after a version, in order. Trimmed events are not returned.</summary>
+    public async IAsyncEnumerable<KvStreamEvent> ReadAsync(long afterVersion = 0,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        if (afterVersion < 0)
+            throw new KvInvalidArgumentException($"afterVersion is {afterVersion}; it must not be negative.");
+        await foreach (var entry in _client.ScanAsync(Events(afterVersion, long.MaxValue), null, cancellationToken)
+            .ConfigureAwait(false))
+            yield return EventOf(entry);
+    }
+
+    /// <summary>
+    /// Handles a group's next events and advances its checkpoint in one transaction, without waiting for events. A new
+    /// group starts at the oldest event that has not been trimmed.
+    /// </summary>
+    /// <param name="group">The group's name, 1 to 500 bytes without <c>/</c>.</param>
+    /// <param name="handler">Handles one event. It runs again after a conflict. If it throws, nothing of the batch is
+    /// committed, and the exception reaches the caller.</param>
+    /// <param name="batchSize">The maximum number of events in one transaction.</param>
+    /// <param name="cancellationToken">Cancels the call. The transaction may still take effect.</param>
+    /// <returns>The number of events that were handled.</returns>
+    public Task<int> ConsumeBatchAsync(string group, Func<IKvTransactionContext, KvStreamEvent, Task> handler,
+        int batchSize = BatchSizeDefault, CancellationToken cancellationToken = default) =>
+        HandleBatchAsync(GroupKey(group), handler, batchSize, null, cancellationToken);
+
+    /// <summary>
+    /// Handles a group's events until it is cancelled. Of all callers with the same group, one holds the group's lock
+    /// and handles the events. The others wait to take over.
+    /// </summary>
+    /// <inheritdoc cref="ConsumeBatchAsync" path="/param"/>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout. Call again to resume.</exception>
+    public async Task ConsumeAsync(string group, Func<IKvTransactionContext, KvStreamEvent, Task> handler,
+        int batchSize = BatchSizeDefault, CancellationToken cancellationToken = default)
+    {
+        var (key, environment) = (GroupKey(group), new RecipeEnvironment(_client));
+        while (true)
+        {
+            var held = await _client.Locks.AcquireAsync(key, null, cancellationToken).ConfigureAwait(false);
+            await using var release = held.ConfigureAwait(false);
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, held.Lost);
+            using var arrivals = new ArrivalBell(_client, _eventPrefix, environment.Time, stop.Token);
+            try
+            {
+                while (true)
+                    if (await HandleBatchAsync(key, handler, batchSize, held.Fence, stop.Token)
+                        .ConfigureAwait(false) == 0)
+                        await arrivals.WaitAsync(RecheckInterval).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is KvFencedException || (e is OperationCanceledException
+                && held.Lost.IsCancellationRequested && !cancellationToken.IsCancellationRequested))
+            {
+                Internal.Log.RecipeRetry(environment.Log, held.Name, e.Message);
+            }
+        }
+    }
+
+    /// <summary>Deletes a group's checkpoint, so that it no longer limits <see cref="TrimAsync"/>.</summary>
+    /// <returns>True if the group had a checkpoint.</returns>
+    public async Task<bool> DeleteGroupAsync(string group, CancellationToken cancellationToken = default) =>
+        (await _client.DeleteAsync(GroupKey(group), null, cancellationToken).ConfigureAwait(false)).Existed;
+
+    /// <summary>
+    /// Deletes the events up to and including a version, except those that a group with a checkpoint has yet to handle.
+    /// </summary>
+    /// <returns>The version up to which the events are gone.</returns>
+    public async Task<long> TrimAsync(long version, CancellationToken cancellationToken = default)
+    {
+        const int eventsPerTransaction = 10_000;
+        version = Math.Clamp(version, 0, await GetVersionAsync(cancellationToken).ConfigureAwait(false));
+        while (true)
+        {
+            var (trimmed, limit) = await _client.RunAsync(async transaction =>
+            {
+                var limit = version;
+                await foreach (var checkpoint in transaction
+                    .ScanAsync(KvRange.Prefix(_groupPrefix), null, cancellationToken).ConfigureAwait(false))
+                    limit = Math.Min(limit, NumberOf(checkpoint));
+                var end = limit;
+                await foreach (var oldest in transaction
+                    .ScanAsync(Events(0, limit), new KvScanOptions { Limit = 1 }, cancellationToken)
+                    .ConfigureAwait(false))
+                    end = Math.Min(limit, EventOf(oldest).Version + eventsPerTransaction);
+                transaction.Delete(Events(0, end));
+                return (end, limit);
+            }, null, cancellationToken).ConfigureAwait(false);
+            if (trimmed == limit) return limit;
+        }
+    }
+
+    private async Task<int> HandleBatchAsync(string groupKey, Func<IKvTransactionContext, KvStreamEvent, Task> handler,
+        int batchSize, KvFence? fence, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        if (batchSize < 1) throw new KvInvalidArgumentException($"batchSize is {batchSize}; it must be at least 1.");
+        // The transaction reads only up to this version, so that later appends do not conflict with it.
+        var last = await GetVersionAsync(cancellationToken).ConfigureAwait(false);
+        return await _client.RunAsync(async transaction =>
+        {
+            var checkpoint = NumberOf(await transaction.GetAsync(groupKey, cancellationToken).ConfigureAwait(false));
+            if (checkpoint >= last) return 0;
+            var batch = new List<KvStreamEvent>();
+            await foreach (var entry in transaction
+                .ScanAsync(Events(checkpoint, last), new KvScanOptions { Limit = batchSize }, cancellationToken)
+                .ConfigureAwait(false))
+                batch.Add(EventOf(entry));
+            foreach (var item in batch) await handler(transaction, item).ConfigureAwait(false);
+            if (batch.Count > 0) transaction.Put(groupKey, batch[^1].Version.ToString(CultureInfo.InvariantCulture));
+            return batch.Count;
+        }, new KvRunOptions { Fence = fence }, cancellationToken).ConfigureAwait(false);
+    }
+
+    private string GroupKey(string group) => _groupPrefix + RecipeNames.Part(group, "group name");
+
+    private string EventKey(long version) => _eventPrefix + RecipeNames.DecimalKey(version);
+
+    /// <summary>The events whose versions are above <paramref name="after"/> and at most <paramref name="last"/>.
+    /// </summary>
+    private KvRange Events(long after, long last) => new(EventKey(after) + '\0', EventKey(last) + "\0\0");
+
+    private KvStreamEvent EventOf(KvEntry entry) =>
+        new(Parse(entry.KeyText.AsSpan(_eventPrefix.Length), entry), entry.Value);
+
+    private static long NumberOf(KvEntry? entry) => entry is { } found ? Parse(found.ValueText, found) : 0;
+
+    private static long Parse(ReadOnlySpan<char> digits, KvEntry entry) =>
+        long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
+            : throw new KvPreconditionFailedException($"The key '{entry.KeyText}' was not written by an event stream.");
+}

@@ -1,0 +1,100 @@
+using KvStore.Client.Internal.Recipes;
+using KvStore.Client.Locks;
+using KvStore.Client.Transactions;
+
+namespace KvStore.Client.Recipes;
+
+/// <summary>
+/// One attempt at one occurrence of a scheduled job. The caller holds the job until the attempt is completed, failed,
+/// disposed or <see cref="Lost"/>. Thread-safe.
+/// </summary>
+public sealed class KvJobRun : IAsyncDisposable
+{
+    private const int ReasonLengthMax = 4000;
+
+    private readonly IKvClient _client;
+    private readonly JobTable _table;
+    private readonly TimeProvider _clock;
+    private readonly KvLock _held;
+
+    internal KvJobRun(IKvClient client, JobTable table, TimeProvider clock, string job, ScheduledJob claimed,
+        KvLock held)
+    {
+        (_client, _table, _clock, _held) = (client, table, clock, held);
+        (Job, Payload, ScheduledFor, Attempt) = (job, claimed.Payload, claimed.Due, claimed.Attempts);
+    }
+
+    /// <summary>The job's name.</summary>
+    public string Job { get; }
+
+    /// <summary>The job's payload.</summary>
+    public KvBytes Payload { get; }
+
+    /// <summary>The time of the occurrence, in UTC. With <see cref="Job"/>, it is an idempotency key.</summary>
+    public DateTimeOffset ScheduledFor { get; }
+
+    /// <summary>The number of this attempt at the occurrence, starting at 1.</summary>
+    public int Attempt { get; }
+
+    /// <summary>The fence to pass in <see cref="KvWriteOptions.Fence"/> with the attempt's writes.</summary>
+    public KvFence Fence => _held.Fence;
+
+    /// <summary>A token that is cancelled before another worker can claim the job.</summary>
+    public CancellationToken Lost => _held.Lost;
+
+    /// <inheritdoc cref="CompleteAsync(Func{IKvTransactionContext, Task}, CancellationToken)"/>
+    public Task CompleteAsync(CancellationToken cancellationToken = default) =>
+        CompleteAsync(_ => Task.CompletedTask, cancellationToken);
+
+    /// <summary>Completes the occurrence and schedules the next one.</summary>
+    /// <param name="effects">Reads and writes any keys in the transaction that completes the occurrence, so the writes
+    /// take effect exactly once. It runs again after a conflict.</param>
+    /// <param name="cancellationToken">Cancels the call. The transaction may still take effect.</param>
+    /// <exception cref="KvFencedException">The caller no longer holds the job. Nothing was changed.</exception>
+    /// <exception cref="KvNotFoundException">The job was deleted or given other times. Nothing was changed.</exception>
+    public Task CompleteAsync(Func<IKvTransactionContext, Task> effects, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(effects);
+        return EndAsync(async (transaction, state) =>
+        {
+            await effects(transaction).ConfigureAwait(false);
+            return state.Finish();
+        }, cancellationToken);
+    }
+
+    /// <summary>
+    /// Reports that the attempt failed. The occurrence is retried after the schedule's delay. After the last attempt it
+    /// is recorded for <see cref="KvScheduler.ListFailuresAsync"/>, and the job continues with its next occurrence.
+    /// </summary>
+    /// <param name="reason">The cause, of which the first 4,000 characters are kept.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvFencedException">The caller no longer holds the job. Nothing was changed.</exception>
+    /// <exception cref="KvNotFoundException">The job was deleted or given other times. Nothing was changed.</exception>
+    public Task FailAsync(string reason, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(reason);
+        return EndAsync((transaction, state) => Task.FromResult(state.Attempts < state.MaxAttempts
+            ? state.RetryLater(_clock.GetUtcNow())
+            : _table.GiveUp(transaction, Job, state, reason[..Math.Min(reason.Length, ReasonLengthMax)])),
+            cancellationToken);
+    }
+
+    /// <summary>Releases the job. An attempt that was not completed counts as failed.</summary>
+    public ValueTask DisposeAsync() => _held.DisposeAsync();
+
+    private async Task EndAsync(Func<IKvTransactionContext, ScheduledJob, Task<ScheduledJob?>> change,
+        CancellationToken cancellationToken)
+    {
+        // The body returns instead of throwing, so that a lost fence is reported first.
+        var ended = await _client.RunAsync(async transaction =>
+        {
+            var state = await _table.ReadAsync(transaction, Job, cancellationToken).ConfigureAwait(false);
+            if (state?.Token != _held.FencingToken) return false;
+            _table.Write(transaction, Job, state, await change(transaction, state).ConfigureAwait(false));
+            return true;
+        }, new KvRunOptions { Fence = Fence }, cancellationToken).ConfigureAwait(false);
+        await _held.DisposeAsync().ConfigureAwait(false);
+        if (!ended)
+            throw new KvNotFoundException($"end the run of job '{Job}': the job was deleted or scheduled again");
+    }
+}

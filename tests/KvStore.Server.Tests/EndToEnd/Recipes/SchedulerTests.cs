@@ -1,0 +1,151 @@
+using KvStore.Client;
+using KvStore.Client.Recipes;
+
+namespace KvStore.Server.Tests.EndToEnd.Recipes;
+
+[Collection(RecipeNode.Name)]
+public sealed class SchedulerTests(SingleNode node) : IAsyncLifetime
+{
+    private static readonly DateTimeOffset Midnight = new(2030, 3, 30, 0, 0, 0, TimeSpan.Zero);
+    private static readonly KvSchedule Hourly = KvSchedule.Cron("0 * * * *");
+    private readonly Calendar _clock = new() { Now = Midnight };
+    private KvClient _client = null!;
+    private KvScheduler _scheduler = null!;
+
+    public async Task InitializeAsync()
+    {
+        _client = await node.ConnectAsync();
+        _scheduler = new KvScheduler(_client, Guid.NewGuid().ToString(), _clock);
+    }
+
+    public async Task DisposeAsync() => await _client.DisposeAsync();
+
+    [Fact]
+    public async Task A_one_off_job_is_claimed_by_one_worker_when_it_is_due_and_leaves_no_keys()
+    {
+        await _scheduler.ScheduleAsync("mail", KvSchedule.Once(Midnight.AddTicks(1)), "to: ann");
+        Assert.Null(await TryTakeAsync());
+        _clock.Now += TimeSpan.FromDays(400);
+        var runs = await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => TryTakeAsync()));
+        var run = Assert.Single(runs.OfType<KvJobRun>());
+        Assert.Equal(("mail", "to: ann", 1), (run.Job, run.Payload.ToString(), run.Attempt));
+        _clock.Now += TimeSpan.FromDays(1);
+        Assert.Null(await TryTakeAsync());
+        await run.CompleteAsync(async tx => await tx.IncrementAsync("a-mail/sent"));
+        await Assert.ThrowsAsync<KvFencedException>(() => run.CompleteAsync());
+        Assert.Equal("1", await _client.GetStringAsync("a-mail/sent"));
+        Assert.Equal(0, await _client.CountAsync($"scheduler/{_scheduler.Name}/"));
+    }
+
+    [Theory]
+    [InlineData(KvMissedRuns.RunAll, 190, new[] { 1, 2, 3 })]
+    [InlineData(KvMissedRuns.RunLatest, 190, new[] { 3 })]
+    [InlineData(KvMissedRuns.Skip, 190, new int[0])]
+    [InlineData(KvMissedRuns.Skip, 181, new[] { 3 })]
+    public async Task The_policy_decides_which_missed_occurrences_run(KvMissedRuns policy, int minutes, int[] hours)
+    {
+        await _scheduler.ScheduleAsync("report", Hourly with { MissedRuns = policy });
+        _clock.Now += TimeSpan.FromMinutes(minutes);
+        Assert.Equal(hours, await RunAllAsync());
+        _clock.Now = Midnight.AddHours(4);
+        Assert.Equal([4], await RunAllAsync());
+    }
+
+    [Fact]
+    public async Task A_failed_occurrence_is_retried_with_backoff_and_then_recorded()
+    {
+        await _scheduler.ScheduleAsync("report", Hourly with { MaxAttempts = 3 }, "data");
+        _clock.Now += TimeSpan.FromHours(1);
+        foreach (var seconds in (int[])[10, 20])
+        {
+            await (await TryTakeAsync())!.FailAsync("early");
+            _clock.Now += TimeSpan.FromSeconds(seconds - 1);
+            Assert.Null(await TryTakeAsync());
+            _clock.Now += TimeSpan.FromSeconds(1);
+        }
+        await (await TryTakeAsync())!.FailAsync("the disk is full");
+        var failure = Assert.Single(await _scheduler.ListFailuresAsync().ToListAsync());
+        Assert.Equal(("report", Midnight.AddHours(1), 3, "the disk is full", "data"), (failure.Job,
+            failure.ScheduledFor, failure.Attempts, failure.Reason, new KvBytes(failure.Payload).ToString()));
+        _clock.Now = Midnight.AddHours(2);
+        Assert.Equal([2], await RunAllAsync());
+    }
+
+    [Fact]
+    public async Task A_worker_that_lost_its_job_cannot_complete_it_and_its_attempt_counts()
+    {
+        await _scheduler.ScheduleAsync("once", KvSchedule.Once(Midnight) with { MaxAttempts = 2 });
+        await using var first = (await TryTakeAsync())!;
+        await RecipeNode.RevokeAsync(_client, first.Fence.Lock);
+        _clock.Now += TimeSpan.FromMinutes(1);
+        var second = await _scheduler.TakeAsync(RecipeNode.Short with { Wait = RecipeNode.Patience });
+        Assert.Equal(2, second.Attempt);
+        await Assert.ThrowsAsync<KvFencedException>(() =>
+            first.CompleteAsync(async tx => await tx.IncrementAsync("a-late/effect")));
+        Assert.Null(await _client.GetAsync("a-late/effect"));
+        await second.DisposeAsync();
+        _clock.Now += TimeSpan.FromMinutes(1);
+        Assert.Null(await TryTakeAsync());
+        Assert.Equal(2, Assert.Single(await _scheduler.ListFailuresAsync().ToListAsync()).Attempts);
+    }
+
+    [Fact]
+    public async Task Defining_a_job_again_keeps_its_occurrence_unless_the_times_change()
+    {
+        await _scheduler.ScheduleAsync("report", Hourly);
+        _clock.Now += TimeSpan.FromMinutes(61);
+        var run = (await TryTakeAsync())!;
+        Assert.Equal(Midnight.AddHours(1), await _scheduler.ScheduleAsync("report", Hourly, "new payload"));
+        await run.CompleteAsync();
+
+        // A client with a slow clock does not bring the completed occurrence back.
+        _clock.Now = Midnight;
+        Assert.Equal(Midnight.AddMinutes(90),
+            await _scheduler.ScheduleAsync("report", KvSchedule.Cron("*/30 * * * *")));
+        _clock.Now = Midnight.AddMinutes(90);
+        run = (await TryTakeAsync())!;
+        Assert.True(await _scheduler.DeleteAsync("report"));
+        await Assert.ThrowsAsync<KvNotFoundException>(() => run.CompleteAsync());
+        Assert.Equal(0, await _client.CountAsync($"scheduler/{_scheduler.Name}/"));
+    }
+
+    [Fact]
+    public async Task A_waiting_worker_is_woken_by_a_new_job()
+    {
+        var waiting = _scheduler.TakeAsync(RecipeNode.Long);
+        await _scheduler.ScheduleAsync("now", KvSchedule.Once(Midnight));
+        await using var run = await waiting.WaitAsync(RecipeNode.Patience);
+        Assert.Equal("now", run.Job);
+    }
+
+    [Fact]
+    public async Task Invalid_schedules_are_refused_with_their_cause()
+    {
+        Assert.Contains("'61 * * * *' is not a valid cron expression",
+            Assert.Throws<KvInvalidArgumentException>(() => KvSchedule.Cron("61 * * * *")).Message);
+        Assert.Contains("never occurs", (await Assert.ThrowsAsync<KvInvalidArgumentException>(
+            () => _scheduler.ScheduleAsync("never", KvSchedule.Cron("0 0 30 2 *")))).Message);
+        Assert.Contains("MaxAttempts", (await Assert.ThrowsAsync<KvInvalidArgumentException>(
+            () => _scheduler.ScheduleAsync("none", Hourly with { MaxAttempts = 0 }))).Message);
+    }
+
+    private Task<KvJobRun?> TryTakeAsync() => _scheduler.TryTakeAsync(RecipeNode.Long);
+
+    private async Task<List<int>> RunAllAsync()
+    {
+        var hours = new List<int>();
+        while (await TryTakeAsync() is { } run)
+        {
+            hours.Add(run.ScheduledFor.Hour);
+            await run.CompleteAsync();
+        }
+        return hours;
+    }
+
+    private sealed class Calendar : TimeProvider
+    {
+        public DateTimeOffset Now { get; set; }
+
+        public override DateTimeOffset GetUtcNow() => Now;
+    }
+}
