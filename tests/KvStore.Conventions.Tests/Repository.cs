@@ -14,7 +14,7 @@ internal static class Repository
     public static string Root { get; } = FindRoot();
 
     public static IEnumerable<string> Projects() =>
-        ((string[])["src", "tests", "jepsen", "tools", "docs", "samples"])
+        ((string[])["src", "tests", "jepsen", "tools", "samples"])
             .SelectMany(
                 folder => Directory.EnumerateFiles(Path.Combine(Root, folder), "*.csproj", SearchOption.AllDirectories))
             .Where(project => !project.Contains(EarlierReleases, StringComparison.Ordinal))

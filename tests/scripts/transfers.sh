@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Runs the README's transfer from 64 callers over accounts in all ranges (docs/sample/Bank.cs), while each of three nodes
+# Runs the README's transfer from 64 callers over accounts in all ranges (tests/KvStore.Transfers), while each of three nodes
 # is killed in turn. Every snapshot, every export and every restored backup must have the exact total.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 build_product
-sample=$root/docs/sample/bin/$configuration/net10.0/sample.dll
-[ -f "$sample" ] || build docs/sample
+transfers=$root/tests/KvStore.Transfers/bin/$configuration/net10.0/KvStore.Transfers.dll
+[ -f "$transfers" ] || build tests/KvStore.Transfers
 claim_cluster
 cd "$directory"
 trap 'kill $(jobs -p) 2>/dev/null || true; "$kvctl" local down --wipe >down 2>&1 || cat down; rm -rf "$directory"' EXIT
@@ -31,7 +31,7 @@ await_transfer() {
 "$kvctl" local up --base-port "$base_port" >up 2>>err || fail "the cluster did not start"
 # The bank runs until its standard input is closed. Its low priority leaves CPU time for nodes that restart.
 mkfifo stop
-nice -n 10 dotnet "$sample" "$KVCTL_ENDPOINTS" bank <stop >bank 2>&1 & bank=$!
+nice -n 10 dotnet "$transfers" "$KVCTL_ENDPOINTS" <stop >bank 2>&1 & bank=$!
 exec {stop}>stop
 until grep -q '^opened' bank; do kill -0 $bank 2>/dev/null || fail "the bank exited"; sleep 0.1; done
 read -r accounts total < <(awk '{ print $2, $NF; exit }' bank)

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using Google.Protobuf;
 using Grpc.Core;
@@ -16,43 +15,6 @@ namespace KvStore.Server.Tests.EndToEnd;
 
 public sealed class NodeTests
 {
-    [Fact]
-    public async Task The_sample_of_the_documentation_does_what_it_says()
-    {
-        var node = new SingleNode();
-        await node.InitializeAsync();
-        try
-        {
-            var start = new ProcessStartInfo("dotnet") { RedirectStandardOutput = true, RedirectStandardError = true };
-            start.ArgumentList.Add(SampleDll);
-            start.ArgumentList.Add(node.Endpoint);
-            using var process = Process.Start(start)!;
-            var errors = process.StandardError.ReadToEndAsync();
-            var output = await process.StandardOutput.ReadToEndAsync();
-            await process.WaitForExitAsync();
-            Assert.True(process.ExitCode == 0, await errors);
-            Assert.Equal(
-                """
-                put: revision 1
-                get: hello (version 1)
-                swap: True
-                late swap: False, there is bye
-                created: True
-                visits: 2
-                scan: sample/greeting = bye
-                scan: sample/once = first
-                scan: sample/visits = 2
-                deleted: True
-                """.ReplaceLineEndings("\n"),
-                string.Join('\n', output.Split('\n').Take(10)));
-            Assert.Contains("refused:", output, StringComparison.Ordinal);
-        }
-        finally
-        {
-            await node.DisposeAsync();
-        }
-    }
-
     [Fact]
     public async Task What_was_written_is_there_after_a_stop_and_a_start()
     {
@@ -221,17 +183,6 @@ public sealed class NodeTests
         finally
         {
             Directory.Delete(home, recursive: true);
-        }
-    }
-
-    // Built with the same configuration as these tests: …/bin/Release/net10.0/.
-    private static string SampleDll
-    {
-        get
-        {
-            var framework = new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/'));
-            return Path.Combine(TestPaths.Root, "docs", "sample", "bin", framework.Parent!.Name, framework.Name,
-                "sample.dll");
         }
     }
 

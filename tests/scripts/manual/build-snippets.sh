@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # usage: build-snippets.sh DIRECTORY    makes a program there of all pieces of C# in the manual, each as it stands; it runs those that end by themselves against 127.0.0.1:7101.
-# (Those of recipes.md stand in docs/sample, and SampleTests say what they do.)
+# RecipePageTests runs the pieces of recipes.md.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 mkdir -p "$1"

@@ -1,22 +1,22 @@
 namespace KvStore.Server.Tests.EndToEnd.Recipes;
 
-/// <summary>The snippets of docs/guide/recipes.md stand in the sample, and the sample does what it says.</summary>
+/// <summary>The snippets of docs/guide/recipes.md are copied in RecipeSnippets, and do what they say.</summary>
 [Collection(RecipeNode.Name)]
-public sealed class SampleTests(SingleNode node)
+public sealed class RecipePageTests(SingleNode node)
 {
     [Fact]
     public async Task The_snippets_of_the_documentation_do_what_they_say()
     {
         await using var client = await node.ConnectAsync();
         var said = new List<string>();
-        await Sample.Recipes.LockAsync(client, said.Add);
-        await Sample.Recipes.ElectionAsync(client, said.Add);
-        await Sample.Recipes.RegistryAsync(client, said.Add);
-        await Sample.Recipes.SemaphoreAsync(client, said.Add);
-        await Sample.Recipes.QueueAsync(client, said.Add);
-        await Sample.Recipes.UniqueIdsAsync(client, said.Add);
-        await Sample.Recipes.RateLimiterAsync(client, said.Add);
-        await Sample.Recipes.ConfigurationAsync(client, said.Add);
+        await RecipeSnippets.LockAsync(client, said.Add);
+        await RecipeSnippets.ElectionAsync(client, said.Add);
+        await RecipeSnippets.RegistryAsync(client, said.Add);
+        await RecipeSnippets.SemaphoreAsync(client, said.Add);
+        await RecipeSnippets.QueueAsync(client, said.Add);
+        await RecipeSnippets.UniqueIdsAsync(client, said.Add);
+        await RecipeSnippets.RateLimiterAsync(client, said.Add);
+        await RecipeSnippets.ConfigurationAsync(client, said.Add);
         Assert.Equal(
             [
                 "held: True",
@@ -32,11 +32,12 @@ public sealed class SampleTests(SingleNode node)
     }
 
     [Fact]
-    public void Every_line_of_a_snippet_stands_in_the_sample()
+    public void Every_line_of_a_snippet_is_in_the_tested_copy()
     {
         var sample =
-            File.ReadAllLines(Path.Combine(TestPaths.Root, "docs", "sample", "Recipes.cs")).Select(line => line.Trim())
-                .ToHashSet();
+            File.ReadAllLines(
+                Path.Combine(TestPaths.Root, "tests/KvStore.Server.Tests/EndToEnd/Recipes/RecipeSnippets.cs"))
+                .Select(line => line.Trim()).ToHashSet();
         var blocks =
             File.ReadAllText(Path.Combine(TestPaths.Root, "docs", "guide", "recipes.md")).Split("```csharp\n").Skip(1)
                 .Select(rest => rest[..rest.IndexOf("```", StringComparison.Ordinal)]).ToList();

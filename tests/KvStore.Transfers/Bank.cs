@@ -1,7 +1,7 @@
 using System.Globalization;
 using KvStore.Client;
 
-namespace Sample;
+namespace KvStore.Transfers;
 
 /// <summary>
 /// Runs the README's transfer from 64 concurrent callers over accounts in all ranges, and audits the total with

@@ -4,10 +4,10 @@ using KvStore.Client.Transactions;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Primitives;
 
-namespace Sample;
+namespace KvStore.Server.Tests.EndToEnd.Recipes;
 
 /// <summary>The snippets of docs/guide/recipes.md. The tests run each of them against a node.</summary>
-public static class Recipes
+internal static class RecipeSnippets
 {
     public static async Task LockAsync(KvClient client, Action<string> say)
     {
@@ -29,7 +29,8 @@ public static class Recipes
         await using var registration = await registry.RegisterAsync("billing", "billing-1", "http://10.0.0.7:8080");
         await foreach (var instances in registry.WatchAsync("billing"))
         {
-            say($"serving: {string.Join(", ", instances.Where(instance => instance.Health == KvServiceHealth.Serving).Select(instance => instance.Address))}");
+            var serving = instances.Where(instance => instance.Health == KvServiceHealth.Serving);
+            say($"serving: {string.Join(", ", serving.Select(instance => instance.Address))}");
             break;
         }
     }
