@@ -28,7 +28,8 @@ internal sealed record BenchOptions
 
           --op put|get|txn64     txn64 (etcd only): transactions of 64 puts, counted as puts (default put)
           --op transfer          transactions that compare and write two keys, which only their caller uses
-          --op hotpair           (KvStore only) all callers transfer between the same two keys with RunAsync
+          --op hotpair           (KvStore only) all callers transfer between the same two keys with RunAsync. There
+                                 is no warm-up, and the measurement lasts until the last call has returned.
           --callers N            calls at once (default 64)
           --keys N               different keys (default 10000)
           --fill yes|no          write them all before gets (default yes)

@@ -31,13 +31,16 @@ internal sealed class LoadRun
     {
         if (_options is { Load: LoadKind.Get, Fills: true }) await FillAsync().ConfigureAwait(false);
         var callers = Enumerable.Range(0, _options.Callers).Select(CallAsync).ToArray();
-        await Task.Delay(TimeSpan.FromSeconds(_options.WarmUpSeconds)).ConfigureAwait(false);
+        // A call that waits for contended keys can outlast the measured time, and must still count for the p99.
+        var countsAllCalls = _options.Load == LoadKind.HotPair;
+        if (!countsAllCalls) await Task.Delay(TimeSpan.FromSeconds(_options.WarmUpSeconds)).ConfigureAwait(false);
         _measuring = true;
         var started = Stopwatch.GetTimestamp();
         var slowest = await SlowestSecondAsync(started).ConfigureAwait(false);
+        _stopping = true;
+        if (countsAllCalls) await Task.WhenAll(callers).ConfigureAwait(false);
         _measuring = false;
         var seconds = Stopwatch.GetElapsedTime(started).TotalSeconds;
-        _stopping = true;
         await Task.WhenAll(callers).ConfigureAwait(false);
         var total = new LatencyHistogram();
         foreach (var lane in _lanes) lane.AddTo(total);
