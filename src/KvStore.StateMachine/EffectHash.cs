@@ -57,6 +57,10 @@ internal enum EffectKind : byte
     CommitForgotten = 73,
     AbortFloorRaised = 74,
     Reconciled = 90,
+    HandOffStep = 100,
+    RecordStaged = 101,
+    SessionArrived = 102,
+    RangeArrived = 103,
 }
 
 /// <summary>

@@ -4,6 +4,7 @@ using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
@@ -38,8 +39,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     public ulong SessionBase { get; private set; } = sessionBase;
 
     private ulong _groupTime;
-    // Ids are the entry's index, so an entry makes at most one of each.
-    private bool _sessionOpened, _rangeCreated;
+    // A session's id is the entry's index, so an entry opens at most one.
+    private bool _sessionOpened;
     private bool _hashComparison;
 
     /// <summary>Any thread.</summary>
@@ -49,6 +50,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     public UserTable Users => Volatile.Read(ref _users);
 
     public required Reconciler Reconciler { get; init; }
+    public required HandOffCommands HandOffs { get; init; }
     public required PartTable Parts { get; init; }
     public required PartCommands PartCommands { get; init; }
     public required DecisionCommands DecisionCommands { get; init; }
@@ -57,7 +59,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     {
         _index = entry;
         _groupTime = time;
-        _sessionOpened = _rangeCreated = false;
+        _sessionOpened = false;
         PartCommands.BeginEntry();
     }
 
@@ -98,6 +100,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
             case GroupCommand.CommandOneofCase.Reconcile:
                 if (command.Reconcile.Begin is not null) Volatile.Write(ref _users, UserGap.After(_users));
                 return Reconciler.Apply(command.Reconcile, _index);
+            case GroupCommand.CommandOneofCase.HandOffStep:
+                return HandOffs.Apply(command.HandOffStep, SessionBase + _index.Value);
             case GroupCommand.CommandOneofCase.CompareHash:
                 _hashComparison = true;
                 return Unchanged;
@@ -160,9 +164,10 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (command.Range is null) return Refused;
         var range = RangeRecords.FromRecord(command.Range);
         if (ranges.Contains(range.Id)) return Unchanged;
-        if (_rangeCreated || !ranges.MayCreate(range)) return Refused;
-        _rangeCreated = true;
-        ranges.Create(range, new Stay(_index.Value));
+        // A leader with an old map must not create a range again that has left.
+        var stay = new Stay(_index.Value);
+        if (!ranges.IsUnused(stay) || ranges.IsRetired(range.Id) || !ranges.MayCreate(range)) return Refused;
+        ranges.Create(range, stay);
         hash.Change(EffectKind.RangeCreated, range.Id.Value, range.Epoch, _index.Value);
         return Changed;
     }
@@ -171,12 +176,15 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     {
         var route = new RangeRoute(new RangeId(command.RangeId), command.Epoch);
         if (ranges.Find(route) is not { } range) return new CommandResult(CommandStatus.EpochNotMatch, default);
+        range.Store.FreeHiddenKeys(RangeTable.HiddenKeysFreedMax);
         var revision = new Revision(command.Revision);
         if (revision > range.Revision) return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
         if (!command.BeyondHolds && range.Held.Floor is { } floor && floor < revision) revision = floor;
         if (!command.BeyondHolds && range.SnapshotHolds.FloorAt(_groupTime) is { } read && read < revision)
             revision = read;
-        if (revision <= range.Store.CompactRevision) return new CommandResult(CommandStatus.Ok, range.Revision);
+        // The copy of a hand-off needs every record after its position.
+        if (revision <= range.Store.CompactRevision || range.Leaving is not null)
+            return new CommandResult(CommandStatus.Ok, range.Revision);
         range.Store.Compact(revision);
         ranges.Hold(range, range.Held.CompactedTo(revision));
         ranges.Hold(range, range.SnapshotHolds.CompactedTo(revision));
@@ -188,6 +196,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     {
         if (!LeaseId.HasRoomFor(command.LeaseNumber) || command.Number > long.MaxValue) return Refused;
         ranges.StartAbove(new Revision(command.Number));
+        HandOffs.Interrupt();
         leases.StartAbove(command.LeaseNumber, command.LeaseGap);
         locks.StartAbove(command.Number);
         SessionBase = Math.Max(SessionBase, command.Number);

@@ -39,6 +39,7 @@ public sealed class GroupStateMachine
     private readonly Reconciler _reconciler;
     private readonly RangeCommandsApplier _rangeCommands;
     private readonly GroupCommandApplier _groupCommands;
+    private readonly HandOffCommands _handOffs;
     private ulong _applied;
     private ulong _appliedTerm;
     private ulong _groupTime;
@@ -56,7 +57,7 @@ public sealed class GroupStateMachine
         _sessions = new SessionTable(_hash);
         _sessions.Restore(state.Sessions, state.SessionBytesMax);
         _leases = new LeaseTable(group, _hash, HasLockClaim);
-        _ranges = new RangeTable(group, store, state.Ranges);
+        _ranges = new RangeTable(group, store, state);
         // Without leases no record names one: the scan is spared.
         _leases.Restore(state, state.Leases.Count == 0 ? [] : _ranges.Attached());
         _locks = new LockTable(_hash, lease => _leases.IsLive(new LeaseId(lease)));
@@ -85,12 +86,18 @@ public sealed class GroupStateMachine
         _reconciler = new Reconciler(_leases, leaseCommands, _locks, _fences, _rangeCommands, _hash);
         _reconciler.Restore(state.Reconciliation);
         var expiry = new ExpiryCommands(_ranges, records, Expiries);
+        var sessionTransfer = new SessionTransfer(_sessions);
+        _handOffs = new HandOffCommands(group, _ranges, _leases, Expiries, _hash,
+            new HandOffSource(group, _ranges, _leases, Parts, sessionTransfer,
+                new RangeMerge(_ranges, sessionTransfer, _entry)),
+            new HandOffTarget(group, _ranges, _leases, sessionTransfer, _hash, _entry));
+        _handOffs.Restore(state.HandOffs);
         _groupCommands =
             new GroupCommandApplier(group, _ranges, _sessions, leaseCommands, _lockCommands, _hash,
                 state.ClusterMap is null ? null : ClusterMapRecords.FromRecord(state.ClusterMap), state.SessionBase,
                 state.Users is null ? UserTable.Empty : new UserTable(state.Users), expiry)
             {
-                Reconciler = _reconciler, Parts = Parts,
+                Reconciler = _reconciler, Parts = Parts, HandOffs = _handOffs,
                 PartCommands = new PartCommands(_ranges, Parts, shares, _rangeCommands, expiry, leaseCommands, _entry),
                 DecisionCommands = new DecisionCommands(_ranges, Parts, Commits, shares, _sessions, fenceGuard,
                     _rangeCommands, _entry),
@@ -119,7 +126,7 @@ public sealed class GroupStateMachine
     /// <summary>Only on the apply worker, but for what is known.</summary>
     internal FenceTable Fences => _fences;
     /// <summary>The hand-off that the group takes part in. Immutable; safe to read from any thread.</summary>
-    internal HandOffStatus HandOffs { get; } = HandOffStatus.None;
+    internal HandOffStatus HandOffs => _handOffs.Status;
     /// <summary>What remains to be reconciled after a recovery. Immutable; safe to read from any thread.</summary>
     internal ReconciliationAgenda Reconciliation => _reconciler.Agenda;
 
@@ -188,6 +195,8 @@ public sealed class GroupStateMachine
         Parts.Capture(state);
         Commits.Capture(state);
         state.Reconciliation = _reconciler.Capture();
+        state.HandOffs = _handOffs.Capture();
+        state.RetiredRanges.AddRange(_ranges.Retired.Select(id => id.Value));
         return state;
     }
 

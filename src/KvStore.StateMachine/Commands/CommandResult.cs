@@ -94,7 +94,7 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     /// sequence number may be tried again.
     /// </summary>
     internal bool IsFinal => Status is not (CommandStatus.ResourceExhausted or CommandStatus.FenceUnregistered
-        or CommandStatus.KeyLocked or CommandStatus.Aborted);
+        or CommandStatus.KeyLocked or CommandStatus.Aborted or CommandStatus.EpochNotMatch);
 
     /// <summary>The result of a command that met a key lock of the part with this number.</summary>
     internal static CommandResult LockedBy(long part) => new(CommandStatus.KeyLocked, default, Flag: true, part);

@@ -80,7 +80,7 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
             return;
         }
         if (!_written.Contains(range)) _written.Add(range);
-        var session = batch.Session.IsNone ? null : sessions.Use(batch.Session, groupTime);
+        var session = batch.Session.IsNone ? null : sessions.Use(batch.Session, range, groupTime);
         if (session is not null) sessions.Acknowledge(session, batch.LowestAwaited);
         var result = default(CommandResult);
         foreach (var command in batch.Commands)

@@ -43,7 +43,8 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
         if (writes.IsBlocked
             || ranges.Find(new RangeRoute(new RangeId(command.Route.RangeId), command.Route.Epoch)) is not { } range)
             return new CommandResult(CommandStatus.EpochNotMatch, default);
-        var session = sessions.Use(new SessionId(new GroupId(command.SessionGroup), command.SessionIndex), entry.Now);
+        var session =
+            sessions.Use(new SessionId(new GroupId(command.SessionGroup), command.SessionIndex), range, entry.Now);
         if (session is not null) sessions.Acknowledge(session, command.LowestAwaited);
         if (command.Sequence == 0) return Execute(command, range, own);
         if (RangeCommandsApplier.FindAnswer(range, session, command.Sequence) is { } earlier) return earlier;

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Transactions;
@@ -17,7 +18,7 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
     /// <exception cref="TransactionRefusedException">Nothing was written.</exception>
     public TransactionResponse Execute(KeyspaceId keyspace, Transaction transaction)
     {
-        var plan = TransactionPlan.Cut(transaction, keyspace, ranges.All.Select(range => range.Descriptor));
+        var plan = Cut(keyspace, transaction);
         var part = plan.Parts[0];
         List<ShareRunner.Share> shares = [.. part.Ranges.Zip(part.Shares,
             (range, share) => new ShareRunner.Share(ranges.Find(new RangeRoute(range.Id, range.Epoch))!, share))];
@@ -30,6 +31,20 @@ internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable part
         Write(shares, run.Path, KeyLocks.Of(keyspace, transaction));
         ShareRunner.FillRevisions(response, shares);
         return response;
+    }
+
+    /// <summary>The leader's map may not know yet that one of the ranges is closed, has left or is to arrive.</summary>
+    private TransactionPlan Cut(KeyspaceId keyspace, Transaction transaction)
+    {
+        var open = ranges.All.Where(range => !range.IsClosed).Select(range => range.Descriptor);
+        try
+        {
+            return TransactionPlan.Cut(transaction, keyspace, open);
+        }
+        catch (TransactionRefusedException e) when (e.Status == CommandStatus.NotColocated && ranges.HasHandOffs)
+        {
+            throw new TransactionRefusedException(CommandStatus.EpochNotMatch, e.Message);
+        }
     }
 
     /// <summary>

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -47,6 +48,9 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunn
             var isRepeated = earlier.Kind == command.Kind && earlier.Command.Shares.Equals(command.Shares);
             return isRepeated ? Report(earlier, command, shares) : CommandResult.LockedBy(earlier.Number);
         }
+        // Otherwise a busy range would always have a prepared part, and could never be closed.
+        if (shares.Exists(share => share.Range.Leaving == SourcePhase.Draining))
+            return new CommandResult(CommandStatus.EpochNotMatch, default);
         var locks = KeyLocks.Of(command, shares.Select(share => share.Transaction));
         if (parts.FindBlockerOfPrepare(locks, command.TakesOver) is { } blocker)
             return CommandResult.LockedBy(blocker.Number);

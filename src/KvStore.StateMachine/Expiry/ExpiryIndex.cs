@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.StateMachine.Expiry;
 
@@ -37,6 +38,13 @@ internal sealed class ExpiryIndex
         var item = new Item(deadline, _lookupKey.AsMemory(0, key.Length));
         Invariant.That(_items.Remove(item) || _deferred.Remove(item),
             "every key with a deadline is in the expiry index");
+    }
+
+    /// <summary>Removes the keys that have left with the other part of a split.</summary>
+    public void KeepOnly(RangeDescriptor kept)
+    {
+        _items.RemoveWhere(item => !kept.Contains(item.Key.Span));
+        _deferred.RemoveWhere(item => !kept.Contains(item.Key.Span));
     }
 
     /// <summary>Sets <see cref="NextKey"/> aside until <see cref="Resume"/> finds it unlocked.</summary>

@@ -62,6 +62,9 @@ internal sealed class ExpirySchedule
             _hasDeferredKeys |= range.Expiries.Resume(key => _parts.IsLocked(range.Descriptor.Keyspace, key.Span));
     }
 
+    /// <summary>A range has been closed, reopened, added or removed.</summary>
+    public void RangesChanged() => _hasChanged = true;
+
     /// <summary>Called at the end of each entry.</summary>
     public void Publish()
     {

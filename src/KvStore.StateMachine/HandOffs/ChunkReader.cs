@@ -24,7 +24,7 @@ internal sealed class ChunkReader(OutgoingHandOff source) : IDisposable
     /// <param name="from">The target's position, or the end of the previous chunk.</param>
     /// <param name="sourceTime">The current group time of the source.</param>
     /// <param name="bytesMax">The chunk ends with the record that reaches this size.</param>
-    /// <exception cref="SnapshotEndedException">The hand-off has ended, or the replica's store was replaced.</exception>
+    /// <exception cref="SnapshotEndedException">The hand-off has ended, or the store was replaced.</exception>
     /// <exception cref="RecordDamagedException">A record is not what was written.</exception>
     public StageRecords Read(RecordPosition from, ulong sourceTime, int bytesMax = HandOffSteps.ChunkBytes)
     {

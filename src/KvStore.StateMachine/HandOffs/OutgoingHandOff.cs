@@ -12,4 +12,7 @@ internal sealed record OutgoingHandOff(HandOff HandOff, SourcePhase Phase, Range
 {
     /// <summary>The serialized ClosedRangeState. It is empty before Close and in a merge.</summary>
     public ByteString ClosedState { get; init; } = ByteString.Empty;
+
+    /// <summary>A recovery or a restore has compacted the range, so the copy may have missed deletions.</summary>
+    public bool IsInterrupted { get; init; }
 }

@@ -105,6 +105,21 @@ internal sealed record HeldHistory
         Floor < revision
             ? With(Holds.ConvertAll(hold => hold.Saved < revision ? hold with { IsLost = true } : hold)) : this;
 
+    /// <summary>The holds of a range that is merged from two, and has no history up to the revision.</summary>
+    public static HeldHistory Merge(HeldHistory lower, HeldHistory upper, Revision revision)
+    {
+        var holds = lower.Holds.Concat(upper.Holds).GroupBy(hold => hold.Name).Select(same => same.First() with
+        {
+            Run = same.Max(hold => hold.Run), SavedSecond = same.Min(hold => hold.SavedSecond),
+            IsLost = same.Count(hold => !hold.IsLost && hold.Saved == revision && hold.Log == same.First().Log) < 2,
+        });
+        return new HeldHistory
+        {
+            Second = Math.Max(lower.Second, upper.Second),
+            TransactionSecond = Math.Max(lower.TransactionSecond, upper.TransactionSecond),
+        }.With([.. holds]);
+    }
+
     public HeldHistoryState? Capture() => Holds.IsEmpty ? null : new HeldHistoryState
     {
         Holds =
@@ -112,7 +127,7 @@ internal sealed record HeldHistory
             Holds.Select(hold => new HistoryHoldState
             {
                 Name = hold.Name, Log = hold.Log, Run = hold.Run, SavedRevision = hold.Saved.Value,
-                SavedSecond = hold.SavedSecond, Lost = hold.IsLost,
+                SavedSecond = hold.SavedSecond, Lost = hold.IsLost, FollowsMoves = hold.FollowsMoves,
             }),
         },
         Second = Second, TransactionSecond = TransactionSecond,
@@ -128,7 +143,7 @@ internal sealed record HeldHistory
             new HeldHistory { Second = state.Second, TransactionSecond = state.TransactionSecond, Marks = [.. marks] };
         return dates.With([.. state.Holds.Select(hold =>
             new HistoryHold(hold.Name, hold.Log, hold.Run, new Revision(hold.SavedRevision), hold.SavedSecond,
-                hold.Lost))]);
+                hold.Lost) { FollowsMoves = hold.FollowsMoves })]);
     }
 
     private HeldHistory With(ImmutableList<HistoryHold> holds)

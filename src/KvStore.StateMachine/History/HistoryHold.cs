@@ -9,4 +9,8 @@ namespace KvStore.StateMachine.History;
 /// <param name="Saved">Only grows; at least the range's compaction revision unless the hold is lost.</param>
 /// <param name="SavedSecond">The newest moment that the backup says it can restore, in Unix time.</param>
 /// <param name="IsLost">History went that was not saved. It holds nothing, and stays to be seen.</param>
-internal sealed record HistoryHold(string Name, ulong Log, ulong Run, Revision Saved, ulong SavedSecond, bool IsLost);
+internal sealed record HistoryHold(string Name, ulong Log, ulong Run, Revision Saved, ulong SavedSecond, bool IsLost)
+{
+    /// <summary>Whether the backup can continue after a hand-off. Any other live hold prevents hand-offs.</summary>
+    public bool FollowsMoves { get; init; }
+}

@@ -126,12 +126,16 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         return changed ? Changed : Done;
     }
 
+    /// <summary>Whether the key must not change now, because it is locked or its range is closed.</summary>
+    private bool IsFrozen(AttachedKey key) =>
+        parts.IsLocked(key.Keyspace, key.Key.Span) || ranges.Find(key.Keyspace, key.Key.Span) is { IsClosed: true };
+
     /// <summary>
     /// Deletes the next attached keys of leases that ended, those of each range at one revision. How many.
     /// </summary>
     private int DeleteKeys()
     {
-        var keys = leases.KeysToDelete(LeaseLimits.EndsPerEntryMax, key => parts.IsLocked(key.Keyspace, key.Key.Span));
+        var keys = leases.KeysToDelete(LeaseLimits.EndsPerEntryMax, IsFrozen);
         var touched = new SortedDictionary<RangeId, (HostedRange Range, uint Subs)>();
         foreach (var key in keys)
         {

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using KvStore.Raft;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.StateMachine.Leases;
@@ -287,6 +288,14 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         _agendaIsOld = true;
         RemoveIfDone(lease);
     }
+
+    /// <summary>The attached keys of a range, in order of lease and key.</summary>
+    public List<(Lease Lease, AttachedKey Key)> AttachedIn(RangeDescriptor range) =>
+    [
+        .. _leases.Values.SelectMany(lease => lease.Keys, (lease, key) => (Lease: lease, Key: key))
+            .Where(each => each.Key.Keyspace == range.Keyspace && range.Contains(each.Key.Key.Span))
+            .OrderBy(each => each.Lease.Id),
+    ];
 
     // ---- state ----
 

@@ -1,5 +1,6 @@
 using KvStore.Raft;
 using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
@@ -24,6 +25,18 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
 
     /// <inheritdoc cref="Held"/>
     public SnapshotHolds SnapshotHolds { get; set; } = SnapshotHolds.None;
+
+    /// <summary>How far a hand-off of the range is; null if there is none. Set by <see cref="RangeTable"/>.</summary>
+    public SourcePhase? Leaving { get; set; }
+
+    /// <summary>Nothing in a closed range changes, because another group may already own its keys.</summary>
+    public bool IsClosed => Leaving == SourcePhase.Closed;
+
+    /// <summary>
+    /// This group's client sessions up to this index may have written to the range's keys in another group. Such a
+    /// session counts for the range only in the copy that arrived with it.
+    /// </summary>
+    public ulong SessionFloor { get; set; }
 
     /// <summary>The range's keys that have a TTL.</summary>
     public ExpiryIndex Expiries { get; init; } = new([]);
@@ -52,6 +65,13 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
         Revision = revision;
         Publish();
         Store.Compact(revision);
+    }
+
+    /// <summary>Publishes a later revision. Unlike <see cref="StartAbove"/>, this keeps the history.</summary>
+    public void RaiseTo(Revision revision)
+    {
+        if (revision > Revision) Revision = revision;
+        Publish();
     }
 
     public void Publish()

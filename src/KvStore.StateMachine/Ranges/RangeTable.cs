@@ -1,5 +1,6 @@
 using KvStore.Raft;
 using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
@@ -11,36 +12,63 @@ namespace KvStore.StateMachine.Ranges;
 /// <summary>The ranges of a group with their stores.</summary>
 internal sealed class RangeTable
 {
+    /// <summary>How many keys of a part that was given away one command removes from the index.</summary>
+    public const int HiddenKeysFreedMax = 10_000;
+
     private readonly GroupId _group;
     private readonly GroupStore _store;
     private readonly Dictionary<RangeId, HostedRange> _ranges = [];
+    private readonly SortedSet<RangeId> _retired = [];
+    /// <summary>In order of keyspace and start.</summary>
+    private HostedRange[] _byKey = [];
+    /// <summary>A stay is named after the index of its entry, so an entry can create only one.</summary>
+    private Stay _lastStay;
     private OwnedRanges _owned = new(new Dictionary<RangeId, OwnedRange>());
 
-    public RangeTable(GroupId group, GroupStore store, IEnumerable<RangeState> states)
+    public RangeTable(GroupId group, GroupStore store, GroupState state)
     {
         _group = group;
         _store = store;
-        foreach (var state in states) Restore(state);
-        foreach (var left in store.Ranges.Where(r => _ranges.Values.All(hosted => hosted.Store != r)).ToList())
+        foreach (var range in state.Ranges) Restore(range);
+        _retired.UnionWith(state.RetiredRanges.Select(id => new RangeId(id)));
+        var stays = state.Ranges.Select(range => new Stay(range.Stay)).ToHashSet();
+        foreach (var left in store.Ranges.Where(range => !stays.Contains(range.Stay)).ToList())
             store.DropRange(left.Stay);
-        PublishOwned();
+        PublishChangedSet();
     }
+
+    /// <summary>The range that a hand-off or a merge is filling. The group does not own it yet.</summary>
+    public HostedRange? Staged { get; private set; }
+
+    /// <summary>Whether the group takes part in a hand-off, or ever did.</summary>
+    public bool HasHandOffs { get; set; }
+
+    /// <summary>The ids of the ranges that the group no longer has, in order.</summary>
+    public IEnumerable<RangeId> Retired => _retired;
 
     /// <summary>Immutable; any thread.</summary>
     public OwnedRanges Owned => Volatile.Read(ref _owned);
 
     public IEnumerable<HostedRange> All => _ranges.Values.OrderBy(range => range.Descriptor.Id);
 
-    /// <summary>Null when the group does not own the range at that epoch.</summary>
-    public HostedRange? Find(RangeRoute route) =>
+    /// <summary>Null when the group does not own the range at that epoch, or has closed it.</summary>
+    public HostedRange? Find(RangeRoute route) => FindOpenOrClosed(route) is { IsClosed: false } range ? range : null;
+
+    public HostedRange? FindOpenOrClosed(RangeRoute route) =>
         _ranges.TryGetValue(route.Range, out var range) && range.Descriptor.Epoch == route.Epoch ? range : null;
 
-    /// <summary>The range of this group that holds the key; null when there is none.</summary>
+    /// <summary>The range of this group that holds the key, even if it is closed; null when there is none.</summary>
     public HostedRange? Find(KeyspaceId keyspace, ReadOnlySpan<byte> key)
     {
-        foreach (var range in _ranges.Values)
-            if (range.Descriptor.Keyspace == keyspace && range.Descriptor.Contains(key)) return range;
-        return null;
+        int low = 0, high = _byKey.Length;
+        while (low < high)
+        {
+            var middle = (low + high) >>> 1;
+            if (Compare(_byKey[middle].Descriptor, keyspace, key) <= 0) low = middle + 1;
+            else high = middle;
+        }
+        return low > 0 && _byKey[low - 1] is var range && range.Descriptor.Keyspace == keyspace
+            && range.Descriptor.Contains(key) ? range : null;
     }
 
     /// <summary>Every key of the group that is attached to a lease.</summary>
@@ -48,19 +76,26 @@ internal sealed class RangeTable
         _ranges.Values.OrderBy(range => range.Descriptor.Id).SelectMany(range => range.Attached());
 
     /// <summary>
-    /// The range with the earliest key deadline, and among equals the one with the lowest id; null if no key has a TTL.
+    /// The open range with the earliest key deadline, and among equals the one with the lowest id; null if no key of an
+    /// open range has a TTL.
     /// </summary>
     public HostedRange? NextToExpire()
     {
         HostedRange? next = null;
         foreach (var range in _ranges.Values)
-            if (range.Expiries.Count > 0 && (next is null || OrderOf(range).CompareTo(OrderOf(next)) < 0)) next = range;
+            if (range.Expiries.Count > 0 && !range.IsClosed
+                && (next is null || OrderOf(range).CompareTo(OrderOf(next)) < 0))
+                next = range;
         return next;
 
         static (ulong, RangeId) OrderOf(HostedRange range) => (range.Expiries.NextDeadline, range.Descriptor.Id);
     }
 
     public bool Contains(RangeId range) => _ranges.ContainsKey(range);
+
+    public bool IsRetired(RangeId range) => _retired.Contains(range);
+
+    public bool IsUnused(Stay stay) => stay != _lastStay;
 
     /// <summary>The range is meant for this group, is a proper interval and overlaps no other range here.</summary>
     public bool MayCreate(RangeDescriptor range) =>
@@ -70,7 +105,57 @@ internal sealed class RangeTable
 
     public void Create(RangeDescriptor range, Stay stay)
     {
-        _ranges.Add(range.Id, new HostedRange(range, _store.CreateRange(stay), Revision.Zero));
+        _ranges.Add(range.Id, NewRange(range, stay));
+        PublishChangedSet();
+    }
+
+    /// <summary>Creates the empty <see cref="Staged"/> range.</summary>
+    public HostedRange Stage(RangeDescriptor range, Stay stay)
+    {
+        Invariant.That(Staged is null, "a group stages one range at a time");
+        return Staged = NewRange(range, stay);
+    }
+
+    public void DiscardStaged()
+    {
+        if (Staged is { } range) _store.DropRange(range.Store.Stay);
+        Staged = null;
+    }
+
+    /// <summary>The group owns the staged range from now on. Readers see it replace the others at once.</summary>
+    public void OpenStaged(params HostedRange[] replaced)
+    {
+        _ranges.Add(Staged!.Descriptor.Id, Staged);
+        Staged = null;
+        Remove(replaced);
+    }
+
+    /// <summary>Drops ranges with their records. Their keys must have been detached from their leases.</summary>
+    public void Remove(params HostedRange[] removed)
+    {
+        foreach (var range in removed) Retire(range);
+        PublishChangedSet();
+        foreach (var range in removed) _store.DropRange(range.Store.Stay);
+    }
+
+    /// <summary>Replaces a range with the part of it that stays after a split.</summary>
+    public void Narrow(HostedRange range, RangeDescriptor kept)
+    {
+        var store = _store.NarrowRange(range.Store.Stay, kept.Start, kept.End);
+        store.FreeHiddenKeys(HiddenKeysFreedMax);
+        range.Expiries.KeepOnly(kept);
+        Retire(range);
+        _ranges.Add(kept.Id, new HostedRange(kept, store, range.Revision)
+        {
+            Held = range.Held, SnapshotHolds = range.SnapshotHolds, Expiries = range.Expiries,
+            SessionFloor = range.SessionFloor,
+        });
+        PublishChangedSet();
+    }
+
+    public void SetLeaving(IEnumerable<HostedRange> leaving, SourcePhase? phase)
+    {
+        foreach (var range in leaving) range.Leaving = phase;
         PublishOwned();
     }
 
@@ -103,7 +188,14 @@ internal sealed class RangeTable
     public void Date(ulong unixSecond)
     {
         if (!_owned.IsHeld) return;
-        foreach (var range in _ranges.Values) Hold(range, range.Held.Dated(unixSecond, range.Revision));
+        var hasChanged = false;
+        foreach (var range in _ranges.Values)
+        {
+            var dated = range.Held.Dated(unixSecond, range.Revision);
+            hasChanged |= !ReferenceEquals(dated, range.Held);
+            range.Held = dated;
+        }
+        if (hasChanged) PublishOwned();
     }
 
     /// <summary>
@@ -119,12 +211,25 @@ internal sealed class RangeTable
     }
 
     public IEnumerable<RangeState> Capture() =>
-        _ranges.Values.OrderBy(r => r.Descriptor.Id).Select(r => new RangeState
+        (Staged is null ? All : All.Append(Staged)).Select(r => new RangeState
         {
             Range = r.Descriptor.ToRecord(), Stay = r.Store.Stay.Value, Revision = r.Revision.Value,
             CompactRevision = r.Store.CompactRevision.Value, Held = r.Held.Capture(),
             ExpiringKeys = (ulong)r.Expiries.Count, SnapshotHolds = { r.SnapshotHolds.Capture() },
+            Staged = r == Staged, SessionFloor = r.SessionFloor,
         });
+
+    private HostedRange NewRange(RangeDescriptor range, Stay stay)
+    {
+        _lastStay = stay;
+        return new HostedRange(range, _store.CreateRange(stay), Revision.Zero);
+    }
+
+    private void Retire(HostedRange range)
+    {
+        _ranges.Remove(range.Descriptor.Id);
+        _retired.Add(range.Descriptor.Id);
+    }
 
     private void Restore(RangeState state)
     {
@@ -135,12 +240,13 @@ internal sealed class RangeTable
         Invariant.That(data.Revision <= revision);
         if (data.Revision < revision) data.Publish(revision);
         if (data.CompactRevision.Value < state.CompactRevision) data.Compact(new Revision(state.CompactRevision));
-        var range = RangeRecords.FromRecord(state.Range);
-        _ranges.Add(range.Id, new HostedRange(range, data, revision)
+        var range = new HostedRange(RangeRecords.FromRecord(state.Range), data, revision)
         {
             Held = HeldHistory.From(state.Held), Expiries = RestoreExpiries(data, state.ExpiringKeys),
-            SnapshotHolds = SnapshotHolds.From(state.SnapshotHolds),
-        });
+            SnapshotHolds = SnapshotHolds.From(state.SnapshotHolds), SessionFloor = state.SessionFloor,
+        };
+        if (state.Staged) Staged = range;
+        else _ranges.Add(range.Descriptor.Id, range);
     }
 
     /// <summary>Scans the key index only if the state says that some keys have a TTL.</summary>
@@ -153,12 +259,22 @@ internal sealed class RangeTable
         return expiries;
     }
 
+    private void PublishChangedSet()
+    {
+        _byKey = [.. _ranges.Values];
+        Array.Sort(_byKey, static (a, b) => Compare(a.Descriptor, b.Descriptor.Keyspace, b.Descriptor.Start.Span));
+        PublishOwned();
+    }
+
+    private static int Compare(RangeDescriptor range, KeyspaceId keyspace, ReadOnlySpan<byte> key) =>
+        range.Keyspace != keyspace ? range.Keyspace.CompareTo(keyspace) : range.Start.Span.SequenceCompareTo(key);
+
     private void PublishOwned() =>
         Volatile.Write(ref _owned,
             new OwnedRanges(_ranges.ToDictionary(r => r.Key,
                 r => new OwnedRange(r.Value.Descriptor, r.Value.Store)
                 {
-                    Held = r.Value.Held, SnapshotHolds = r.Value.SnapshotHolds,
+                    Held = r.Value.Held, SnapshotHolds = r.Value.SnapshotHolds, IsClosed = r.Value.IsClosed,
                 })));
 
     private static bool Overlap(RangeDescriptor a, RangeDescriptor b) =>

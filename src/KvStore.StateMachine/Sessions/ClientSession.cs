@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.Protos.State;
 
 namespace KvStore.StateMachine.Sessions;
 
@@ -36,6 +37,9 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
     private long _contentBytes;
 
     public SessionId Id { get; } = id;
+    /// <summary>The only range that the session counts for, if it arrived with one; 0 if it was opened here.</summary>
+    public RangeId Range { get; set; }
+    public bool HasArrived => Range != default;
     public ulong TimeToLive { get; } = timeToLive;
     /// <summary>Group time of the last write, microseconds.</summary>
     public ulong LastUsed { get; set; } = lastUsed;
@@ -98,6 +102,29 @@ internal sealed class ClientSession(SessionId id, ulong timeToLive, ulong lastUs
         LowestAwaited = lowestAwaited;
         if (Span == 0 && _ring.Length > RingSlotsKept) _ring = [];
         Invariant.That(Span > 0 || _contentBytes == 0);
+    }
+
+    /// <summary>Files the results of a range under the id that the range has after a split or a merge.</summary>
+    public void RenameResults(RangeId from, RangeId to)
+    {
+        foreach (ref var slot in _ring.AsSpan())
+            if (slot.Sequence != 0 && slot.Range == from) slot = new StoredAnswer(slot.Sequence, to, slot.Result);
+    }
+
+    public SessionState ToRecord(IEnumerable<StoredAnswer> answers) => new()
+    {
+        SessionGroup = Id.Group.Value, SessionIndex = Id.Index, TimeToLiveUs = TimeToLive, LastUsedUs = LastUsed,
+        LowestAwaited = LowestAwaited, RangeId = Range.Value, Results = { answers.Select(a => a.ToRecord()) },
+    };
+
+    public static ClientSession FromRecord(SessionState record)
+    {
+        var id = new SessionId(new GroupId(record.SessionGroup), record.SessionIndex);
+        var session =
+            new ClientSession(id, record.TimeToLiveUs, record.LastUsedUs) { Range = new RangeId(record.RangeId) };
+        if (record.LowestAwaited > session.LowestAwaited) session.Acknowledge(record.LowestAwaited);
+        foreach (var result in record.Results) session.Keep(StoredAnswer.FromRecord(result));
+        return session;
     }
 
     public void End()

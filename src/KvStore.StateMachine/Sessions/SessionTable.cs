@@ -1,5 +1,6 @@
 using KvStore.Raft;
 using KvStore.StateMachine.Protos.State;
+using KvStore.StateMachine.Ranges;
 
 namespace KvStore.StateMachine.Sessions;
 
@@ -19,6 +20,8 @@ internal sealed class SessionTable(EffectHash hash)
     private const int EndedWaitingMax = 1024;
 
     private readonly Dictionary<SessionId, ClientSession> _sessions = [];
+    /// <summary>The copies that came with a range. Each counts for that range only, and ends by itself.</summary>
+    private readonly Dictionary<(SessionId, RangeId), ClientSession> _arrived = [];
     /// <summary>
     /// Each live session once, under a deadline no later than its own; ended ones are passed over when they surface.
     /// </summary>
@@ -26,7 +29,7 @@ internal sealed class SessionTable(EffectHash hash)
     private readonly List<ClientSession> _expired = [];
     private ClientSession? _oldest, _newest;
 
-    public int Count => _sessions.Count;
+    public int Count => _sessions.Count + _arrived.Count;
     public long Bytes { get; private set; }
     /// <summary>Replicated: the newest OpenSession's limit.</summary>
     public ulong BytesMax { get; private set; } = BytesMaxDefault;
@@ -40,14 +43,19 @@ internal sealed class SessionTable(EffectHash hash)
     }
 
     /// <summary>The session of a write, renewed by it; null when it has ended or never was here.</summary>
-    public ClientSession? Use(SessionId id, ulong now)
+    public ClientSession? Use(SessionId id, ulong now) => Renew(_sessions.GetValueOrDefault(id), now);
+
+    /// <summary>The same for a write to a range that may have come from another group.</summary>
+    public ClientSession? Use(SessionId id, HostedRange range, ulong now) => Renew(Find(id, range), now);
+
+    /// <summary>
+    /// The session that knows every result which this id has had on the range's keys, or null. Any other session of
+    /// that id would apply a retry a second time.
+    /// </summary>
+    public ClientSession? Find(SessionId id, HostedRange range)
     {
-        if (!_sessions.TryGetValue(id, out var session)) return null;
-        session.LastUsed = now;
-        if (session == _newest) return session;
-        Unlink(session);
-        Link(session);
-        return session;
+        if (_arrived.Count > 0 && _arrived.TryGetValue((id, range.Descriptor.Id), out var arrived)) return arrived;
+        return id.Index > range.SessionFloor && _sessions.TryGetValue(id, out var own) ? own : null;
     }
 
     public void Acknowledge(ClientSession session, ulong lowestAwaited)
@@ -78,7 +86,7 @@ internal sealed class SessionTable(EffectHash hash)
         }
         if (_expired.Count == 0) return;
         // The queue's order among equals depends on its history; the hash must not.
-        _expired.Sort(static (a, b) => a.Id.CompareTo(b.Id));
+        _expired.Sort(static (a, b) => (a.Id, a.Range).CompareTo((b.Id, b.Range)));
         foreach (var session in _expired) End(session);
         _expired.Clear();
     }
@@ -87,7 +95,7 @@ internal sealed class SessionTable(EffectHash hash)
     public void Evict()
     {
         while ((ulong)Bytes > BytesMax && _oldest is { } session) End(session);
-        if (_deadlines.Count <= 2 * _sessions.Count + EndedWaitingMax) return;
+        if (_deadlines.Count <= 2 * Count + EndedWaitingMax) return;
         _deadlines.Clear();
         for (var session = _oldest; session is not null;
              session = session.Newer)
@@ -95,39 +103,68 @@ internal sealed class SessionTable(EffectHash hash)
     }
 
     /// <summary>Least recently used first: that order is state, too.</summary>
-    public IEnumerable<SessionState> Capture()
+    public IEnumerable<ClientSession> All
     {
-        for (var session = _oldest; session is not null; session = session.Newer)
+        get
         {
-            var record = new SessionState
-            {
-                SessionGroup = session.Id.Group.Value, SessionIndex = session.Id.Index,
-                TimeToLiveUs = session.TimeToLive,
-                LastUsedUs = session.LastUsed, LowestAwaited = session.LowestAwaited,
-            };
-            record.Results.AddRange(session.Answers().Select(a => a.ToRecord()));
-            yield return record;
+            for (var session = _oldest; session is not null; session = session.Newer) yield return session;
         }
     }
 
+    public IEnumerable<SessionState> Capture() => All.Select(session => session.ToRecord(session.Answers()));
+
     public void Restore(IEnumerable<SessionState> records, ulong bytesMax)
     {
-        Invariant.That(_sessions.Count == 0);
+        Invariant.That(Count == 0);
         if (bytesMax != 0) BytesMax = bytesMax;
-        foreach (var record in records)
+        foreach (var record in records) Insert(ClientSession.FromRecord(record));
+    }
+
+    /// <summary>Adds a session that has come with a range. One without results is the first to be evicted.</summary>
+    public void AddArrived(ClientSession session)
+    {
+        Invariant.That(session.HasArrived);
+        Insert(session);
+        hash.Change(EffectKind.SessionArrived, session.Id.Index, session.Range.Value, (ulong)session.Bytes);
+        if (session.Answers().Any() || session == _oldest) return;
+        Unlink(session);
+        (session.Older, session.Newer) = (null, _oldest);
+        _oldest = _oldest!.Older = session;
+    }
+
+    /// <summary>Files everything that belongs to a range under its new id.</summary>
+    public void Rename(RangeId from, RangeId to)
+    {
+        foreach (var session in All)
         {
-            var session =
-                new ClientSession(new SessionId(new GroupId(record.SessionGroup), record.SessionIndex),
-                    record.TimeToLiveUs, record.LastUsedUs);
-            if (record.LowestAwaited > session.LowestAwaited) session.Acknowledge(record.LowestAwaited);
-            foreach (var result in record.Results) session.Keep(StoredAnswer.FromRecord(result));
-            Insert(session);
+            session.RenameResults(from, to);
+            if (session.Range != from) continue;
+            _arrived.Remove((session.Id, from));
+            session.Range = to;
+            _arrived.Add((session.Id, to), session);
         }
+    }
+
+    /// <summary>Ends the sessions that had arrived with a range.</summary>
+    public void EndArrived(RangeId range)
+    {
+        foreach (var session in All.Where(session => session.Range == range).ToList()) End(session);
+    }
+
+    private ClientSession? Renew(ClientSession? session, ulong now)
+    {
+        if (session is null) return null;
+        session.LastUsed = now;
+        if (session == _newest) return session;
+        Unlink(session);
+        Link(session);
+        return session;
     }
 
     private void Insert(ClientSession session)
     {
-        _sessions.Add(session.Id, session);
+        if (session.HasArrived) _arrived.Add((session.Id, session.Range), session);
+        else _sessions.Add(session.Id, session);
         Link(session);
         _deadlines.Enqueue(session, session.Deadline);
         Bytes += session.Bytes;
@@ -135,11 +172,12 @@ internal sealed class SessionTable(EffectHash hash)
 
     private void End(ClientSession session)
     {
-        _sessions.Remove(session.Id);
+        if (session.HasArrived) _arrived.Remove((session.Id, session.Range));
+        else _sessions.Remove(session.Id);
         Unlink(session);
         Bytes -= session.Bytes;
         session.End();
-        hash.Change(EffectKind.SessionEnded, session.Id.Group.Value, session.Id.Index, 0);
+        hash.Change(EffectKind.SessionEnded, session.Id.Group.Value, session.Id.Index, session.Range.Value);
     }
 
     private void Link(ClientSession session)

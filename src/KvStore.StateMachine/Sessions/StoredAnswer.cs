@@ -10,13 +10,14 @@ namespace KvStore.StateMachine.Sessions;
 internal readonly struct StoredAnswer(ulong sequence, RangeId range, in CommandResult result)
 {
     public ulong Sequence { get; } = sequence;
+    public RangeId Range { get; } = range;
     public CommandResult Result { get; } = result;
 
     public StoredResult ToRecord()
     {
         var record = new StoredResult
         {
-            Sequence = Sequence, RangeId = range.Value, Status = (uint)Result.Status, Revision = Result.Revision.Value,
+            Sequence = Sequence, RangeId = Range.Value, Status = (uint)Result.Status, Revision = Result.Revision.Value,
             Number = Result.Number, Flag = Result.Flag,
         };
         if (Result.Response is { } response)

@@ -82,6 +82,18 @@ public sealed class GroupStore : IDisposable
 
     public RangeStore? FindRange(Stay stay) => _ranges.GetValueOrDefault(stay);
 
+    /// <summary>
+    /// Restricts a range to the keys [start, end) after a split. The other records become garbage. Every later read of
+    /// the former store throws <see cref="SnapshotEndedException"/>.
+    /// </summary>
+    /// <returns>The store that replaces it, with the same stay.</returns>
+    public RangeStore NarrowRange(Stay stay, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
+    {
+        var narrowed = _ranges[stay].Narrow(start, end);
+        _ranges = new SortedDictionary<Stay, RangeStore>(_ranges) { [stay] = narrowed };
+        return narrowed;
+    }
+
     /// <summary>Its snapshots end; its records become garbage.</summary>
     public void DropRange(Stay stay)
     {

@@ -10,8 +10,8 @@ public abstract class RangeReader
 {
     private protected readonly IRecordStore _records;
     private protected readonly Pins _pins = new();
-    private protected KeyIndex _index;
-    private protected RangeDescription _description;
+    private protected readonly KeyIndex _index;
+    private protected readonly RangeDescription _description;
 
     /// <summary>Readers filter by it; it is written after everything that it makes visible.</summary>
     private protected ulong _published;
@@ -29,6 +29,11 @@ public abstract class RangeReader
     /// Set before anything of a dropped range is reclaimed, so that a reader who misses a record sees why.
     /// </summary>
     private protected volatile bool _hasEnded;
+    /// <summary>
+    /// Set before a split hides keys in the index. A reader looks at it after each lookup, so that it never takes a
+    /// hidden key for a missing one.
+    /// </summary>
+    private protected volatile bool _wasSplit;
 
     private protected RangeReader(IRecordStore records, RangeDescription description, KeyIndex index)
     {
@@ -50,11 +55,13 @@ public abstract class RangeReader
     public long RecordBytes => Index.RecordBytes;
     /// <summary>Bytes of older versions and tombstones alone: what compaction could drop.</summary>
     public long HistoryBytes => Math.Max(0, RecordBytes - Bytes - Keys * StoredRecord.HeaderBytes);
+    /// <summary>Whether the index still has keys that a split has given to another range.</summary>
+    public bool HasHiddenKeys => Index.HasHiddenKeys;
     /// <summary>What a RaftSnapshot's receiver needs to create the same range.</summary>
     public RangeDescription Description => _description with { Revision = Revision, CompactRevision = CompactRevision };
 
     internal Revision DroppedThrough => new(Volatile.Read(ref _dropped));
-    internal KeyIndex Index => Volatile.Read(ref _index);
+    internal KeyIndex Index => _index;
 
     /// <summary>The newest published version (null revision) or the one at a revision.</summary>
     /// <exception cref="CompactedException">at &lt; CompactRevision.</exception>
@@ -113,6 +120,7 @@ public abstract class RangeReader
             var revision = at ?? published;
             if (revision > published) throw new FutureRevisionException(revision, published);
             bool isFound = index.TryFind(key, revision, out var version);
+            ThrowIfSplit(revision);
             if (revision >= CompactRevision)
             {
                 bool isThere = isFound && !version.IsTombstone;
@@ -187,6 +195,7 @@ public abstract class RangeReader
                 places[found++] = asked;
                 bytes += version.ValueLength;
             }
+            ThrowIfSplit(published);
             if (published >= CompactRevision)
                 return (asked, new FoundRecords(found, ids, places, new byte[]?[found], at));
             if (at is not null) throw new CompactedException(published, CompactRevision);
@@ -222,6 +231,7 @@ public abstract class RangeReader
             index = Index;
             description = Description;
             var revision = at ?? description.Revision;
+            ThrowIfSplit(revision);
             if (revision > description.Revision) throw new FutureRevisionException(revision, description.Revision);
             if (revision < description.CompactRevision)
                 throw new CompactedException(revision, description.CompactRevision);
@@ -275,7 +285,7 @@ public abstract class RangeReader
         var isChanged = since != through
             && Index.TryFind(key, through, out var version) && version.Modified > since.Value;
         // The compaction revision is read last, because a compaction may have dropped the key's tombstone meanwhile.
-        return !isChanged && since <= through && since >= CompactRevision;
+        return !isChanged && since <= through && since >= CompactRevision && !_wasSplit;
     }
 
     /// <summary>The same for all keys of [start, end). An empty end is that of the range.</summary>
@@ -291,12 +301,18 @@ public abstract class RangeReader
             // A compaction that preceded the pin is visible now, and a later one drops nothing after the pin.
             var compacted = CompactRevision;
             return since >= compacted
-                && !new ChangeSearch(Index, start, end, since, through).FindsChange(compacted, visit) && !pin.HasEnded;
+                && !new ChangeSearch(Index, start, end, since, through).FindsChange(compacted, visit) && !pin.HasEnded
+                && !_wasSplit;
         }
         finally
         {
             pin.Release();
         }
+    }
+
+    private void ThrowIfSplit(Revision at)
+    {
+        if (_wasSplit) throw new SnapshotEndedException(at);
     }
 
     internal RecordId IdOf(in VersionSlot version) =>

@@ -152,6 +152,9 @@ public sealed class RangeStore : RangeReader
         else if (_dropped < _compacted) Drop();
     }
 
+    /// <summary>Frees the memory of some keys that a split has given away. No reader notices it.</summary>
+    public void FreeHiddenKeys(int keysMax) => _index.FreeHiddenKeys(keysMax);
+
     /// <summary>
     /// Whether a stored record is newer than what was dropped (<see cref="RangeReader.DroppedThrough"/>, read before
     /// the pass) or the index leads to it.
@@ -160,6 +163,8 @@ public sealed class RangeStore : RangeReader
     {
         var lineage = _description.LineageOf(id);
         return lineage >= 0
+            && (_description is { Start.IsEmpty: true, End.IsEmpty: true }
+                || _description.Holds(StoredRecord.Parse(record, id).Key))
             && (id.Revision > dropped
                 || Index.Contains(StoredRecord.Parse(record, id).Key, id.Revision, id.Sub, lineage, dropped));
     }
@@ -174,12 +179,16 @@ public sealed class RangeStore : RangeReader
         _pins.EndAll();
     }
 
-    /// <summary>Takes over a part of the keys after a split, when this range gets new bounds.</summary>
-    internal void Replace(KeyIndex index, RangeDescription description)
+    /// <summary>Ends this store, and returns one that continues with its records and its index in new bounds.</summary>
+    internal RangeStore Narrow(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
     {
-        _description = description;
-        Volatile.Write(ref _index, index);
-        _pins.EndAll();
+        Invariant.That(_written == Revision, "a range is split when all its writes are published");
+        _wasSplit = true;
+        End();
+        Drop();
+        var bounds = new IndexBounds(start.ToArray(), end.ToArray());
+        _index.Clip(bounds);
+        return new RangeStore(_records, Description with { Start = bounds.Start, End = bounds.End }, _index);
     }
 
     private void Drop() => Drop(CompactRevision);

@@ -53,6 +53,28 @@ public readonly ref struct StoredRecord
     /// <summary>The bytes that a record with this key and value takes.</summary>
     public static int BytesOf(int keyLength, int valueLength) => HeaderBytes + keyLength + valueLength;
 
+    /// <summary>The id that a record has in a stay, from its own unchecked header.</summary>
+    public static RecordId IdIn(Stay stay, ReadOnlySpan<byte> bytes) => bytes.Length < HeaderBytes
+        ? new RecordId(stay, default, 0)
+        : new RecordId(stay, new StoredRecord(bytes).Modified, new StoredRecord(bytes).Sub);
+
+    /// <summary>Copies the record for another range.</summary>
+    /// <param name="sub">Its number among the records of its revision there.</param>
+    /// <param name="convertDeadline">Converts a deadline to the group time there. It must not return 0.</param>
+    public byte[] CopyAs(uint sub, Func<ulong, ulong> convertDeadline)
+    {
+        ArgumentNullException.ThrowIfNull(convertDeadline);
+        var copy = _bytes.ToArray();
+        if (sub == Sub && !HasDeadline && TrailerLength == 0) return copy;
+        var target = copy.AsSpan();
+        BinaryPrimitives.WriteUInt32LittleEndian(target[40..], sub);
+        if (HasDeadline) BinaryPrimitives.WriteUInt64LittleEndian(target[32..], convertDeadline(Deadline));
+        if (TrailerLength != 0)
+            BinaryPrimitives.WriteUInt64LittleEndian(target[^TrailerLength..], convertDeadline(LeaseDeadline));
+        BinaryPrimitives.WriteUInt32LittleEndian(target, Crc32C.Of(target[4..]));
+        return copy;
+    }
+
     /// <summary>Checks length, format and checksum.</summary>
     /// <exception cref="RecordDamagedException">They do not hold.</exception>
     public static StoredRecord Parse(ReadOnlySpan<byte> bytes, in RecordId id)

@@ -148,6 +148,17 @@ internal sealed class IndexTables : IKeySource
         return 0;
     }
 
+    /// <summary>Takes a key with all its versions out of the counts.</summary>
+    public void Uncount(int entry)
+    {
+        int keyLength = KeyLengthOf(entry), newest = Entries[entry].Newest;
+        for (int slot = newest; slot != 0; slot = Versions[slot].Older)
+            RecordBytes -= StoredRecord.BytesOf(keyLength, Versions[slot].ValueLength);
+        if (Versions[newest].IsTombstone) return;
+        LiveKeys--;
+        LiveBytes -= keyLength + Versions[newest].ValueLength;
+    }
+
     private void CountAdded(int keyLength, in VersionSlot version)
     {
         RecordBytes += StoredRecord.BytesOf(keyLength, version.ValueLength);

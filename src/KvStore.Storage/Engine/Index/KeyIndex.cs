@@ -24,6 +24,10 @@ internal sealed class KeyIndex
     /// <summary>How often freed slots went back into use.</summary>
     private int _reuses;
 
+    /// <summary>Null unless the range was split. Keys outside are invisible and are not counted.</summary>
+    private volatile IndexBounds? _bounds;
+    private volatile bool _hasHiddenKeys;
+
     public KeyIndex(IndexTables tables) => _tables = tables;
 
     /// <summary>Keys that have at least one version, tombstones included.</summary>
@@ -35,7 +39,61 @@ internal sealed class KeyIndex
     /// <summary>What all records of the index take in the store.</summary>
     public long RecordBytes => _tables.RecordBytes;
 
+    /// <summary>Whether keys that <see cref="Clip"/> has hidden still take memory.</summary>
+    public bool HasHiddenKeys => _hasHiddenKeys;
+
     // ---- the writer ----
+
+    /// <summary>
+    /// Hides the keys outside the bounds, which must lie within the present ones. This takes one pass over those keys.
+    /// </summary>
+    public void Clip(IndexBounds bounds)
+    {
+        foreach (int entry in EntriesOutside(bounds, _bounds ?? IndexBounds.All)) _tables.Uncount(entry);
+        (_bounds, _hasHiddenKeys) = (bounds, true);
+    }
+
+    /// <summary>
+    /// Frees some of the hidden keys. A version that is still in the journal keeps its slot, without an owner, until
+    /// <see cref="Drop"/> reaches it.
+    /// </summary>
+    public void FreeHiddenKeys(int keysMax)
+    {
+        if (!_hasHiddenKeys) return;
+        int head = _tables.Journal.Peek();
+        var entries = EntriesOutside(_bounds!, IndexBounds.All).Take(keysMax).ToList();
+        foreach (int entry in entries)
+        {
+            for (int slot = _tables.Entries[entry].Newest; slot != 0; slot = _tables.Versions[slot].Older)
+            {
+                ref var version = ref _tables.Versions[slot];
+                if (head == 0 || version.Modified < _tables.Versions[head].Modified) _freedVersions.Add(slot);
+                else Volatile.Write(ref version.Owner, 0);
+            }
+            RemoveEntry(entry);
+        }
+        _hasHiddenKeys = entries.Count == keysMax;
+        Reuse();
+        if (!_hasHiddenKeys && _tables.Tree.IsSparse) _tables.Tree.Rebuild();
+    }
+
+    private IEnumerable<int> EntriesOutside(IndexBounds inner, IndexBounds outer) =>
+        (inner.Start.Length > 0 ? EntriesIn(outer.Start, inner.Start) : [])
+            .Concat(inner.End.Length > 0 ? EntriesIn(inner.End, outer.End) : []);
+
+    private IEnumerable<int> EntriesIn(byte[] start, byte[] end)
+    {
+        var entries = new int[Leaf.Capacity];
+        for (byte[]? next = start; next is not null;)
+        {
+            int count = _tables.Tree.CopyFrom(next, entries, out next);
+            for (int i = 0; i < count; i++)
+            {
+                if (end.Length > 0 && _tables.KeyOf(entries[i]).SequenceCompareTo(end) >= 0) yield break;
+                yield return entries[i];
+            }
+        }
+    }
 
     /// <summary>Where a key is, or would be added. Good until the index changes.</summary>
     public KeyPlace Find(ReadOnlySpan<byte> key)
@@ -98,7 +156,8 @@ internal sealed class KeyIndex
              slot = _tables.Journal.Peek())
         {
             _tables.Journal.Pop();
-            DropBehind(slot);
+            if (_tables.Versions[slot].Owner == 0) _freedVersions.Add(slot);
+            else DropBehind(slot);
         }
         foreach (int tombstone in _tombstones) DropIfOldest(tombstone);
         _tombstones.Clear();
@@ -147,7 +206,8 @@ internal sealed class KeyIndex
     private void FreeVersion(int slot)
     {
         ref var version = ref _tables.Versions[slot];
-        _tables.RecordBytes -= StoredRecord.BytesOf(_tables.KeyLengthOf(version.Owner), version.ValueLength);
+        if (!_hasHiddenKeys || _bounds!.Contains(_tables.KeyOf(version.Owner)))
+            _tables.RecordBytes -= StoredRecord.BytesOf(_tables.KeyLengthOf(version.Owner), version.ValueLength);
         _freedVersions.Add(slot);
     }
 
@@ -167,6 +227,8 @@ internal sealed class KeyIndex
     /// <summary>The version that is visible at a revision, tombstone or not.</summary>
     public bool TryFind(ReadOnlySpan<byte> key, Revision at, out VersionSlot version)
     {
+        version = default;
+        if (_bounds is { } bounds && !bounds.Contains(key)) return false;
         ulong hash = KeyHash.Of(key);
         while (true)
         {
@@ -208,6 +270,11 @@ internal sealed class KeyIndex
     /// <returns>Where to go on; null at the end.</returns>
     public byte[]? ReadAscending(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, Revision at, IndexPage page)
     {
+        if (_bounds is { } bounds)
+        {
+            from = bounds.ClipStart(from);
+            if (bounds.EndsBefore(end)) end = bounds.End;
+        }
         Span<int> entries = stackalloc int[Leaf.Capacity];
         while (true)
         {
@@ -229,6 +296,11 @@ internal sealed class KeyIndex
     /// <summary>The same, descending: the last keys in [start, before).</summary>
     public byte[]? ReadDescending(ReadOnlySpan<byte> start, byte[]? before, Revision at, IndexPage page)
     {
+        if (_bounds is { } bounds)
+        {
+            start = bounds.ClipStart(start);
+            if (bounds.EndsBefore(before)) before = bounds.End;
+        }
         Span<int> entries = stackalloc int[Leaf.Capacity];
         while (true)
         {
@@ -270,6 +342,7 @@ internal sealed class KeyIndex
     private JournalPlace ReadJournalOnce(JournalPlace place, ulong after, ulong through, IndexPage page)
     {
         var (chunk, at) = place;
+        var bounds = _bounds;
         at = Math.Max(at, chunk.Popped);
         while (true)
         {
@@ -282,7 +355,9 @@ internal sealed class KeyIndex
                 int slot = chunk.Slots[at];
                 ulong modified = _tables.Versions[slot].Modified;
                 if (modified > through) return new JournalPlace(chunk, at);
-                if (modified > after) page.Add(_tables.Versions[slot], _tables.KeyOf(_tables.Versions[slot].Owner));
+                if (modified <= after || _tables.Versions[slot].Owner is not (not 0 and var owner)) continue;
+                var key = _tables.KeyOf(owner);
+                if (bounds is null || bounds.Contains(key)) page.Add(_tables.Versions[slot], key);
             }
             if (page.IsFull || count < Journal.Chunk.Capacity || chunk.Next is not { } next)
                 return new JournalPlace(chunk, at);

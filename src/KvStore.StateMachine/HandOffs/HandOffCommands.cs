@@ -1,0 +1,124 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Protos.State;
+using KvStore.StateMachine.Ranges;
+using Step = KvStore.StateMachine.Protos.Commands.HandOffStep.StepOneofCase;
+
+namespace KvStore.StateMachine.HandOffs;
+
+/// <summary>
+/// Passes the steps of a hand-off to the group's role in it, and ignores late ones (docs/internals/ranges.md).
+/// </summary>
+internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTable leases, ExpirySchedule expiries,
+    EffectHash hash, HandOffSource source, HandOffTarget target)
+{
+    private HandOffStatus _status = HandOffStatus.None;
+    private ulong _lastEnded;
+    /// <summary>No client session with a greater index has left this group with a range.</summary>
+    private ulong _lastDeparture;
+
+    /// <summary>Safe to read from any thread.</summary>
+    public HandOffStatus Status => Volatile.Read(ref _status);
+
+    private HandOff? Current => source.Current?.HandOff ?? target.Current;
+
+    /// <param name="step">The step.</param>
+    /// <param name="sessionIndex">The index that a client session has if this entry opens it.</param>
+    public CommandResult Apply(HandOffStep step, ulong sessionIndex)
+    {
+        if (step.HandOff is not { Sources.Count: 1 or 2, Moved: not null }) return StepResults.Invalid;
+        var handOff = HandOff.FromRecord(step.HandOff);
+        if (handOff.SourceGroup != group && handOff.TargetGroup != group) return StepResults.Invalid;
+        var result = Run(step, handOff, sessionIndex);
+        hash.Change(EffectKind.HandOffStep, handOff.Id, (ulong)step.StepCase, _lastEnded);
+        Publish();
+        return result;
+    }
+
+    /// <summary>A recovery or a restore has raised the revisions of all ranges and compacted their history.</summary>
+    public void Interrupt()
+    {
+        if (source.Current is null) return;
+        source.Interrupt();
+        Publish();
+    }
+
+    /// <summary>Null if the group has never taken part in a hand-off, so that its state keeps its encoding.</summary>
+    public HandOffsState? Capture() => !ranges.HasHandOffs ? null : new HandOffsState
+    {
+        LastEnded = _lastEnded, LastDeparture = _lastDeparture, Outgoing = source.Capture(),
+        Incoming = target.Capture(),
+    };
+
+    public void Restore(HandOffsState? state)
+    {
+        if (state is null) return;
+        (_lastEnded, _lastDeparture) = (state.LastEnded, state.LastDeparture);
+        if (state.Outgoing is { } outgoing) source.Restore(outgoing);
+        if (state.Incoming is { } incoming) target.Restore(incoming);
+        Publish();
+        expiries.Publish();
+    }
+
+    private CommandResult Run(HandOffStep step, HandOff handOff, ulong sessionIndex)
+    {
+        var isCurrent = Current?.Id == handOff.Id;
+        if (!isCurrent && handOff.Id <= _lastEnded)
+            return step.StepCase == Step.Finish ? StepResults.Unchanged : StepResults.Late;
+        if (step.StepCase == Step.Finish && handOff.Phase == HandOffPhase.Aborted) return Abort(handOff, isCurrent);
+        if (!isCurrent && Current is { } other)
+        {
+            if (step.Finish is not { Force: true })
+                return StepResults.Failed($"group {group} has not finished hand-off {other.Id}");
+            Abort(other, isCurrent: true);
+        }
+        var isSource = handOff.SourceGroup == group;
+        return step.StepCase switch
+        {
+            Step.Start when isSource => source.Start(handOff),
+            Step.Close when isSource => source.Close(handOff),
+            Step.Stage when !isSource => target.Stage(handOff, step.Stage),
+            Step.AdmitLeases when !isSource => target.AdmitLeases(handOff, step.AdmitLeases),
+            Step.Seal when !isSource => target.Seal(handOff, step.Seal),
+            Step.Finish when handOff.Phase == HandOffPhase.Committed => Commit(handOff, step.Finish, sessionIndex),
+            Step.None => throw new InvariantViolationException(
+                "a log entry contains a hand-off step that this release does not support: upgrade the node"),
+            _ => StepResults.Invalid,
+        };
+    }
+
+    private CommandResult Abort(HandOff handOff, bool isCurrent)
+    {
+        if (isCurrent && source.Current is not null) source.Reopen();
+        else if (isCurrent) target.Discard();
+        return End(handOff);
+    }
+
+    private CommandResult Commit(HandOff handOff, FinishHandOff finish, ulong sessionIndex)
+    {
+        var isSource = handOff.SourceGroup == group;
+        var result = isSource ? source.Release(handOff)
+            : finish.Force ? target.OpenRemains(handOff, sessionIndex) : target.Open(handOff, _lastDeparture);
+        if (result.Status != CommandStatus.Ok) return result;
+        if (isSource && !handOff.IsMerge) _lastDeparture = sessionIndex;
+        return End(handOff);
+    }
+
+    private CommandResult End(HandOff handOff)
+    {
+        _lastEnded = Math.Max(_lastEnded, handOff.Id);
+        leases.ResumeCollection();
+        return StepResults.Changed;
+    }
+
+    private void Publish()
+    {
+        ranges.HasHandOffs = _lastEnded != 0 || Current is not null;
+        expiries.RangesChanged();
+        Volatile.Write(ref _status, new HandOffStatus(_lastEnded, source.Current, target.Current));
+    }
+}

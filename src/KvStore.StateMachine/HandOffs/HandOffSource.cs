@@ -1,0 +1,152 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.State;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Sessions;
+
+namespace KvStore.StateMachine.HandOffs;
+
+/// <summary>Applies the steps of the group that gives a range away, or that merges two ranges.</summary>
+internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable leases, PartTable parts,
+    SessionTransfer sessions, RangeMerge merge)
+{
+    public OutgoingHandOff? Current { get; private set; }
+
+    public CommandResult Start(HandOff handOff)
+    {
+        if (Locate(handOff) is not { } leaving) return StepResults.NotOwned;
+        if (Refusal(handOff, leaving) is { } reason) return StepResults.Failed(reason);
+        if (Current is not null) return StepResults.Unchanged;
+        if (handOff.IsMerge) RangeMerge.AlignRevisions(leaving);
+        Current = new OutgoingHandOff(handOff, SourcePhase.Copying, leaving[0].Store);
+        ranges.SetLeaving(leaving, SourcePhase.Copying);
+        return StepResults.Changed;
+    }
+
+    /// <summary>Closes the whole range even in a split, so that both parts continue from one revision.</summary>
+    public CommandResult Close(HandOff handOff)
+    {
+        if (Current is null) return StepResults.Failed($"hand-off {handOff.Id} has not been started in group {group}");
+        if (Locate(handOff) is not { } leaving) return StepResults.NotOwned;
+        if (Refusal(handOff, leaving) is { } reason) return StepResults.Failed(reason);
+        if (Current.Phase == SourcePhase.Closed) return StepResults.Unchanged;
+        if (PartsIn(handOff).FirstOrDefault() is { } part)
+        {
+            Enter(SourcePhase.Draining, leaving);
+            return CommandResult.LockedBy(part.Number);
+        }
+        if (handOff is { IsMerge: true, Phase: HandOffPhase.Copying } && merge.Refusal(handOff, leaving) is { } loss)
+            return StepResults.Failed(loss);
+        Enter(SourcePhase.Closed, leaving);
+        return StepResults.Changed;
+    }
+
+    /// <summary>Applies an abort.</summary>
+    public void Reopen()
+    {
+        ranges.SetLeaving(Locate(Current!.HandOff) ?? [], null);
+        Current = null;
+    }
+
+    /// <summary>Applies a commit. The meta group's decision holds even if a recovery has lost the Close here.</summary>
+    public CommandResult Release(HandOff handOff)
+    {
+        if (Locate(handOff) is { } leaving)
+        {
+            if (handOff.IsMerge && !merge.CanRunNow) return StepResults.TryAgain;
+            foreach (var part in PartsIn(handOff).ToList()) parts.Release(part);
+            if (handOff.IsMerge) merge.Run(leaving[0], leaving[1], handOff.Moved);
+            else GiveAway(leaving[0], handOff);
+        }
+        Current = null;
+        return StepResults.Changed;
+    }
+
+    public void Interrupt()
+    {
+        Current = Current! with { IsInterrupted = true };
+        if (Locate(Current.HandOff) is { } leaving) Enter(Current.Phase, leaving);
+    }
+
+    public OutgoingState? Capture() => Current is null ? null : new OutgoingState
+    {
+        HandOff = Current.HandOff.ToRecord(), Phase = (uint)Current.Phase, ClosedState = Current.ClosedState,
+        Interrupted = Current.IsInterrupted,
+    };
+
+    public void Restore(OutgoingState state)
+    {
+        var handOff = HandOff.FromRecord(state.HandOff);
+        var leaving = Locate(handOff) ?? throw new InvariantViolationException("a range stays during its hand-off");
+        Current = new OutgoingHandOff(handOff, (SourcePhase)state.Phase, leaving[0].Store)
+        {
+            ClosedState = state.ClosedState, IsInterrupted = state.Interrupted,
+        };
+        ranges.SetLeaving(leaving, Current.Phase);
+    }
+
+    private void Enter(SourcePhase phase, HostedRange[] leaving)
+    {
+        Current = Current! with { Phase = phase };
+        if (phase == SourcePhase.Closed && !Current.HandOff.IsMerge)
+            Current = Current with { ClosedState = Describe(leaving[0], Current).ToByteString() };
+        ranges.SetLeaving(leaving, phase);
+    }
+
+    private ClosedRangeState Describe(HostedRange range, OutgoingHandOff outgoing)
+    {
+        var state = new ClosedRangeState
+        {
+            Revision = range.Revision.Value, CompactRevision = range.Store.CompactRevision.Value,
+            Held = range.Held.Capture(), SnapshotHolds = { range.SnapshotHolds.Capture() },
+            Sessions = { sessions.Export(range) }, Interrupted = outgoing.IsInterrupted,
+        };
+        if (outgoing.HandOff.Kept is null) (state.Keys, state.Bytes) = (range.Store.Keys, range.Store.Bytes);
+        return state;
+    }
+
+    private void GiveAway(HostedRange range, HandOff handOff)
+    {
+        foreach (var (lease, key) in leases.AttachedIn(handOff.Moved)) leases.Detach(lease.Id, key);
+        if (handOff.Kept is { } kept)
+        {
+            sessions.Split(range.Descriptor.Id, kept.Id);
+            ranges.Narrow(range, kept);
+            return;
+        }
+        sessions.Forget(range.Descriptor.Id);
+        ranges.Remove(range);
+    }
+
+    /// <summary>A committed hand-off is copied again only after a recovery, and nothing may prevent that.</summary>
+    private string? Refusal(HandOff handOff, HostedRange[] leaving)
+    {
+        if (handOff.Phase == HandOffPhase.Committed) return null;
+        if (Current is { IsInterrupted: true }) return "a recovery or a restore has interrupted the copy";
+        // A closed range cannot change, and its hand-off may have been committed.
+        if (Current is { Phase: SourcePhase.Closed }) return null;
+        if (leaving.SelectMany(range => range.Held.Holds).FirstOrDefault(hold => !hold.IsLost && !hold.FollowsMoves)
+            is { } old)
+            return $"the continuous backup '{old.Name}' cannot follow ranges that move; continue it with the kvctl of "
+                + "this release, or release its retention hold";
+        if (handOff.IsMerge) return RangeMerge.SizeRefusal(leaving);
+        var chosen = leases.AttachedIn(handOff.Moved).Find(each => each.Lease.IsOwn && each.Lease.Id.Owner != group);
+        return chosen.Lease is null ? null
+            : $"a key is attached to lease {chosen.Lease.Id}, whose id was chosen by a client and is known only in "
+            + $"group {group}; revoke the lease or wait until it expires";
+    }
+
+    private IEnumerable<OpenPart> PartsIn(HandOff handOff) => parts.All.Where(part =>
+        part.Command.Shares.Any(share => handOff.Sources.Any(range => range.Id.Value == share.Route.RangeId)));
+
+    private HostedRange[]? Locate(HandOff handOff)
+    {
+        var found = handOff.Sources.Select(range => ranges.FindOpenOrClosed(new RangeRoute(range.Id, range.Epoch)))
+            .OfType<HostedRange>().ToArray();
+        return found.Length == handOff.Sources.Count ? found : null;
+    }
+}

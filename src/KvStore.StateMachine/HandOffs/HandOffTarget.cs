@@ -1,0 +1,236 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.History;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Protos.State;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Sessions;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.HandOffs;
+
+/// <summary>Applies the steps of the group that receives a range.</summary>
+internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable leases, SessionTransfer sessions,
+    EffectHash hash, EntryContext entry)
+{
+    private Staging? _staging;
+
+    public HandOff? Current => _staging?.HandOff;
+
+    /// <summary>Everything that has arrived of one hand-off.</summary>
+    private sealed record Staging(HandOff HandOff, StagedRecords Records, StagedLeases Leases)
+    {
+        public List<ByteString> Pieces { get; } = [];
+
+        /// <summary>Null until all pieces have arrived. Its times are in this group's time.</summary>
+        public ClosedRangeState? Closed { get; set; }
+
+        public ulong PieceBytes => (ulong)Pieces.Sum(piece => (long)piece.Length);
+
+        public bool HasAllRecords => Closed?.Revision == Records.Range.Revision.Value && Records.Pending.Count == 0;
+
+        public bool IsSealed => HasAllRecords && Leases.Unsettled.Count == 0;
+    }
+
+    public CommandResult Stage(HandOff handOff, StageRecords chunk)
+    {
+        if (Begin(handOff) is { } refused) return refused;
+        var staging = _staging!;
+        if (!staging.Records.Position.Equals(chunk.From)) return Report(StepResults.Unchanged);
+        if (staging.Records.Refusal(chunk) is { } reason) return StepResults.Failed(reason);
+        staging.Records.Add(chunk, new TimeShift(chunk.SourceTimeUs, entry.Now));
+        // Only after a recovery does the source have revisions beyond a closed state that it has sent.
+        if (staging.Closed?.Revision < staging.Records.Range.Revision.Value) staging.Closed = null;
+        return Report(StepResults.Changed);
+    }
+
+    public CommandResult AdmitLeases(HandOff handOff, AdmitLeases answers)
+    {
+        if (Begin(handOff) is { } refused) return refused;
+        var staged = _staging!.Leases;
+        foreach (var answer in answers.Registered)
+            if (leases.TryConfirm(new LeaseId(answer.Lease), answer.Ticket)) staged.Settle(new LeaseId(answer.Lease));
+        foreach (var id in answers.Ended.Select(id => new LeaseId(id)))
+        {
+            if (leases.Find(id) is { IsOwn: false } lease) leases.End(lease);
+            staged.Settle(id);
+        }
+        var announced = new List<LeaseTicket>();
+        foreach (var id in staged.Unsettled.Take(LeaseLimits.LeasesPerCommandMax).ToList())
+        {
+            if (leases.Announce(id) is not { } lease)
+                return StepResults.Failed(
+                    $"group {group} cannot take lease {id}: its lease table is full or has a lease with that id");
+            if (lease.Phase == LeasePhase.Pending) announced.Add(new() { Lease = id.Value, Ticket = lease.Ticket });
+            else staged.Settle(id);
+        }
+        return Report(StepResults.Changed, announced);
+    }
+
+    public CommandResult Seal(HandOff handOff, SealHandOff step)
+    {
+        if (Begin(handOff) is { } refused) return refused;
+        var staging = _staging!;
+        if (staging.Closed is not null || step.Offset != staging.PieceBytes) return Report(StepResults.Unchanged);
+        staging.Pieces.Add(step.Piece);
+        if (staging.PieceBytes < step.TotalBytes) return Report(StepResults.Changed);
+        var closed = Assemble(staging.Pieces, new TimeShift(step.SourceTimeUs, entry.Now));
+        staging.Pieces.Clear();
+        if (closed is null || closed.Revision < staging.Records.Range.Revision.Value
+            || (closed.Interrupted && handOff.Phase != HandOffPhase.Committed))
+            return StepResults.Failed("a recovery or a restore has interrupted the copy");
+        staging.Closed = closed;
+        return Report(StepResults.Changed);
+    }
+
+    /// <summary>Applies an abort.</summary>
+    public void Discard()
+    {
+        ranges.DiscardStaged();
+        _staging = null;
+    }
+
+    /// <summary>Applies a commit.</summary>
+    /// <param name="handOff">The committed hand-off.</param>
+    /// <param name="sessionFloor">See <see cref="HostedRange.SessionFloor"/>.</param>
+    public CommandResult Open(HandOff handOff, ulong sessionFloor)
+    {
+        if (_staging is not { IsSealed: true, Closed: { } closed } staging)
+        {
+            // The source may have been recovered as well, so its records need not continue those that are here.
+            Discard();
+            return StepResults.Failed($"group {group} has lost records of hand-off {handOff.Id} in a recovery");
+        }
+        return Open(staging, closed, sessionFloor);
+    }
+
+    /// <summary>
+    /// Applies a commit after a recovery has lost steps that the source can no longer repeat. The range opens with the
+    /// records that are left, above every revision that it may have had, and no earlier session counts for it.
+    /// </summary>
+    /// <param name="handOff">The committed hand-off.</param>
+    /// <param name="sessionIndex">This entry's index plus the number above which the recovery has started.</param>
+    public CommandResult OpenRemains(HandOff handOff, ulong sessionIndex)
+    {
+        if (Begin(handOff) is { } refused) return refused;
+        var range = _staging!.Records.Range;
+        range.StartAbove(new Revision(sessionIndex - entry.Index.Value));
+        var held = HeldHistory.From(_staging.Closed?.Held).CompactedTo(range.Store.CompactRevision);
+        return Open(_staging, new ClosedRangeState { Held = held.Capture() }, sessionIndex);
+    }
+
+    private CommandResult Open(Staging staging, ClosedRangeState closed, ulong sessionFloor)
+    {
+        var range = staging.Records.Range;
+        range.Store.Compact(new Revision(closed.CompactRevision));
+        range.Held = HeldHistory.From(closed.Held).Dated(HeldHistory.Undated, range.Revision);
+        range.SnapshotHolds = SnapshotHolds.From(closed.SnapshotHolds);
+        range.SessionFloor = sessionFloor;
+        sessions.Import(closed.Sessions, range.Descriptor.Id);
+        AttachOrDelete(range, staging.Leases);
+        hash.Change(EffectKind.RangeArrived, range.Descriptor.Id.Value, range.Revision.Value, (ulong)range.Store.Keys);
+        ranges.OpenStaged();
+        _staging = null;
+        return StepResults.Changed;
+    }
+
+    public IncomingState? Capture() => _staging is not { } staging ? null : new IncomingState
+    {
+        HandOff = staging.HandOff.ToRecord(), Position = staging.Records.Position,
+        PendingRecords = { staging.Records.Pending }, StatePieces = { staging.Pieces }, ClosedState = staging.Closed,
+        SettledLeases = { staging.Leases.Settled.Select(lease => lease.Value) },
+        HasLeases = staging.Leases.Keys.Count > 0,
+    };
+
+    public void Restore(IncomingState state)
+    {
+        var range = ranges.Staged ?? throw new InvariantViolationException("an incoming hand-off has a staged range");
+        _staging = NewStaging(HandOff.FromRecord(state.HandOff), range);
+        _staging.Records.Restore(state.Position, state.PendingRecords);
+        _staging.Pieces.AddRange(state.StatePieces);
+        _staging.Closed = state.ClosedState;
+        foreach (var lease in state.SettledLeases) _staging.Leases.Settle(new LeaseId(lease));
+        foreach (var (lease, key) in state.HasLeases ? range.Attached() : []) _staging.Leases.Set(key, lease);
+    }
+
+    /// <summary>Creates the staged range at the first step. Returns why that is not possible, or null.</summary>
+    private CommandResult? Begin(HandOff handOff)
+    {
+        if (_staging is not null) return null;
+        if (ranges.Contains(handOff.Moved.Id) || !ranges.MayCreate(handOff.Moved))
+            return StepResults.Failed($"group {group} already has keys of range {handOff.Moved.Id}");
+        var stay = new Stay(entry.Index.Value);
+        if (!ranges.IsUnused(stay)) return StepResults.TryAgain;
+        _staging = NewStaging(handOff, ranges.Stage(handOff.Moved, stay));
+        return null;
+    }
+
+    private Staging NewStaging(HandOff handOff, HostedRange range)
+    {
+        var staged = new StagedLeases(group);
+        return new Staging(handOff, new StagedRecords(range, staged, hash), staged);
+    }
+
+    private CommandResult Report(CommandResult result, IEnumerable<LeaseTicket>? announced = null)
+    {
+        var staging = _staging!;
+        var store = staging.Records.Range.Store;
+        if (staging is { HasAllRecords: true, Closed: { HasKeys: true } closed }
+            && (store.Keys, store.Bytes) != (closed.Keys, closed.Bytes))
+            return StepResults.Failed(
+                $"the copy has {store.Keys} keys with {store.Bytes} bytes instead of {closed.Keys} keys with "
+                + $"{closed.Bytes} bytes");
+        var progress = new HandOffProgress
+        {
+            Position = staging.Records.Position, UnsettledLeases = (ulong)staging.Leases.Unsettled.Count,
+            Announced = { announced ?? [] }, StateBytes = staging.PieceBytes, Sealed = staging.IsSealed,
+        };
+        return result with { Response = progress.ToByteArray() };
+    }
+
+    /// <summary>
+    /// Keys of leases that have ended are deleted before any reader sees the range, because the revocation may already
+    /// have been acknowledged.
+    /// </summary>
+    private void AttachOrDelete(HostedRange range, StagedLeases staged)
+    {
+        var ended = new List<AttachedKey>();
+        foreach (var (key, lease) in staged.Keys)
+        {
+            if (leases.IsLive(lease)) leases.Attach(lease, key);
+            else ended.Add(key);
+        }
+        foreach (var keys in ended.Chunk(LeaseLimits.EndsPerEntryMax))
+        {
+            var revision = range.Revision.Next;
+            for (var sub = 0U; sub < keys.Length; sub++)
+            {
+                Invariant.That(range.Store.Delete(keys[sub].Key.Span, revision, sub), "an attached key exists");
+                hash.Tombstone(range.Store.Stay, revision, sub, keys[sub].Key.Span);
+            }
+            range.RaiseTo(revision);
+        }
+    }
+
+    /// <summary>Returns null if the pieces do not belong together, which only a recovery can cause.</summary>
+    private static ClosedRangeState? Assemble(List<ByteString> pieces, TimeShift shift)
+    {
+        var bytes = new MemoryStream();
+        foreach (var piece in pieces) piece.WriteTo(bytes);
+        try
+        {
+            var closed = ClosedRangeState.Parser.ParseFrom(bytes.GetBuffer(), 0, (int)bytes.Length);
+            foreach (var hold in closed.SnapshotHolds) hold.DeadlineUs = shift.Deadline(hold.DeadlineUs);
+            foreach (var session in closed.Sessions) session.LastUsedUs = shift.Past(session.LastUsedUs);
+            return closed;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Leases;
+
+namespace KvStore.StateMachine.HandOffs;
+
+/// <summary>
+/// The leases of the staged keys. Another group's lease is settled once this group has confirmed it or has learned that
+/// it ended. From then on, the lease table alone says whether the lease is alive.
+/// </summary>
+internal sealed class StagedLeases(GroupId group)
+{
+    private readonly SortedDictionary<AttachedKey, LeaseId> _keys = [];
+    private readonly Dictionary<LeaseId, int> _keyCounts = [];
+    private readonly SortedSet<LeaseId> _settled = [];
+    private readonly SortedSet<LeaseId> _unsettled = [];
+
+    /// <summary>In key order.</summary>
+    public IReadOnlyCollection<KeyValuePair<AttachedKey, LeaseId>> Keys => _keys;
+
+    /// <summary>In order of id.</summary>
+    public IReadOnlyCollection<LeaseId> Settled => _settled;
+
+    /// <summary>In order of id. Each of them has at least one staged key.</summary>
+    public IReadOnlyCollection<LeaseId> Unsettled => _unsettled;
+
+    /// <summary>Records the lease of a key's newest version, which may be none.</summary>
+    public void Set(AttachedKey key, LeaseId lease)
+    {
+        if (_keys.Remove(key, out var before) && --_keyCounts[before] == 0)
+        {
+            _keyCounts.Remove(before);
+            _unsettled.Remove(before);
+        }
+        if (lease.IsNone) return;
+        _keys.Add(key, lease);
+        _keyCounts[lease] = _keyCounts.GetValueOrDefault(lease) + 1;
+        if (lease.Owner != group && !_settled.Contains(lease)) _unsettled.Add(lease);
+    }
+
+    public void Settle(LeaseId lease)
+    {
+        _settled.Add(lease);
+        _unsettled.Remove(lease);
+    }
+}

@@ -1,0 +1,104 @@
+using Google.Protobuf;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.HandOffs;
+
+/// <summary>
+/// Fills the staged range from chunks. Checkpoints and Raft snapshots cut a range between revisions, so the records of
+/// a revision wait in the group's state until that revision is complete.
+/// </summary>
+internal sealed class StagedRecords(HostedRange range, StagedLeases leases, EffectHash hash)
+{
+    /// <summary>The most bytes of one revision that may wait. Frozen.</summary>
+    private const long PendingBytesMax = 64L << 20;
+
+    private readonly List<ByteString> _pending = [];
+    private long _pendingBytes;
+
+    public HostedRange Range => range;
+
+    /// <summary>The first record that has not arrived. Must not be modified.</summary>
+    public RecordPosition Position { get; private set; } = new() { Revision = 1 };
+
+    public IReadOnlyList<ByteString> Pending => _pending;
+
+    public void Restore(RecordPosition position, IEnumerable<ByteString> pending)
+    {
+        Position = position;
+        _pending.AddRange(pending);
+        _pendingBytes = _pending.Sum(record => (long)record.Length);
+    }
+
+    /// <summary>Why a chunk that starts at <see cref="Position"/> cannot be added, or null.</summary>
+    public string? Refusal(StageRecords chunk)
+    {
+        if (_pendingBytes > PendingBytesMax)
+            return $"revision {Position.Revision} has more than {PendingBytesMax} bytes of records; try again when "
+                + "the range's history has been compacted";
+        var next = (Position.Revision, Position.Sub);
+        foreach (var bytes in chunk.Records)
+        {
+            var id = StoredRecord.IdIn(range.Store.Stay, bytes.Span);
+            try
+            {
+                if (!range.Descriptor.Contains(StoredRecord.Parse(bytes.Span, id).Key))
+                    return "a copied record lies outside the range";
+            }
+            catch (RecordDamagedException)
+            {
+                return "a copied record is corrupted";
+            }
+            if ((id.Revision.Value, id.Sub).CompareTo(next) < 0) return "the copied records are out of order";
+            next = (id.Revision.Value, id.Sub + 1);
+        }
+        return chunk.To is { } to && (to.Revision, to.Sub).CompareTo(next) >= 0
+            ? null : "a chunk ends before its last record";
+    }
+
+    public void Add(StageRecords chunk, TimeShift shift)
+    {
+        var convert = shift.Deadline;
+        Position = chunk.To;
+        if (_pending.Count > 0 && IsComplete(_pending[0].Span))
+        {
+            foreach (var record in _pending) Store(record.Span);
+            _pending.Clear();
+            _pendingBytes = 0;
+        }
+        foreach (var bytes in chunk.Records)
+        {
+            var id = StoredRecord.IdIn(range.Store.Stay, bytes.Span);
+            var record = StoredRecord.Parse(bytes.Span, id).CopyAs(id.Sub, convert);
+            hash.Change(EffectKind.RecordStaged, id.Stay.Value, id.Revision.Value, id.Sub);
+            hash.Mix(record);
+            if (IsComplete(record)) Store(record);
+            else Keep(record);
+        }
+        range.RaiseTo(new Revision(Position.Revision - 1));
+        if (chunk.CompactRevision <= range.Revision.Value) range.Store.Compact(new Revision(chunk.CompactRevision));
+    }
+
+    private bool IsComplete(ReadOnlySpan<byte> record) =>
+        StoredRecord.IdIn(range.Store.Stay, record).Revision.Value < Position.Revision;
+
+    private void Keep(byte[] record)
+    {
+        _pending.Add(UnsafeByteOperations.UnsafeWrap(record));
+        _pendingBytes += record.Length;
+    }
+
+    private void Store(ReadOnlySpan<byte> bytes)
+    {
+        var id = StoredRecord.IdIn(range.Store.Stay, bytes);
+        var record = StoredRecord.Parse(bytes, id);
+        range.Store.TryGetNewest(record.Key, out var before);
+        range.Store.Restore(id, bytes);
+        if (before.Deadline != 0) range.Expiries.Remove(record.Key, before.Deadline);
+        if (record.Deadline != 0) range.Expiries.Add(record.Key, record.Deadline);
+        if (before.Lease != record.Lease)
+            leases.Set(new AttachedKey(range.Descriptor.Keyspace, record.Key.ToArray()), new LeaseId(record.Lease));
+    }
+}

@@ -1,0 +1,19 @@
+using System.Text;
+using KvStore.StateMachine.Commands;
+
+namespace KvStore.StateMachine.HandOffs;
+
+/// <summary>The results of the steps of a hand-off, as commands.proto describes them.</summary>
+internal static class StepResults
+{
+    public static readonly CommandResult Unchanged = new(CommandStatus.Ok, default);
+    public static readonly CommandResult Changed = new(CommandStatus.Ok, default, Flag: true);
+    public static readonly CommandResult Invalid = new(CommandStatus.InvalidArgument, default);
+    public static readonly CommandResult Late = new(CommandStatus.Aborted, default);
+    public static readonly CommandResult NotOwned = new(CommandStatus.EpochNotMatch, default);
+    public static readonly CommandResult TryAgain = new(CommandStatus.ResourceExhausted, default);
+
+    /// <summary>The reason is part of the state hash, so its wording must be the same in every release.</summary>
+    public static CommandResult Failed(string reason) =>
+        new(CommandStatus.FailedPrecondition, default) { Response = Encoding.UTF8.GetBytes(reason) };
+}

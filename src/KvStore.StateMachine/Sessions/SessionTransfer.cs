@@ -1,0 +1,64 @@
+using KvStore.StateMachine.Protos.State;
+using KvStore.StateMachine.Ranges;
+
+namespace KvStore.StateMachine.Sessions;
+
+/// <summary>Carries client sessions through moves, splits and merges, so that no retry is applied twice.</summary>
+internal sealed class SessionTransfer(SessionTable sessions)
+{
+    /// <summary>
+    /// Every session that counts for the range, with the results of that range. A session without results travels too,
+    /// because its client may have to retry a write whose outcome it does not know.
+    /// </summary>
+    public List<SessionState> Export(HostedRange range) =>
+    [
+        .. sessions.All.Where(session => sessions.Find(session.Id, range) == session).Select(session =>
+            session.ToRecord(session.Answers().Where(answer => answer.Range == range.Descriptor.Id))),
+    ];
+
+    public void Import(IEnumerable<SessionState> exported, RangeId range)
+    {
+        foreach (var record in exported.Select(record => record.Clone()))
+        {
+            record.RangeId = range.Value;
+            foreach (var result in record.Results) result.RangeId = range.Value;
+            sessions.AddArrived(ClientSession.FromRecord(record));
+        }
+    }
+
+    /// <summary>The whole range has left the group.</summary>
+    public void Forget(RangeId range) => sessions.EndArrived(range);
+
+    /// <summary>A result names no key, so the part that stays keeps all results, as does the part that left.</summary>
+    public void Split(RangeId range, RangeId kept) => sessions.Rename(range, kept);
+
+    /// <summary>A session counts for the merged range only if it counts for both ranges.</summary>
+    public void Merge(HostedRange lower, HostedRange upper, HostedRange merged)
+    {
+        var others = Export(upper).ToDictionary(record => (record.SessionGroup, record.SessionIndex));
+        var combined = new List<SessionState>();
+        foreach (var record in Export(lower))
+            if (others.TryGetValue((record.SessionGroup, record.SessionIndex), out var other)
+                && (record.RangeId != 0 || other.RangeId != 0))
+                combined.Add(Combine(record, other));
+        foreach (var range in (ReadOnlySpan<HostedRange>)[lower, upper])
+        {
+            sessions.EndArrived(range.Descriptor.Id);
+            sessions.Rename(range.Descriptor.Id, merged.Descriptor.Id);
+        }
+        merged.SessionFloor = Math.Max(lower.SessionFloor, upper.SessionFloor);
+        Import(combined, merged.Descriptor.Id);
+    }
+
+    private static SessionState Combine(SessionState one, SessionState other)
+    {
+        var lowest = Math.Max(one.LowestAwaited, other.LowestAwaited);
+        var results = one.Results.UnionBy(other.Results, result => result.Sequence);
+        return new SessionState
+        {
+            SessionGroup = one.SessionGroup, SessionIndex = one.SessionIndex, TimeToLiveUs = one.TimeToLiveUs,
+            LastUsedUs = Math.Max(one.LastUsedUs, other.LastUsedUs), LowestAwaited = lowest,
+            Results = { results.Where(result => result.Sequence >= lowest).OrderBy(result => result.Sequence) },
+        };
+    }
+}
