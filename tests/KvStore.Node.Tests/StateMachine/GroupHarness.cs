@@ -1,5 +1,7 @@
 using System.Text;
 using Google.Protobuf;
+using KvStore.Node.Peer;
+using KvStore.Node.Snapshots;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
@@ -156,6 +158,27 @@ internal sealed class GroupHarness : IDisposable
             new GroupStateMachine(_group, _store,
                 _store.RecoveredState is { } bytes ? GroupState.Parser.ParseFrom(bytes.Span) : InitialState());
         foreach (var entry in _log.Skip((int)Machine.Applied.Value)) Machine.Apply(entry, null);
+    }
+
+    /// <summary>Replaces the store with a Raft snapshot of itself, as a follower receives it.</summary>
+    public void InstallOwnSnapshot()
+    {
+        var chunk = new SnapshotChunk { State = Machine.CaptureState(), Done = true };
+        foreach (var range in _store.Ranges)
+        {
+            using var snapshot = range.Snapshot(null, SnapshotHistory.All);
+            chunk.Records.AddRange(snapshot.Records(Revision.Zero).Select(each => new SnapshotRecord
+            {
+                Stay = each.Id.Stay.Value, Revision = each.Id.Revision.Value, Sub = each.Id.Sub,
+                Record = ByteString.CopyFrom(each.Record),
+            }));
+        }
+        var install = GroupStore.BeginInstall(_fileSystem, "group", _factory, NullLogger.Instance);
+        using var incoming = new IncomingSnapshot(chunk, default, install, default);
+        incoming.Add(chunk, default);
+        _store.Dispose();
+        _store = incoming.Commit();
+        Machine = new GroupStateMachine(_group, _store, chunk.State);
     }
 
     /// <summary>Every key of the range with its value and revisions.</summary>
