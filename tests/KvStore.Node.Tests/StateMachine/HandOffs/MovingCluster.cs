@@ -9,6 +9,7 @@ using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Sessions;
 using KvStore.Storage.Engine;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
+using KeyValue = KvStore.Storage.Engine.KeyValue;
 
 namespace KvStore.Node.Tests.StateMachine.HandOffs;
 
