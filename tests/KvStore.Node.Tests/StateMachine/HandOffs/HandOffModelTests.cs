@@ -169,15 +169,15 @@ public sealed class HandOffModelTests
 
         private void Drive()
         {
-            if ((_handOff ??= Begin()) is null) return;
-            _driver ??= cluster.Drive(_handOff.Id).GetEnumerator();
+            var handOff = _handOff ??= Begin();
+            _driver ??= cluster.Drive(handOff.Id).GetEnumerator();
             if (_driver.MoveNext()) return;
-            if (_handOff.IsMerge) _merges++;
+            if (handOff.IsMerge) _merges++;
             ChangeLeader();
             _handOff = null;
         }
 
-        private HandOff? Begin()
+        private HandOff Begin()
         {
             var (key, ranges) = (AnyUnit(), cluster.Ranges.ToList());
             var range = cluster.RangeOf(key);
