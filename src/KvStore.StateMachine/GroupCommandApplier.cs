@@ -32,11 +32,12 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     private ClusterMap? _map = map;
     private UserTable _users = users;
     private LogIndex _index;
+    private ulong _sessionBase = sessionBase;
     /// <summary>
     /// Added to a log index to make a client session's. Only grows, so that no session comes twice, nor one of a
     /// cluster that this one is restored from.
     /// </summary>
-    public ulong SessionBase { get; private set; } = sessionBase;
+    public ulong SessionBase => Volatile.Read(ref _sessionBase);
 
     private ulong _groupTime;
     // A session's id is the entry's index, so an entry opens at most one.
@@ -195,11 +196,17 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     private CommandResult StartAbove(StartAbove command)
     {
         if (!LeaseId.HasRoomFor(command.LeaseNumber) || command.Number > long.MaxValue) return Refused;
-        ranges.StartAbove(new Revision(command.Number));
-        HandOffs.Interrupt();
+        if (!command.KeepsRanges)
+        {
+            ranges.StartAbove(new Revision(command.Number));
+            HandOffs.Interrupt();
+            // A recovery, which skips lease numbers, concerns only its own group.
+            if (command.LeaseGap == 0 && _map is { ClusterVersion: >= ClusterVersions.MovingRanges })
+                Volatile.Write(ref _map, ClusterMapRecords.WithFloors(_map, command));
+        }
         leases.StartAbove(command.LeaseNumber, command.LeaseGap);
         locks.StartAbove(command.Number);
-        SessionBase = Math.Max(SessionBase, command.Number);
+        Volatile.Write(ref _sessionBase, Math.Max(SessionBase, command.Number));
         hash.Change(EffectKind.StartedAbove, command.Number, command.LeaseNumber, command.LeaseGap);
         return Changed;
     }

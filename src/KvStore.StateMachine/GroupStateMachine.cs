@@ -172,6 +172,12 @@ public sealed class GroupStateMachine
     /// </summary>
     public OwnedRanges Owned => _ranges.Owned;
 
+    /// <summary>
+    /// The command that raises the group's counters to the floors of a map, or null if they are there. Thread-safe.
+    /// </summary>
+    internal GroupCommand? CommandToReach(CounterFloors floors) => _groupCommands.SessionBase >= floors.Number ? null
+        : new() { StartAbove = new() { Number = floors.Number, LeaseNumber = floors.LeaseNumber, KeepsRanges = true } };
+
     /// <summary>Everything but the records, as of <see cref="Applied"/>.</summary>
     public GroupState CaptureState()
     {

@@ -20,7 +20,12 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
     {
         if (Locate(handOff) is not { } leaving) return StepResults.NotOwned;
         if (Refusal(handOff, leaving) is { } reason) return StepResults.Failed(reason);
-        if (Current is not null) return StepResults.Unchanged;
+        if (Current is not null)
+        {
+            // The seal of a second copy must show the target that the hand-off is committed.
+            if (handOff.Phase == HandOffPhase.Committed) Current = Current with { HandOff = handOff };
+            return StepResults.Unchanged;
+        }
         if (handOff.IsMerge) RangeMerge.AlignRevisions(leaving);
         Current = new OutgoingHandOff(handOff, SourcePhase.Copying, leaving[0].Store);
         ranges.SetLeaving(leaving, SourcePhase.Copying);
@@ -111,7 +116,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
 
     private void GiveAway(HostedRange range, HandOff handOff)
     {
-        foreach (var (lease, key) in leases.AttachedIn(handOff.Moved)) leases.Detach(lease.Id, key);
+        foreach (var (lease, key) in leases.AttachedIn(handOff.Moved, static _ => true)) leases.Detach(lease.Id, key);
         if (handOff.Kept is { } kept)
         {
             sessions.Split(range.Descriptor.Id, kept.Id);
@@ -134,10 +139,10 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
             return $"the continuous backup '{old.Name}' cannot follow ranges that move; continue it with the kvctl of "
                 + "this release, or release its retention hold";
         if (handOff.IsMerge) return RangeMerge.SizeRefusal(leaving);
-        var chosen = leases.AttachedIn(handOff.Moved).Find(each => each.Lease.IsOwn && each.Lease.Id.Owner != group);
-        return chosen.Lease is null ? null
-            : $"a key is attached to lease {chosen.Lease.Id}, whose id was chosen by a client and is known only in "
-            + $"group {group}; revoke the lease or wait until it expires";
+        var chosen = leases.AttachedIn(handOff.Moved, lease => lease.IsOwn && lease.Id.Owner != group);
+        return chosen.Count == 0 ? null
+            : $"a key is attached to lease {chosen[0].Lease.Id}, whose id was chosen by a client and is known only "
+            + $"in group {group}; revoke the lease or wait until it expires";
     }
 
     private IEnumerable<OpenPart> PartsIn(HandOff handOff) => parts.All.Where(part =>

@@ -290,9 +290,9 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     }
 
     /// <summary>The attached keys of a range, in order of lease and key.</summary>
-    public List<(Lease Lease, AttachedKey Key)> AttachedIn(RangeDescriptor range) =>
+    public List<(Lease Lease, AttachedKey Key)> AttachedIn(RangeDescriptor range, Func<Lease, bool> isWanted) =>
     [
-        .. _leases.Values.SelectMany(lease => lease.Keys, (lease, key) => (Lease: lease, Key: key))
+        .. _leases.Values.Where(isWanted).SelectMany(lease => lease.Keys, (lease, key) => (Lease: lease, Key: key))
             .Where(each => each.Key.Keyspace == range.Keyspace && range.Contains(each.Key.Key.Span))
             .OrderBy(each => each.Lease.Id),
     ];

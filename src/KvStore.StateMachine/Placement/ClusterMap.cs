@@ -46,7 +46,7 @@ public sealed class ClusterMap
             ranges ?? Ranges, Keyspaces, lastNode ?? LastNode, lastReplica ?? LastReplica)
         {
             ReplicasPerGroup = replicasPerGroup ?? ReplicasPerGroup, Recoveries = Recoveries,
-            HandOffs = handOffs ?? HandOffs, EndedHandOffs = endedHandOffs ?? EndedHandOffs,
+            HandOffs = handOffs ?? HandOffs, EndedHandOffs = endedHandOffs ?? EndedHandOffs, Floors = Floors,
             StoredLastRange = lastRange ?? (ranges is null ? StoredLastRange : LastRange),
         };
 
@@ -56,7 +56,7 @@ public sealed class ClusterMap
             LastReplica)
         {
             ReplicasPerGroup = ReplicasPerGroup, Recoveries = [.. Recoveries, recovery],
-            HandOffs = HandOffs, EndedHandOffs = EndedHandOffs,
+            HandOffs = HandOffs, EndedHandOffs = EndedHandOffs, Floors = Floors,
             StoredLastRange = ClusterVersion < ClusterVersions.MovingRanges
                 ? StoredLastRange : new RangeId(LastRange.Value + RangeIdsSkipped),
         };
@@ -83,6 +83,8 @@ public sealed class ClusterMap
         new(Math.Max(StoredLastRange.Value, Ranges.Select(range => range.Id.Value).DefaultIfEmpty().Max()));
     /// <summary>Zero until the ranges change for the first time, so that older maps keep their encoding.</summary>
     internal RangeId StoredLastRange { get; init; }
+    /// <summary>Zero unless a backup was restored into the cluster.</summary>
+    internal CounterFloors Floors { get; init; }
     /// <summary>By node id.</summary>
     public IReadOnlyList<NodeDescriptor> Nodes { get; }
     /// <summary>By group id.</summary>

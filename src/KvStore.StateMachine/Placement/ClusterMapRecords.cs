@@ -35,7 +35,17 @@ internal static class ClusterMapRecords
             HandOffs = [.. record.HandOffs.Select(HandOff.FromRecord)],
             EndedHandOffs = [.. record.EndedHandOffs.Select(HandOff.FromRecord)],
             StoredLastRange = new RangeId(record.LastRangeId),
+            Floors = new CounterFloors(record.FloorNumber, record.FloorLeaseNumber),
         };
+
+    /// <summary>The next revision of the map, whose floors are at least those of a restore.</summary>
+    public static ClusterMap WithFloors(ClusterMap map, StartAbove restore)
+    {
+        var record = ToRecord(map.Next());
+        record.FloorNumber = Math.Max(record.FloorNumber, restore.Number);
+        record.FloorLeaseNumber = Math.Max(record.FloorLeaseNumber, restore.LeaseNumber);
+        return FromRecord(record);
+    }
 
     public static RecoveryMark FromRecord(RecoveryRecord record) =>
         new([.. record.LostNodes.Select(id => new NodeId(id))], record.UnixTimeMs);
@@ -59,6 +69,7 @@ internal static class ClusterMapRecords
         HandOffs = { map.HandOffs.Select(handOff => handOff.ToRecord()) },
         EndedHandOffs = { map.EndedHandOffs.Select(handOff => handOff.ToRecord()) },
         LastRangeId = map.StoredLastRange.Value,
+        FloorNumber = map.Floors.Number, FloorLeaseNumber = map.Floors.LeaseNumber,
     };
 
     public static NodeRecord ToRecord(NodeDescriptor node) =>

@@ -222,6 +222,7 @@ public abstract class RangeReader
     /// <param name="history">What it keeps from being dropped.</param>
     /// <exception cref="CompactedException">at &lt; CompactRevision.</exception>
     /// <exception cref="FutureRevisionException">at &gt; Revision.</exception>
+    /// <exception cref="SnapshotEndedException">The range was split or dropped, or its store is closed.</exception>
     public RangeSnapshot Snapshot(Revision? at = null, SnapshotHistory history = SnapshotHistory.None)
     {
         RangeDescription? description = null;
@@ -231,7 +232,7 @@ public abstract class RangeReader
             index = Index;
             description = Description;
             var revision = at ?? description.Revision;
-            ThrowIfSplit(revision);
+            if (_hasEnded) throw new SnapshotEndedException(revision);
             if (revision > description.Revision) throw new FutureRevisionException(revision, description.Revision);
             if (revision < description.CompactRevision)
                 throw new CompactedException(revision, description.CompactRevision);
