@@ -1,5 +1,6 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
+using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
 using KvStore.Node.Locks;
 using KvStore.Node.Membership;
@@ -46,14 +47,14 @@ public sealed class KvNode : IDisposable
     {
         (_options, _services, _directory, _wal, _failure, Peers) = (options, services, directory, wal, failure, peers);
         (_runtime, _replicas) = (runtime, runtime.Registry);
-        _reads = new ReadPath(
-            _replicas, runtime.LeaseTrust, runtime.Transactions.Reads, options.LeaderPatience, services.Time);
+        _reads = new ReadPath(_replicas, runtime.LeaseTrust, runtime.Transactions.Reads, runtime.HandOffWaits,
+            options.LeaderPatience, services.Time);
         _scans = new ScanPath(_replicas, _reads, runtime.Transactions, options.LeaderPatience, services.Time);
         _leases = new LeaseReads(_reads, services.Time);
         _watches = new WatchPath(_replicas, runtime.Watches, _reads);
         _writes = runtime.Writes;
         Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, _reads);
-        runtime.Calls.Checks = new RangeChecks(this);
+        runtime.Calls.Checks = new RangeChecks(this, _reads);
         Users = new KnownUsers(_replicas, _reads, services.Time);
         Scrubber = Scrubbing.Scrubber.Of(options, services, wal.Integrity, runtime, failure);
         failure.Reported += _ => runtime.WakeAll();
@@ -181,6 +182,9 @@ public sealed class KvNode : IDisposable
     /// <summary>Reservations of keys, and the locks of snapshots.</summary>
     public NodeKeyLocks KeyLocks => _runtime.Transactions.KeyLocks;
 
+    /// <summary>Splits, moves and merges of ranges.</summary>
+    public NodeHandOffs HandOffs => _runtime.HandOffs;
+
     internal TransactionCounts TransactionCounts => _runtime.Transactions.Counts;
 
     internal KnownUsers Users { get; }
@@ -260,27 +264,7 @@ public sealed class KvNode : IDisposable
         uint user = 0)
     {
         ArgumentNullException.ThrowIfNull(completed);
-        if (_writes.ValidateLeader(group, out var replica) is { } error)
-        {
-            completed(LogIndex.None, error);
-            return;
-        }
-        var command = new GroupCommand
-        {
-            OpenSession = new OpenSession
-            {
-                TimeToLiveUs = (ulong)_options.SessionTimeToLive.TotalMicroseconds,
-                TableBytesMax = (ulong)_options.SessionBytesMax, User = user,
-            },
-        };
-        var proposal = new GroupProposal(command, deadline, (_, result, failure) =>
-        {
-            if (failure is null && result.Status != CommandStatus.Ok)
-                failure = new NodeError(NodeErrorCode.Internal,
-                    $"the client session could not be opened: {result.Status}");
-            completed(failure is null ? new LogIndex((ulong)result.Number) : LogIndex.None, failure);
-        });
-        replica!.Loop.Post(LoopInput.Propose(replica, proposal));
+        _writes.OpenSession(group, deadline, completed, user);
     }
 
     /// <summary>
@@ -485,6 +469,7 @@ public sealed class KvNode : IDisposable
         _services.Workers.Stop();
         try
         {
+            if (ending == Ending.Orderly) _runtime.HandOffWaits.Close();
             if (ending == Ending.Orderly) _runtime.Calls.Close(Stopping);
             if (ending == Ending.Orderly && Failure is null) _wal.Seal();
         }

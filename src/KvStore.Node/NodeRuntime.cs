@@ -3,6 +3,7 @@ using KvStore.Node.Calls;
 using KvStore.Node.Checkpoints;
 using KvStore.Node.Consensus;
 using KvStore.Node.Disk;
+using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
 using KvStore.Node.Locks;
 using KvStore.Node.Membership;
@@ -33,6 +34,7 @@ internal sealed class NodeRuntime
     private readonly BackgroundWorker _background;
     private readonly AddressPublisher _addressPublisher;
     private readonly FrameRouter _frames;
+    private readonly HandOffLeaders _handOffLeaders;
     private int _stopping;
 
     /// <remarks>
@@ -54,8 +56,8 @@ internal sealed class NodeRuntime
         peers.Map = () => View.Map;
         peers.GivenUp = Membership.ReplicasAbandoned;
 
-        var sender = new SnapshotSender(
-            _background, transport, time, new CopyPace(options.CopyBytesPerSecondMax), random, logger);
+        var pace = new CopyPace(options.CopyBytesPerSecondMax);
+        var sender = new SnapshotSender(_background, transport, time, pace, random, logger);
         var room = new DiskRoom(services.FileSystem, options, WalWriter);
         _background.AddTimer(room.Look);
         var receiver = new SnapshotReceiver(_background, transport, time, maintenance, BeginInstall, room, logger)
@@ -70,11 +72,18 @@ internal sealed class NodeRuntime
         _addressPublisher = new AddressPublisher(options, () => View.Map, Calls, time, logger);
         Watches = new WatchHub(options, time, () => View, failure);
         LeaseAdmissions = new LeaseAdmissions(Calls, () => View.Map);
-        Transactions = new NodeTransactions(
-            options, services, () => View, Calls, LeaseAdmissions, batch => Writes!.Propose(batch), logger);
+        HandOffWaits = new HandOffWaits(services.Workers, time, options.QueueBytesMax, failure);
+        var handOffs = new HandOffServices(options, () => View, new HandOffWorker(services.Workers, time, failure),
+            Calls, pace, HandOffWaits, new HandOffCounts(), logger);
+        _handOffLeaders = new HandOffLeaders(handOffs, failure);
+        HandOffs = new NodeHandOffs(handOffs, _handOffLeaders);
+        var moving =
+            new MovingWrites(() => View, HandOffWaits, options.LeaderPatience, time, batch => Writes!.Propose(batch));
+        Transactions = new NodeTransactions(options, services, () => View, Calls, LeaseAdmissions,
+            batch => Writes!.Propose(batch), moving, HandOffWaits, logger);
         Calls.Interceptor = Transactions;
-        Writes = new WritePath(
-            options, Registry, WalWriter, Calls, LeaseAdmissions, Transactions, failure, time, () => IsStopping);
+        Writes = new WritePath(options, Registry, WalWriter, Calls, LeaseAdmissions, Transactions, moving, failure,
+            time, () => IsStopping);
         var damaged = new DamagedReplicas(directory, () => View, Calls, removal);
         _background.AddTimer(damaged.Look);
 
@@ -99,7 +108,7 @@ internal sealed class NodeRuntime
                 IndexToForget = wal.IndexToForget, Map = () => View.Map, Observer = services.Observer, Calls = Calls,
                 LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
                 WallClock = services.WallClock, FoundersVersion = () => Membership.InitialMembersVersion,
-                SweepTransactions = Transactions.Sweep,
+                SweepTransactions = Transactions.Sweep, DriveHandOffs = _handOffLeaders.Look,
             });
 
         (ApplyWorker, ApplierServices) NewApplyWorker(int number) => (
@@ -109,6 +118,7 @@ internal sealed class NodeRuntime
                 Time = time, Measures = services.Measures, MapApplied = MapApplied,
                 Checkpointed = checkpoints.Completed, Observer = services.Observer, LockWaits = LockWaits,
                 StartLongApplyWorker = StartLongApplyWorker, Park = Transactions.Park,
+                TryRepeat = moving.TryRepeat, HandOffChanged = HandOffWaits.Wake,
             });
     }
 
@@ -125,6 +135,10 @@ internal sealed class NodeRuntime
     public LeaseAdmissions LeaseAdmissions { get; }
 
     public NodeTransactions Transactions { get; }
+
+    public NodeHandOffs HandOffs { get; }
+
+    public HandOffWaits HandOffWaits { get; }
 
     public WritePath Writes { get; }
 
@@ -155,6 +169,7 @@ internal sealed class NodeRuntime
         _background.Wake();
         Calls.Wake();
         Watches.Wake();
+        HandOffWaits.Wake();
         foreach (var worker in Workers.ApplyWorkers) worker.Wake();
         foreach (var loop in Workers.Loops) loop.Wake();
     }
@@ -181,6 +196,9 @@ internal sealed class NodeRuntime
         Factory.CreateMissing(map.Groups);
         _background.Wake();
         _addressPublisher.Compare(map);
+        HandOffWaits.Wake();
+        foreach (var handOff in map.HandOffs)
+            if (View.Find(handOff.SourceGroup) is { } source) _handOffLeaders.Look(source);
     }
 
     /// <summary>

@@ -18,6 +18,9 @@ public abstract class WriteBatch
     /// <summary>Known once it is applied.</summary>
     internal WriteTimes Times { get; set; }
 
+    /// <summary>Set when the batch first waits for a hand-off, so that repeated waits share one limit.</summary>
+    internal MonotonicTime? WaitsForHandOffUntil { get; set; }
+
     public abstract void Applied(ReadOnlySpan<CommandResult> results);
     public abstract void Failed(NodeError error);
 }

@@ -31,6 +31,12 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
     public Action<GroupReplica, WriteBatch, CommandResult[]> Park { get; init; } =
         static (_, batch, results) => batch.Applied(results);
 
+    /// <inheritdoc cref="HandOffs.MovingWrites.TryRepeat"/>
+    public Func<WriteBatch, bool> TryRepeat { get; init; } = static _ => false;
+
+    /// <summary>Called on the apply worker when a step of a hand-off has changed what the group serves.</summary>
+    public Action HandOffChanged { get; init; } = static () => { };
+
     /// <summary>The callers on this node that are waiting for locks.</summary>
     public required Locks.LockWaits LockWaits { get; init; }
 

@@ -33,6 +33,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private GroupStateMachine _machine = machine;
     private StateMachine.Placement.ClusterMap? _map;
     private ulong _usersRevision;
+    private ulong _lastHandOff;
     private IReadOnlyList<PendingRemoval> _removals = [];
     private long _bytesSinceCheckpoint;
     private bool _checkpointWanted;
@@ -179,6 +180,11 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             services.MapApplied(map);
             if (services.Options.CheckpointsEachMap) WantCheckpoint();
         }
+        if (_machine.HandOffs.LastEnded != _lastHandOff)
+        {
+            _lastHandOff = _machine.HandOffs.LastEnded;
+            services.HandOffChanged();
+        }
         if (_machine.Users.State.Revision > _usersRevision)
         {
             // A node that starts without a quorum authorizes status calls with the users in its checkpoint.
@@ -255,7 +261,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             batch.Times = waiting.Times;
             var own = results.Slice(next, batch.Commands.Count);
             if (MeetsKeyLock(own) && batch is not RepeatedBatch) services.Park(Replica, batch, own.ToArray());
-            else batch.Applied(own);
+            else if (!MeetsHandOff(own) || !services.TryRepeat(batch)) batch.Applied(own);
             next += batch.Commands.Count;
         }
         foreach (var command in waiting.GroupCommands) command.Completed(waiting.Index, results[next++], null);
@@ -267,6 +273,14 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         foreach (ref readonly var result in results)
             if (result.Status == CommandStatus.KeyLocked) return true;
         return false;
+    }
+
+    /// <summary>A batch of which any command was applied must not be proposed again.</summary>
+    private static bool MeetsHandOff(ReadOnlySpan<CommandResult> results)
+    {
+        foreach (ref readonly var result in results)
+            if (result.Status != CommandStatus.EpochNotMatch) return false;
+        return true;
     }
 
     private void Add(ReadWaiter reader) => _readers.Enqueue(reader, reader.Index);

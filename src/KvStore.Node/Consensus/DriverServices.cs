@@ -35,6 +35,9 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     /// <inheritdoc cref="Transactions.NodeTransactions.Sweep"/>
     public required Action<GroupReplica> SweepTransactions { get; init; }
 
+    /// <inheritdoc cref="HandOffs.HandOffLeaders.Look"/>
+    public Action<GroupReplica> DriveHandOffs { get; init; } = static _ => { };
+
     /// <summary>Deletes removed replicas from this node.</summary>
     public required ReplicaRemoval Removal { get; init; }
 

@@ -18,9 +18,12 @@ internal sealed record GroupProposal(GroupCommand Command, MonotonicTime Deadlin
         Command.CommandCase is GroupCommand.CommandOneofCase.OpenSession or GroupCommand.CommandOneofCase.CreateRange;
 
     /// <summary>
-    /// Whether the command ends a transaction's part. A full disk must not refuse it, because reads wait for the locks.
+    /// Whether the command ends a transaction's part or the pause of a hand-off. A full disk must not refuse it,
+    /// because reads wait for it.
     /// </summary>
     public bool ReleasesKeyLocks => Command.CommandCase is GroupCommand.CommandOneofCase.FinishPart
         or GroupCommand.CommandOneofCase.ResolvePart or GroupCommand.CommandOneofCase.ForgetCommits
-        or GroupCommand.CommandOneofCase.ReleaseReservation;
+        or GroupCommand.CommandOneofCase.ReleaseReservation
+        || Command.HandOffStep?.Finish is not null
+        || Command.ChangeClusterMap is { HasCommitHandOff: true } or { AbortHandOff: not null };
 }

@@ -17,7 +17,13 @@ internal sealed class HistoryCompaction(NodeOptions options)
 {
     private const int SamplesMax = 60;
 
+    /// <summary>A group may retain as many revisions as this many ranges, however often its ranges are split.</summary>
+    private const int RangesBudgeted = 2;
+
     private readonly SortedDictionary<RangeId, Samples> _ranges = [];
+
+    /// <summary>The most revisions that one range may retain within its group's budget.</summary>
+    private ulong _revisionsKept = options.HistoryRevisionsKept;
 
     private sealed class Samples
     {
@@ -26,6 +32,37 @@ internal sealed class HistoryCompaction(NodeOptions options)
     }
 
     private TimeSpan SampleInterval => options.HistoryKept / SamplesMax;
+
+    /// <summary>
+    /// Divides the group's budget of revisions. Ranges with little history leave their share to the others, and ranges
+    /// that have never moved always bring their own.
+    /// </summary>
+    public void DivideBudget(IReadOnlyList<OwnedRange> ranges)
+    {
+        if (_ranges.Count > ranges.Count)
+            foreach (var gone in _ranges.Keys.Except(ranges.Select(range => range.Descriptor.Id)).ToList())
+                _ranges.Remove(gone);
+        var budgeted = Math.Max(RangesBudgeted, ranges.Count(range => range.Descriptor.Epoch == 1));
+        _revisionsKept = options.HistoryRevisionsKept;
+        if (ranges.Count <= budgeted) return;
+        var (budget, left) = (options.HistoryRevisionsKept * (ulong)budgeted, (ulong)ranges.Count);
+        foreach (var retained in ranges.Select(RevisionsRetained).Order())
+        {
+            if (retained > budget / left)
+            {
+                _revisionsKept = Math.Clamp(budget / left, 1, _revisionsKept);
+                return;
+            }
+            (budget, left) = (budget - retained, left - 1);
+        }
+    }
+
+    private static ulong RevisionsRetained(OwnedRange range)
+    {
+        // Both revisions grow, so this order keeps the difference from being negative.
+        var compacted = range.Store.CompactRevision.Value;
+        return range.Store.Revision.Value - compacted;
+    }
 
     /// <summary>Returns the next compaction, or null if none is worth a log entry.</summary>
     public CompactRange? Next(OwnedRange owned, MonotonicTime now, ulong groupTime)
@@ -52,8 +89,8 @@ internal sealed class HistoryCompaction(NodeOptions options)
             _ranges.Add(owned.Descriptor.Id, samples = new Samples());
         var newest = owned.Store.Revision;
         var compacted = owned.Store.CompactRevision;
-        if (newest.Value > compacted.Value + options.HistoryRevisionsKept + options.HistoryRevisionsKept / 8)
-            return new Revision(newest.Value - options.HistoryRevisionsKept);
+        if (newest.Value > compacted.Value + _revisionsKept + _revisionsKept / 8)
+            return new Revision(newest.Value - _revisionsKept);
         if (now < samples.Next) return null;
         samples.Next = now + SampleInterval;
         samples.Taken.Enqueue((now, newest));

@@ -35,7 +35,11 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
             && now >= _mapPatience)
             ProposeFirstMap(proposals, now);
         if (services.Map() is { } map) CreateRanges(map, machine.Owned, proposals, now);
-        foreach (var owned in machine.Owned.All)
+        var ranges = machine.Owned.All.ToList();
+        _history.DivideBudget(ranges);
+        // Apply does not compact the source of a hand-off.
+        var moving = machine.HandOffs.Outgoing?.HandOff.Sources ?? [];
+        foreach (var owned in ranges.Where(owned => moving.All(source => source.Id != owned.Descriptor.Id)))
             if (_history.Next(owned, now, replica.GroupTimeAt(now)) is { } compaction)
                 Propose(proposals, new GroupCommand { CompactRange = compaction }, now);
     }
@@ -61,7 +65,9 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
         foreach (var range in map.Ranges)
         {
             if (range.Group != replica.Group || range.Epoch != FirstEpoch) continue;
-            if (owned.Find(range.Id) is not null)
+            // A range that has left the group stays in this node's map for a moment.
+            if (owned.Find(range.Id) is not null || map.HandOffs.Any(handOff =>
+                handOff.Id <= replica.Machine?.HandOffs.LastEnded && handOff.Source.Id == range.Id))
             {
                 _creating.Remove(range.Id);
                 continue;

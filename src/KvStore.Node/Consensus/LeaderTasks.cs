@@ -14,8 +14,8 @@ namespace KvStore.Node.Consensus;
 
 /// <summary>
 /// The periodic work of a group's leader: history compaction, membership changes, placement, the expiry of leases
-/// and keys, fence removal, reconciliation and open transactions. It runs on the group's loop, and each task checks the
-/// role itself.
+/// and keys, fence removal, reconciliation, open transactions and hand-offs. It runs on the group's loop, and each task
+/// checks the role itself.
 /// </summary>
 internal sealed class LeaderTasks
 {
@@ -59,6 +59,7 @@ internal sealed class LeaderTasks
         if (_raft.Role == RaftRole.Leader && _replica.Machine is { } machine) _fences.Run(machine.Locks.Removals, now);
         _reconciliation.Run(_raft, now);
         _transactions.Run(_raft, now);
+        _services.DriveHandOffs(_replica);
     }
 
     /// <summary>Records the newest cluster version that a node supports, as reported in a heartbeat response.</summary>

@@ -1,5 +1,6 @@
 using KvStore.Node.Apply;
 using KvStore.Node.Consensus;
+using KvStore.Node.HandOffs;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions;
@@ -17,7 +18,7 @@ namespace KvStore.Node.Reads;
 /// round of the replica's loop.
 /// </summary>
 internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, LockedReads lockedReads,
-    TimeSpan lockPatience, ITimeSource time)
+    HandOffWaits handOffWaits, TimeSpan lockPatience, ITimeSource time)
 {
     /// <summary>Returns the keys whose write locks a query must wait for, or null if it need not wait.</summary>
     private delegate (RangeRoute Route, AwaitedKeys Keys)? KeysOf<in TQuery>(ReadPath path, TQuery query);
@@ -25,6 +26,37 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     public AwaitedKeys WholeRange { get; } = new([KeySpan.All], lockPatience);
 
     public AwaitedKeys Awaited(KeySpan keys) => new([keys], lockPatience);
+
+    private ValueTask<TAnswer> ReadAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
+        TimeSpan maxStaleness, TQuery query, Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read,
+        KeysOf<TQuery> keysOf, CancellationToken cancellationToken) =>
+        consistency != ReadConsistency.Stale && replicas.View.Map is { HandOffs.Count: > 0 }
+            ? ReadDuringHandOffAsync(route, consistency, maxStaleness, query, read, keysOf, cancellationToken)
+            : ReadAsync(Find(route), consistency, maxStaleness, query, read, keysOf, cancellationToken);
+
+    /// <summary>Waits while the range is closed or has not arrived yet, and then starts again.</summary>
+    private async ValueTask<TAnswer> ReadDuringHandOffAsync<TQuery, TAnswer>(RangeRoute route,
+        ReadConsistency consistency, TimeSpan maxStaleness, TQuery query,
+        Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read, KeysOf<TQuery> keysOf,
+        CancellationToken cancellationToken)
+    {
+        var until = time.Now + lockPatience;
+        while (true)
+        {
+            if (!IsSettled() && !await handOffWaits.WaitAsync(IsSettled, until))
+                throw new NodeException(MovingRoutes.StillMoving(route));
+            try
+            {
+                return await ReadAsync(Find(route), consistency, maxStaleness, query, read, keysOf, cancellationToken);
+            }
+            catch (NodeException e) when (e.Error.Code != NodeErrorCode.NotLeader && !IsSettled())
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+        }
+
+        bool IsSettled() => !MovingRoutes.IsInTransit(replicas.View, route);
+    }
 
     /// <summary>
     /// The one order in which applied state is read: wait until it may be served, wait for the write locks that it
@@ -46,14 +78,18 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
                 refusal = await locked.WaitAsync(cancellationToken);
             if (refusal is not null) throw new NodeException(refusal);
             TAnswer answer;
+            var lastHandOff = replica.Machine?.HandOffs.LastEnded;
             try
             {
                 answer = await read(this, replica, query);
             }
             catch (Exception failure) when (Translate(replica, failure) is { } error)
             {
+                if (replica.Machine?.HandOffs.LastEnded > lastHandOff) continue;
                 throw new NodeException(error);
             }
+            // The keys may have left while they were read. The next round checks ownership again.
+            if (keysOf is not null && replica.Machine?.HandOffs.LastEnded > lastHandOff) continue;
             if (until is null || time.Now < until) return answer;
             // The process was stopped while it read, and the lease ran out: the answer may be old, and a quorum is
             // asked.
@@ -69,7 +105,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     {
         var machine = replica.Machine ?? throw new NodeException(Switching(replica));
         return machine.Parts.Open is { } open && keysOf(this, query) is var (route, keys)
-            ? lockedReads.Find(open, Owned(replica, route).Descriptor, keys) : null;
+            ? lockedReads.Find(open, Owned(replica, route, ReadConsistency.Stale).Descriptor, keys) : null;
     }
 
     /// <summary>
@@ -118,7 +154,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     }
 
     public ValueTask<GetAnswer> GetAsync(in GetQuery query, CancellationToken cancellationToken) =>
-        ReadAsync(Find(query.Route), query.Consistency, query.MaxStaleness, query,
+        ReadAsync(query.Route, query.Consistency, query.MaxStaleness, query,
             static (path, replica, query) => path.GetAsync(replica, query),
             static (path, query) => query.At is null ? (query.Route, path.Awaited(new KeySpan(query.Key))) : null,
             cancellationToken);
@@ -130,8 +166,9 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     public ValueTask<TAnswer> ReadRangeAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
         TimeSpan maxStaleness, TQuery query,
         Func<OwnedRange, TQuery, ValueTask<TAnswer>> read, AwaitedKeys keys, CancellationToken cancellationToken) =>
-        ReadAsync(Find(route), consistency, maxStaleness, (route, query, read, keys),
-            static (path, replica, asked) => asked.read(path.Owned(replica, asked.route), asked.query),
+        ReadAsync(route, consistency, maxStaleness, (route, query, read, keys, consistency),
+            static (path, replica, asked) =>
+                asked.read(path.Owned(replica, asked.route, asked.consistency), asked.query),
             static (_, asked) => (asked.route, asked.keys), cancellationToken);
 
     /// <summary>
@@ -143,11 +180,12 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         PinnedRange? held = null;
         try
         {
-            return await ReadAsync(Find(route), ReadConsistency.Follower, TimeSpan.Zero, (route, at),
+            return await ReadAsync(route, ReadConsistency.Follower, TimeSpan.Zero, (route, at),
                 (path, replica, asked) =>
                 {
                     held?.Dispose();
-                    held = new PinnedRange(replica, path.Owned(replica, asked.route), asked.at);
+                    var owned = path.Owned(replica, asked.route, ReadConsistency.Follower);
+                    held = new PinnedRange(replica, owned, asked.at);
                     return ValueTask.FromResult(held);
                 }, static (path, asked) => asked.at is null ? (asked.route, path.WholeRange) : null, cancellationToken);
         }
@@ -174,7 +212,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
 
     private async ValueTask<GetAnswer> GetAsync(GroupReplica replica, GetQuery query)
     {
-        var store = Owned(replica, query.Route).Store;
+        var store = Owned(replica, query.Route, query.Consistency).Store;
         while (true)
         {
             // The answer names the revision that it was read at: that one is asked for exactly, whatever is published
@@ -239,21 +277,25 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     private GroupReplica Find(RangeRoute route)
     {
         var map = replicas.View.Map ?? throw new NodeException(Unready());
-        var range = map.Find(route.Range)
-            ?? throw new NodeException(new NodeError(NodeErrorCode.EpochNotMatch,
-                $"range {route.Range} is not in this node's cluster map"));
-        return Find(range.Group);
+        var range = map.Find(route.Range) ?? throw new NodeException(Ownership.Unknown(map, route));
+        return Ownership.HasMoved(range, route)
+            ? throw new NodeException(Ownership.Replaced(map, route, range)) : Find(range.Group);
     }
 
     private static OwnedRanges Owned(GroupReplica replica) =>
         (replica.Machine ?? throw new NodeException(Switching(replica))).Owned;
 
-    /// <summary>Ownership, checked in the very state that is read.</summary>
-    private OwnedRange Owned(GroupReplica replica, RangeRoute route)
+    /// <summary>
+    /// Checks ownership in the state that is read. A closed range serves only stale reads, because its new owner may
+    /// already have accepted writes.
+    /// </summary>
+    private OwnedRange Owned(GroupReplica replica, RangeRoute route, ReadConsistency consistency)
     {
         if (replica.Machine is { Reconciliation.BlocksRequests: true })
             throw new NodeException(replica.ReconcilingError());
         var owned = Owned(replica).Find(route.Range);
+        if (owned is { IsClosed: true } && consistency != ReadConsistency.Stale)
+            throw new NodeException(MovingRoutes.StillMoving(route));
         if (owned is not null && owned.Descriptor.Epoch == route.Epoch) return owned;
         throw new NodeException(Ownership.Refusal(replica, owned, route, replicas.View.Map));
     }

@@ -32,14 +32,16 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTra
 
     private async Task<ScanAnswer> ScanBusyIntervalAsync(ScanQuery query, CancellationToken cancellationToken)
     {
-        var range = replicas.View.Map!.Find(query.Route.Range)!;
+        var map = replicas.View.Map!;
+        var range = map.Find(query.Route.Range) ?? throw new NodeException(Ownership.Unknown(map, query.Route));
         var keys = KeysOf(query).Within(range);
         var deadline = time.Now + patience;
         using var barrier = replicas.View.Find(range.Group) is { View.IsLeader: true } leader
             ? transactions.HoldBackWriters(leader, range.Keyspace, keys) : null;
         while (time.Now < deadline)
         {
-            var answer = barrier is not null
+            // A plain attempt also reports that the range has been split meanwhile.
+            var answer = barrier is not null || replicas.View.Map!.Find(range.Id) is null
                 ? await TryScanAsync(query, cancellationToken)
                 : await TryScanLockedAsync(query, range, keys, deadline, cancellationToken);
             if (answer is not null) return answer;

@@ -1,5 +1,6 @@
 using KvStore.Node.Apply;
 using KvStore.Node.Consensus;
+using KvStore.Node.HandOffs;
 using KvStore.Node.Measures;
 using KvStore.Node.Membership;
 using KvStore.Node.Workers;
@@ -65,6 +66,9 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
 
     /// <summary>How far a RaftSnapshot is that is on its way here, in words; null: none is.</summary>
     public string? Receiving { get => Volatile.Read(ref _receiving); set => Volatile.Write(ref _receiving, value); }
+
+    /// <summary>Set on a leader while a hand-off slows the writers of one of its ranges.</summary>
+    public WriteThrottle? Throttle { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Who is to be woken when something was applied, because it is watched; null: nobody.</summary>
     public IWakeup? Watching { get => Volatile.Read(ref _watching); set => Volatile.Write(ref _watching, value); }

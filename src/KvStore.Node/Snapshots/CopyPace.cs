@@ -2,15 +2,18 @@ using KvStore.Raft;
 
 namespace KvStore.Node.Snapshots;
 
-/// <summary>Holds all RaftSnapshots that a node sends to a rate. Of the background worker.</summary>
+/// <summary>Limits the rate at which a node sends snapshots and moving ranges, together. Thread-safe.</summary>
 /// <param name="bytesPerSecondMax">0: no limit.</param>
 internal sealed class CopyPace(long bytesPerSecondMax)
 {
     /// <summary>So much of a pause is made up for: a busy worker comes late.</summary>
     private static readonly TimeSpan Credit = TimeSpan.FromMilliseconds(100);
 
+    private readonly Lock _lock = new();
+    private long _next;
+
     /// <summary>When the next chunk may leave.</summary>
-    public MonotonicTime Next { get; private set; }
+    public MonotonicTime Next => new(Volatile.Read(ref _next));
 
     public bool IsLimited => bytesPerSecondMax > 0;
 
@@ -19,6 +22,7 @@ internal sealed class CopyPace(long bytesPerSecondMax)
     public void Sent(int bytes, MonotonicTime now)
     {
         if (!IsLimited) return;
-        Next = (now - Next > Credit ? now + -Credit : Next) + TimeSpan.FromSeconds((double)bytes / bytesPerSecondMax);
+        var duration = TimeSpan.FromSeconds((double)bytes / bytesPerSecondMax);
+        lock (_lock) Volatile.Write(ref _next, ((now - Next > Credit ? now + -Credit : Next) + duration).Nanoseconds);
     }
 }

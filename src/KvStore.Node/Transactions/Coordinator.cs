@@ -1,5 +1,6 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
+using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
@@ -23,7 +24,7 @@ namespace KvStore.Node.Transactions;
 /// </list>
 /// </remarks>
 internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Participants participants,
-    LeaseAdmissions leases, AttemptIds ids, CommitDelivery delivery, TransactionCounts counts,
+    LeaseAdmissions leases, AttemptIds ids, CommitDelivery delivery, TransactionCounts counts, MovingWrites moving,
     Action<GroupReplica, AttemptId> releasing)
 {
     private readonly HashSet<AttemptId> _running = [];
@@ -103,6 +104,8 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         if (error is null && result.Status == CommandStatus.Ok && leadsTerm) return true;
         Abort(attempt);
         if (error is null && result.Status is CommandStatus.Ok or CommandStatus.Aborted) Restart(attempt.Request);
+        else if (error is null && result.Status == CommandStatus.EpochNotMatch)
+            PlanAgain(attempt.Request, Participants.Refusal(group, result, error));
         else Fail(attempt.Request, Participants.Refusal(group, result, error));
         return false;
     }
@@ -122,6 +125,13 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
     {
         counts.CountRestart();
         Start(request);
+    }
+
+    /// <summary>A range of the plan is closed or has moved, so the transaction must be cut again.</summary>
+    private void PlanAgain(CrossRangeRequest request, NodeError otherwise)
+    {
+        request.Replica.Unqueue(request.Batch);
+        if (!moving.TryRepeat(request.Batch)) request.Batch.Failed(otherwise);
     }
 
     /// <summary>A repeated Decide could not tell an abort from a commit that has been forgotten.</summary>
@@ -161,6 +171,7 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         if (result.Status == CommandStatus.Ok) counts.CountCommit();
         if (result is { Status: CommandStatus.Ok, Flag: false }) counts.CountFailedCompare();
         request.Replica.Unqueue(request.Batch);
+        if (result.Status == CommandStatus.EpochNotMatch && moving.TryRepeat(request.Batch)) return;
         request.Batch.Applied([result with { Number = 0 }]);
     }
 

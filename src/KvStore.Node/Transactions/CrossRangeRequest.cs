@@ -22,7 +22,9 @@ internal sealed record CrossRangeRequest(WriteBatch Batch, GroupReplica Replica,
         if (view.Count != 1 || !commands.MoveNext())
             throw Invalid("across_ranges: the transaction must be the only command of its batch");
         var transaction = Transaction.Parser.ParseFrom(commands.Current.Transaction);
-        var range = map.Find(view.Route.Range)!;
+        // The map may be newer than the one that the route was checked with.
+        var range = map.Find(view.Route.Range) ?? throw new NodeException(Ownership.Unknown(map, view.Route));
+        if (range.Epoch != view.Route.Epoch) throw new NodeException(Ownership.Replaced(map, view.Route, range));
         TransactionPlan plan;
         try
         {

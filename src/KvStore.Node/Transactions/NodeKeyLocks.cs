@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Node.Calls;
+using KvStore.Node.HandOffs;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine;
@@ -21,17 +22,22 @@ public sealed class NodeKeyLocks
     private readonly GroupCalls _calls;
     private readonly Participants _participants;
     private readonly AttemptIds _ids;
+    private readonly HandOffWaits _handOffWaits;
     private readonly ITimeSource _time;
 
     internal NodeKeyLocks(Func<ClusterMap?> map, GroupCalls calls, Participants participants, AttemptIds ids,
-        ITimeSource time) => (_map, _calls, _participants, _ids, _time) = (map, calls, participants, ids, time);
+        HandOffWaits handOffWaits, ITimeSource time) =>
+        (_map, _calls, _participants, _ids, _handOffWaits, _time) = (map, calls, participants, ids, handOffWaits, time);
 
     /// <summary>
     /// Keeps other writers away from the keys until a transaction with the token takes the locks over, or for a second.
     /// The call waits for locked keys in order of arrival.
     /// </summary>
     /// <exception cref="NodeException">The keys are invalid, or could not be locked before the deadline.</exception>
-    public async Task<KeyReservation> ReserveAsync(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys,
+    public Task<KeyReservation> ReserveAsync(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys,
+        MonotonicTime deadline) => FollowMovesAsync(() => TryReserveAsync(keyspace, keys, deadline), deadline);
+
+    private async Task<KeyReservation> TryReserveAsync(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys,
         MonotonicTime deadline)
     {
         var plan = Plan(keyspace, keys);
@@ -69,7 +75,29 @@ public sealed class NodeKeyLocks
     /// </summary>
     /// <returns>Null if a lock expired before the last one was taken. The caller should try again.</returns>
     /// <exception cref="NodeException">The keys are invalid, or could not be locked before the deadline.</exception>
-    public async Task<IReadOnlyList<LockedRevision>?> ReadRevisionsAsync(IReadOnlyList<KeyspaceId> keyspaces,
+    public Task<IReadOnlyList<LockedRevision>?> ReadRevisionsAsync(IReadOnlyList<KeyspaceId> keyspaces,
+        IReadOnlyList<KeySpan> keys, TimeSpan lockLifetime, MonotonicTime deadline) =>
+        FollowMovesAsync(() => TryReadRevisionsAsync(keyspaces, keys, lockLifetime, deadline), deadline);
+
+    /// <summary>Plans the locks again whenever one of their ranges is closed or has moved.</summary>
+    private async Task<T> FollowMovesAsync<T>(Func<Task<T>> attempt, MonotonicTime deadline)
+    {
+        while (true)
+        {
+            var map = _map();
+            try
+            {
+                return await attempt();
+            }
+            catch (NodeException e) when (e.Error.Code == NodeErrorCode.EpochNotMatch)
+            {
+                if (map is null || !await _handOffWaits.AwaitNewerMapAsync(_map, map, deadline))
+                    throw new NodeException(e.Error with { Code = NodeErrorCode.Unavailable });
+            }
+        }
+    }
+
+    private async Task<IReadOnlyList<LockedRevision>?> TryReadRevisionsAsync(IReadOnlyList<KeyspaceId> keyspaces,
         IReadOnlyList<KeySpan> keys, TimeSpan lockLifetime, MonotonicTime deadline)
     {
         var plans = keyspaces.Distinct().OrderBy(keyspace => keyspace.Value).Select(each => Plan(each, keys)).ToList();
@@ -134,7 +162,9 @@ public sealed class NodeKeyLocks
             if (error is not null || result.Status != CommandStatus.Ok)
             {
                 Release(steps[..(next + 1)], static _ => { });
-                completed(Participants.Refusal(step.Group, result, error));
+                var refusal = Participants.Refusal(step.Group, result, error);
+                completed(error is null && result.Status == CommandStatus.EpochNotMatch
+                    ? refusal with { Code = NodeErrorCode.EpochNotMatch } : refusal);
                 return;
             }
             step.Attempt.Prepared(step.Part, result);

@@ -1,5 +1,6 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
+using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
@@ -39,7 +40,8 @@ internal sealed class NodeTransactions : ICallInterceptor
 
     /// <param name="propose">Proposes the parked commands of a batch again.</param>
     public NodeTransactions(NodeOptions options, NodeServices services, Func<NodeView> view, GroupCalls calls,
-        LeaseAdmissions leases, Action<WriteBatch> propose, ILogger logger)
+        LeaseAdmissions leases, Action<WriteBatch> propose, MovingWrites moving, HandOffWaits handOffWaits,
+        ILogger logger)
     {
         (_options, _view, _calls, _time, _propose, _logger) = (options, view, calls, services.Time, propose, logger);
         var ids = new AttemptIds(options.Id, services.WallClock);
@@ -47,8 +49,9 @@ internal sealed class NodeTransactions : ICallInterceptor
         Reads = new LockedReads(calls, _time, Counts);
         _participants = new Participants(calls, _time);
         _delivery = new CommitDelivery(_participants, Torn);
-        _coordinator = new Coordinator(view, calls, _participants, leases, ids, _delivery, Counts, Releasing);
-        KeyLocks = new NodeKeyLocks(() => view().Map, calls, _participants, ids, _time);
+        _coordinator =
+            new Coordinator(view, calls, _participants, leases, ids, _delivery, Counts, moving, Releasing);
+        KeyLocks = new NodeKeyLocks(() => view().Map, calls, _participants, ids, handOffWaits, _time);
     }
 
     public TransactionCounts Counts { get; } = new();

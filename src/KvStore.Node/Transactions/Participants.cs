@@ -32,7 +32,7 @@ internal sealed class Participants(GroupCalls calls, ITimeSource time)
             (_, CommandStatus.ResourceExhausted) => (NodeErrorCode.ResourceExhausted,
                 result.Response is { Length: > 0 } text ? Encoding.UTF8.GetString(text)
                     : "its prepared transactions have reached their size limit"),
-            (_, CommandStatus.EpochNotMatch) => (NodeErrorCode.Unavailable, "it is not serving their range yet"),
+            (_, CommandStatus.EpochNotMatch) => (NodeErrorCode.Unavailable, "their range is moving or not created yet"),
             _ => (NodeErrorCode.Unavailable, $"it answered {result.Status}"),
         };
         return new NodeError(code, $"the keys in group {group} could not be locked, and nothing changed: {reason}")

@@ -21,25 +21,15 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
             throw Bad("filter: puts and deletes are both excluded, so there is nothing to watch");
         if (!query.End.IsEmpty && query.Start.Span.SequenceCompareTo(query.End.Span) >= 0)
             throw Bad("end: must be greater than start");
-        var map = replicas.View.Map
-            ?? throw new NodeException(
-                new NodeError(NodeErrorCode.Unavailable, "this node has no cluster map yet")
-                {
-                    RetryAfter = TimeSpan.FromMilliseconds(100),
-                });
-        var known = map.Find(query.Route.Range)
-            ?? throw new NodeException(
-                new NodeError(NodeErrorCode.EpochNotMatch,
-                    $"range {query.Route.Range} is not in this node's cluster map"));
         var owned = await OwnedAsync(query.Route, query.From is null ? KeysOf(query) : AwaitedKeys.None,
             cancellationToken);
         if (!Lies(query, owned.Descriptor))
             throw Bad(
                 $"start, end: the interval crosses a boundary of range {owned.Descriptor.Id}; watch each range "
                 + "separately");
-        var replica = replicas.View.Find(known.Group) ?? throw new NodeException(
+        var replica = replicas.View.Find(owned.Descriptor.Group) ?? throw new NodeException(
             new NodeError(NodeErrorCode.Unavailable,
-                $"the replica of group {known.Group} has just been removed from this node"));
+                $"the replica of group {owned.Descriptor.Group} has just been removed from this node"));
         return hub.Open(query, sink, replica, owned);
     }
 

@@ -2,6 +2,7 @@ using KvStore.Node.Apply;
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.Disk;
+using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
 using KvStore.Node.Locks;
 using KvStore.Node.Replicas;
@@ -14,6 +15,7 @@ using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Writes;
 
@@ -36,8 +38,8 @@ namespace KvStore.Node.Writes;
 /// A transaction that spans groups goes to the <see cref="Coordinator"/> instead of the queue.
 /// </summary>
 internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, WalWriter wal, GroupCalls calls,
-    LeaseAdmissions leaseAdmissions, NodeTransactions transactions, NodeFailure failure, ITimeSource time,
-    Func<bool> isStopping)
+    LeaseAdmissions leaseAdmissions, NodeTransactions transactions, MovingWrites moving, NodeFailure failure,
+    ITimeSource time, Func<bool> isStopping)
 {
     private readonly FenceRegistrations _fences = new(() => replicas.View, calls, time);
 
@@ -46,6 +48,32 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
         Invariant.That(batch.Commands.Count > 0, "only validated commands are proposed");
         if (batch.Commands.Fences is { } fences) RegisterFences(batch, fences, registered: 0);
         else Enqueue(batch);
+    }
+
+    /// <summary>Opens a client session in a group. The callback gets the session's index, or an error.</summary>
+    public void OpenSession(GroupId group, MonotonicTime deadline, Action<LogIndex, NodeError?> completed, uint user)
+    {
+        if (ValidateLeader(group, out var replica) is { } error)
+        {
+            completed(LogIndex.None, error);
+            return;
+        }
+        var command = new GroupCommand
+        {
+            OpenSession = new OpenSession
+            {
+                TimeToLiveUs = (ulong)options.SessionTimeToLive.TotalMicroseconds,
+                TableBytesMax = (ulong)options.SessionBytesMax, User = user,
+            },
+        };
+        var proposal = new GroupProposal(command, deadline, (_, result, refusal) =>
+        {
+            if (refusal is null && result.Status != CommandStatus.Ok)
+                refusal = new NodeError(NodeErrorCode.Internal,
+                    $"the client session could not be opened: {result.Status}");
+            completed(refusal is null ? new LogIndex((ulong)result.Number) : LogIndex.None, refusal);
+        });
+        replica!.Loop.Post(LoopInput.Propose(replica, proposal));
     }
 
     /// <summary>Registers each unknown fence once, so that the group can check it during apply.</summary>
@@ -68,6 +96,7 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
 
     private void Enqueue(WriteBatch batch)
     {
+        if (moving.TryHold(batch)) return;
         if (ValidateAndReserve(batch, out var replica) is { } error) batch.Failed(error);
         else if (batch.Commands.AcrossRanges && transactions.TryCoordinate(batch, replica!)) return;
         else if (batch.Commands.Leases is { } leases && Unknown(leases, replica!) is { Count: > 0 } unknown)
@@ -103,8 +132,8 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
             {
                 RetryAfter = TimeSpan.FromMilliseconds(100),
             };
-        if (map.Find(route.Range) is not { } range)
-            return new NodeError(NodeErrorCode.EpochNotMatch, $"range {route.Range} is not in this node's cluster map");
+        if (map.Find(route.Range) is not { } range) return Ownership.Unknown(map, route);
+        if (Ownership.HasMoved(range, route)) return Ownership.Replaced(map, route, range);
         if (batch.Commands.GivesVersions && map.ClusterVersion < ClusterVersions.Restoring)
             return VersionTooLow(
                 $"the cluster version is {map.ClusterVersion}, but a put with an explicit version requires cluster "

@@ -31,11 +31,14 @@ internal sealed class ShareCutter(RangeDescriptor range)
         var use = KeyUse.Of(compare);
         if (Clip(use) is not { } clipped) return NoCompare;
         if (clipped == use) return compare;
-        if (compare.HasUnchangedSince)
+        if (compare.HasUnchangedSince && range.Epoch == 1)
             throw TransactionRefusedException.Invalid(
                 $"unchanged_since: the interval from {KeyText.Of(compare.Key.Span)} must lie within one range");
         var copy = compare.Clone();
         (copy.Key, copy.End) = (clipped.Key, clipped.End);
+        // A split may have cut the interval since it was read, and nothing says which range the revision belongs to.
+        // Only keys that were never written are certainly unchanged. Otherwise the caller reads them again.
+        if (compare.HasUnchangedSince) copy.UnchangedSince = 0;
         return copy;
     }
 

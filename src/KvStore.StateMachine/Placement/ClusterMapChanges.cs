@@ -35,6 +35,7 @@ internal static class ClusterMapChanges
                 NodeChanges.GiveUp(map, ClusterMapRecords.FromRecord(command.GiveUpNodes)),
             >= ChangeClusterMap.ChangeOneofCase.BeginHandOff and <= ChangeClusterMap.ChangeOneofCase.EndHandOff =>
                 HandOffChanges.Apply(map, command),
+            ChangeClusterMap.ChangeOneofCase.AdoptRanges => RangeAdoption.Apply(map, command.AdoptRanges),
             _ => MapChange.Refused("the change is not known"),
         };
     }

@@ -7,7 +7,7 @@ namespace KvStore.StateMachine.Placement;
 internal static class NodeChanges
 {
     /// <summary>More revisions of the map, and replica ids, than lost nodes gave out among themselves.</summary>
-    private const ulong LostChangesMax = 1_000_000;
+    public const ulong LostChangesMax = 1_000_000;
 
     /// <summary>
     /// The next free id, which no node ever had. The incarnation tells a process that asks again from another one at

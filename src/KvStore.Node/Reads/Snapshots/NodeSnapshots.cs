@@ -38,9 +38,31 @@ internal sealed class NodeSnapshots(KvNode node)
     private static readonly TimeSpan LockLifetimeMax = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns a revision for each range that has keys of the scope, in the order of the map.</summary>
-    public async Task<IReadOnlyList<RangeRevision>> TakeAsync(SnapshotScope scope, MonotonicTime deadline)
+    public Task<IReadOnlyList<RangeRevision>> TakeAsync(SnapshotScope scope, MonotonicTime deadline) =>
+        FollowMovesAsync(map => TakeAsync(scope, map, deadline), deadline);
+
+    /// <summary>Starts again with a newer map whenever a range has been split, moved or merged.</summary>
+    private async Task<T> FollowMovesAsync<T>(Func<ClusterMap, Task<T>> attempt, MonotonicTime deadline)
     {
-        var parts = scope.Cut(RequireMap());
+        while (true)
+        {
+            var map = RequireMap();
+            try
+            {
+                return await attempt(map);
+            }
+            catch (NodeException e) when (e.Error.Code == NodeErrorCode.EpochNotMatch)
+            {
+                if (!await node.HandOffs.AwaitNewerMapAsync(map, deadline))
+                    throw Error(NodeErrorCode.Unavailable, $"{e.Message}; try again");
+            }
+        }
+    }
+
+    private async Task<IReadOnlyList<RangeRevision>> TakeAsync(SnapshotScope scope, ClusterMap map,
+        MonotonicTime deadline)
+    {
+        var parts = scope.Cut(map);
         var first = await Task.WhenAll(parts.Select(part => CheckAsync(part, since: null, deadline)));
         for (var attempt = 0; attempt < OptimisticAttempts; attempt++)
         {
@@ -68,11 +90,15 @@ internal sealed class NodeSnapshots(KvNode node)
         if (timeToLive > HoldTimeToLiveMax)
             throw Error(NodeErrorCode.InvalidArgument,
                 $"time_to_live_ms: the limit is {HoldTimeToLiveMax.TotalMilliseconds}");
-        await Task.WhenAll(scope.Cut(RequireMap()).Select(part => HoldAsync(part.Range, new HoldSnapshot
+        await FollowMovesAsync(async map =>
         {
-            Route = RouteOf(part.Range), Id = id,
-            TimeToLiveUs = (ulong)timeToLive.TotalMicroseconds, HoldsMax = holdsMax,
-        }, deadline)));
+            await Task.WhenAll(scope.Cut(map).Select(part => HoldAsync(part.Range, new HoldSnapshot
+            {
+                Route = RouteOf(part.Range), Id = id,
+                TimeToLiveUs = (ulong)timeToLive.TotalMicroseconds, HoldsMax = holdsMax,
+            }, deadline)));
+            return map;
+        }, deadline);
     }
 
     private async Task HoldAsync(RangeDescriptor range, HoldSnapshot hold, MonotonicTime deadline)
@@ -91,7 +117,7 @@ internal sealed class NodeSnapshots(KvNode node)
 
     private static NodeException HoldRefusal(RangeDescriptor range, HoldSnapshot hold, CommandStatus status) =>
         status == CommandStatus.EpochNotMatch
-            ? Error(NodeErrorCode.Unavailable, $"range {range.Id} has not been created in its group yet; try again")
+            ? Error(NodeErrorCode.EpochNotMatch, $"range {range.Id} is moving, or has not been created yet")
             : Error(NodeErrorCode.ResourceExhausted,
                 $"range {range.Id} already retains history for {hold.HoldsMax} exports or backups; try again when some "
                 + "of them have finished");

@@ -1,14 +1,18 @@
+using Google.Protobuf;
 using KvStore.Node.Peer;
 using KvStore.Node.Transactions;
+using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Reads.Snapshots;
 
-/// <summary>Serves one round of a snapshot for one range, on the leader of the range's group.</summary>
-internal sealed class RangeChecks(KvNode node)
+/// <summary>Serves one round of a snapshot for one range, or lists a group's ranges, on the group's leader.</summary>
+internal sealed class RangeChecks(KvNode node, ReadPath reads)
 {
     /// <param name="check">The range and its intervals.</param>
     /// <param name="completed">Called once, on any thread, with the revision and the flag, or with an error.</param>
@@ -20,10 +24,7 @@ internal sealed class RangeChecks(KvNode node)
         CommandResult result;
         try
         {
-            var keys = check.Intervals.Select(interval => new KeySpan(interval.Start.Memory, interval.End.Memory));
-            result = await node.ReadAsync(new RangeRoute(new RangeId(check.Route.RangeId), check.Route.Epoch),
-                new AwaitedKeys(keys, node.LeaderPatience), ReadConsistency.Linearizable, TimeSpan.Zero, check,
-                static (owned, check) => ValueTask.FromResult(Evaluate(owned.Store, check)), CancellationToken.None);
+            result = await (check.HasRangesOfGroup ? ListAsync(new GroupId(check.RangesOfGroup)) : CheckAsync(check));
         }
         catch (Exception e)
         {
@@ -32,6 +33,21 @@ internal sealed class RangeChecks(KvNode node)
         }
         completed(result, null);
     }
+
+    private ValueTask<CommandResult> CheckAsync(RangeCheck check)
+    {
+        var keys = check.Intervals.Select(interval => new KeySpan(interval.Start.Memory, interval.End.Memory));
+        return node.ReadAsync(new RangeRoute(new RangeId(check.Route.RangeId), check.Route.Epoch),
+            new AwaitedKeys(keys, node.LeaderPatience), ReadConsistency.Linearizable, TimeSpan.Zero, check,
+            static (owned, check) => ValueTask.FromResult(Evaluate(owned.Store, check)), CancellationToken.None);
+    }
+
+    private ValueTask<CommandResult> ListAsync(GroupId group) =>
+        reads.InspectAsync(group, ReadConsistency.Linearizable, static (machine, _) =>
+        {
+            var owned = new RangeList { Ranges = { machine.Owned.All.Select(range => range.Descriptor.ToRecord()) } };
+            return new CommandResult(CommandStatus.Ok, default) { Response = owned.ToByteArray() };
+        }, CancellationToken.None);
 
     private static CommandResult Evaluate(RangeReader store, RangeCheck check)
     {

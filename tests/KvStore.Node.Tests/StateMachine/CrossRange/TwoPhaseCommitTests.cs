@@ -163,10 +163,11 @@ public sealed class TwoPhaseCommitTests : IDisposable
     }
 
     [Fact]
-    public void Unchanged_since_cannot_span_ranges()
+    public void Unchanged_since_cannot_span_ranges_that_were_never_split()
     {
         var transaction = Txn.If(new Compare { Key = Bytes("a"), UnchangedSince = 1 }.Over("z"), [], []);
-        var refused = Assert.Throws<TransactionRefusedException>(() => _set.Begin(transaction));
+        var first = _set.RangeOf("a") with { Epoch = 1 };
+        var refused = Assert.Throws<TransactionRefusedException>(() => new ShareCutter(first).Cut(transaction));
         Assert.Contains("must lie within one range", refused.Message, StringComparison.Ordinal);
     }
 

@@ -1,0 +1,186 @@
+using KvStore.Node.Replicas;
+using KvStore.Node.Transactions;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.HandOffs;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.HandOffs;
+
+/// <summary>
+/// Drives one hand-off on the leader of its source group (docs/internals/ranges.md). It keeps nothing that a crash
+/// could lose: every step is idempotent, and a new leader starts again at the top.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Start stops the range's compaction, and the range is copied while it serves.</item>
+/// <item>Close stops its writes once it has no prepared part. Callers wait from now on.</item>
+/// <item>The rest is copied, and the target is sealed.</item>
+/// <item>Commit, or Abort, in the meta group decides the hand-off.</item>
+/// <item>Both groups apply the outcome, and the meta group ends the hand-off.</item>
+/// </list>
+/// From Close to Finish, each step is sent as soon as the previous one is answered.
+/// </remarks>
+internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOffServices services)
+{
+    /// <summary>How long a group may be unresponsive while no caller waits, before the hand-off is aborted.</summary>
+    private static readonly TimeSpan CopyPatience = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan PausePatienceMin = TimeSpan.FromSeconds(2);
+
+    private readonly HandOffWorker _worker = services.Worker;
+    private readonly StepCalls _steps = new(replica, services.Worker, services.Calls);
+    private volatile RangeCopy? _copy;
+    private MonotonicTime? _closedAt;
+
+    public ulong Id => begun.Id;
+
+    /// <summary>Thread-safe.</summary>
+    public CopyProgress Progress
+    {
+        get
+        {
+            var (copied, source) = (_copy?.BytesCopied ?? 0, replica.Machine?.HandOffs.Outgoing);
+            var total = (source?.Store.Bytes ?? 0) / (begun.Kept is null ? 1 : 2);
+            return new CopyProgress(copied, Math.Max(copied, total), source?.Phase == SourcePhase.Closed);
+        }
+    }
+
+    /// <summary>The same while callers wait. It covers an election in the other group, or a slow disk.</summary>
+    private TimeSpan PausePatience =>
+        services.Options.LeaderPatience > PausePatienceMin ? services.Options.LeaderPatience : PausePatienceMin;
+
+    /// <exception cref="StepFailedException">The hand-off must be continued later.</exception>
+    public async Task RunAsync()
+    {
+        var decided = begun.Phase == HandOffPhase.Copying ? await DecideAsync() : begun;
+        if (decided.Phase == HandOffPhase.Committed) await OpenTargetAsync(decided);
+        // After an abort the source goes first, because an unresponsive target may be the cause.
+        await _steps.RunAsync(decided.SourceGroup, HandOffSteps.Finish(decided), PausePatience);
+        if (_closedAt is { } closed) services.Counts.Pauses.Add(_worker.Now - closed);
+        if (decided is { Phase: HandOffPhase.Aborted, IsMerge: false })
+            await _steps.RunAsync(decided.TargetGroup, HandOffSteps.Finish(decided), PausePatience);
+        await _steps.RunAsync(GroupId.Meta, HandOffSteps.End(decided), PausePatience);
+
+        services.Counts.CountEnd(decided.Phase);
+        if (decided.Phase == HandOffPhase.Committed)
+            HandOffLog.Committed(
+                services.Logger, Id, begun.Source.Id, begun.SourceGroup, begun.TargetGroup, begun.Moved.Id);
+        else HandOffLog.Aborted(services.Logger, Id, begun.Source.Id, begun.SourceGroup, decided.AbortReason);
+    }
+
+    private async Task<HandOff> DecideAsync()
+    {
+        string? problem = null;
+        try
+        {
+            await PrepareAsync();
+        }
+        catch (StepFailedException e) when (e.Failure != StepFailure.Outdated)
+        {
+            if (HandOffRecovery.MayHaveLostOutcome(services.View().Map!, begun))
+                problem = await HandOffRecovery.WasCommittedAsync(begun, _steps, services.View().Map!)
+                    ? null : "the cluster was recovered from a loss of quorum";
+            else if (e.Failure == StepFailure.Ended) throw;
+            else problem = e.Message;
+        }
+        problem ??= await TryCommitAsync();
+        if (problem is null) return begun with { Phase = HandOffPhase.Committed };
+        // This fails if another leader has committed. The next attempt finds that outcome in the map.
+        await _steps.RunAsync(GroupId.Meta, HandOffSteps.Abort(begun, problem), PausePatience);
+        return begun with { Phase = HandOffPhase.Aborted, AbortReason = problem };
+    }
+
+    /// <summary>Returns null if the hand-off is committed, and otherwise why the meta group has refused.</summary>
+    private async Task<string?> TryCommitAsync()
+    {
+        try
+        {
+            await _steps.RunAsync(GroupId.Meta, HandOffSteps.Commit(begun), PausePatience);
+            return null;
+        }
+        catch (StepFailedException e) when (e.Failure == StepFailure.Refused)
+        {
+            return e.Message;
+        }
+    }
+
+    /// <summary>Closes the source ranges and, unless they are merged, gives the target everything it needs.</summary>
+    private async Task PrepareAsync()
+    {
+        await _steps.RunAsync(begun.SourceGroup, HandOffSteps.Start(begun), CopyPatience);
+        if (begun.IsMerge)
+        {
+            await CloseAsync(null);
+            return;
+        }
+        var source = AppliedSource();
+        var isClosed = source.Phase == SourcePhase.Closed;
+        using var copy = _copy = new RangeCopy(
+            replica, source, _steps, _worker, services.Pace, services.Counts, services.Waits)
+        {
+            Patience = source.Phase == SourcePhase.Copying ? CopyPatience : PausePatience,
+        };
+        await copy.ReadPositionAsync();
+        if (!isClosed)
+        {
+            await copy.CatchUpAsync();
+            copy.Patience = PausePatience;
+            copy.StopSlowingWriters();
+            await CloseAsync(copy);
+        }
+        if (AppliedSource() is not { Phase: SourcePhase.Closed } closed) throw Outdated();
+        await copy.SealAsync(closed);
+    }
+
+    /// <summary>
+    /// From the first Close on, apply accepts no new part in the range, so later transactions cannot starve it. Plain
+    /// writes continue until the last part is gone, and the copy keeps up with them.
+    /// </summary>
+    private async Task CloseAsync(RangeCopy? copy)
+    {
+        // Only the meta group can end the pause.
+        if (services.View().Find(GroupId.Meta)?.View.Leader == NodeId.None)
+            throw new StepFailedException(StepFailure.Outdated, "the meta group has no leader");
+        var until = _worker.Now + KeyLockTimes.ReservationLifetime + PausePatience;
+        while (true)
+        {
+            var proposedAt = _worker.Now;
+            var result = await _steps.TryRunAsync(begun.SourceGroup, HandOffSteps.Close(begun), until);
+            if (result.Status == CommandStatus.Ok)
+            {
+                _closedAt = proposedAt;
+                return;
+            }
+            if (_worker.Now >= until)
+                throw new StepFailedException(StepFailure.Refused, result.Status == CommandStatus.KeyLocked
+                    ? "a transaction kept keys of the range locked" : $"the source group answered {result.Status}");
+            await _worker.DelayAsync(StepCalls.RetryAfter);
+            if (copy is not null) await copy.CopyRoundAsync(CopySpeed.Unlimited);
+        }
+    }
+
+    private async Task OpenTargetAsync(HandOff committed)
+    {
+        if (committed.IsMerge) return;
+        var finish = HandOffSteps.Finish(committed);
+        try
+        {
+            await _steps.RunAsync(committed.TargetGroup, finish, PausePatience);
+        }
+        catch (StepFailedException e) when (e.Failure == StepFailure.Refused)
+        {
+            // The target has lost its copy in a recovery. It gets another one if the source still has the range.
+            if (replica.Machine?.HandOffs.LastEnded >= Id) finish = HandOffRecovery.ForcedFinish(committed);
+            else await PrepareAsync();
+            await _steps.RunAsync(committed.TargetGroup, finish, PausePatience);
+        }
+    }
+
+    /// <summary>Another leader may have applied the step that was just answered.</summary>
+    private OutgoingHandOff AppliedSource() =>
+        replica.Machine?.HandOffs.Outgoing is { } source && source.HandOff.Id == Id ? source : throw Outdated();
+
+    private static StepFailedException Outdated() =>
+        new(StepFailure.Outdated, "this node's replica has not applied the last step");
+}

@@ -1,0 +1,73 @@
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine.HandOffs;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.HandOffs;
+
+/// <summary>
+/// Restores one owner for every key after a recovery from quorum loss has dropped steps of hand-offs. The highest epoch
+/// wins. Only the <see cref="HandOffWorker"/> runs the steps, which throw <see cref="StepFailedException"/>.
+/// </summary>
+/// <remarks>
+/// A data group that has lost steps applies the outcomes that the map still lists. If the meta group has lost a Commit,
+/// the groups are the evidence: only a committed hand-off makes a range with a higher epoch.
+/// </remarks>
+internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices services)
+{
+    private readonly StepCalls _steps = new(replica, services.Worker, services.Calls);
+    private readonly TimeSpan _patience = services.Options.LeaderPatience;
+
+    /// <summary>A recovery skips so many revisions of the map that the id of an older hand-off reveals it.</summary>
+    public static bool MayHaveLostOutcome(ClusterMap map, HandOff handOff) =>
+        map.Recoveries.Count > 0 && map.Revision >= handOff.Id + NodeChanges.LostChangesMax;
+
+    public static async Task<bool> WasCommittedAsync(HandOff handOff, StepCalls steps, ClusterMap map) =>
+        (await steps.ReadOwnedRangesAsync(map))
+        .Any(range => range.Epoch >= handOff.Moved.Epoch && RangeAdoption.Overlap(range, handOff.Moved));
+
+    public static GroupCommand ForcedFinish(HandOff decided)
+    {
+        var finish = HandOffSteps.Finish(decided);
+        finish.HandOffStep.Finish.Force = true;
+        return finish;
+    }
+
+    /// <summary>Returns the oldest ended hand-off whose outcome the group has not applied, or null.</summary>
+    public static HandOff? FindMissed(ClusterMap map, GroupId group, HandOffStatus status) =>
+        map.Recoveries.Count == 0 ? null : map.EndedHandOffs.FirstOrDefault(ended =>
+            ended.Id > status.LastEnded && (ended.SourceGroup == group || ended.TargetGroup == group));
+
+    /// <summary>Returns a hand-off of the group that the map no longer knows, or null.</summary>
+    public static HandOff? FindOrphan(ClusterMap map, HandOffStatus status) =>
+        (status.Outgoing?.HandOff ?? status.Incoming) is { } own && MayHaveLostOutcome(map, own)
+        && map.FindHandOff(own.Id) is null ? own : null;
+
+    public async Task ReplayAsync(HandOff ended)
+    {
+        // A new leader may only be behind in applying its log.
+        await _steps.ReadOwnedRangesAsync(replica.Group);
+        if (replica.Machine is not { } machine || machine.HandOffs.LastEnded >= ended.Id) return;
+        await _steps.RunAsync(replica.Group, ForcedFinish(ended), _patience);
+        if (ended.Phase == HandOffPhase.Committed)
+            HandOffLog.Replayed(services.Logger, replica.Group, ended.Id, ended.Moved.Id);
+    }
+
+    public async Task SettleAsync(HandOff orphan, ClusterMap map)
+    {
+        var outcome = await WasCommittedAsync(orphan, _steps, map) ? HandOffPhase.Committed : HandOffPhase.Aborted;
+        await _steps.RunAsync(replica.Group, ForcedFinish(orphan with { Phase = outcome }), _patience);
+    }
+
+    /// <summary>Makes the map list the ranges whose Commit it has lost. Call it on the meta group's leader.</summary>
+    public async Task AdoptRangesAsync(ClusterMap map)
+    {
+        var newer = RangeAdoption.FindNewer(map, await _steps.ReadOwnedRangesAsync(map));
+        if (newer.Count == 0) return;
+        var adopt = new RangeList { Ranges = { newer.Select(RangeRecords.ToRecord) } };
+        var result = await _steps.RunAsync(
+            GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { AdoptRanges = adopt } }, _patience);
+        if (result.Number > 0) HandOffLog.Adopted(services.Logger, string.Join(", ", newer.Select(range => range.Id)));
+    }
+}

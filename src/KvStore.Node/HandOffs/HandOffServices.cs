@@ -1,0 +1,10 @@
+using KvStore.Node.Calls;
+using KvStore.Node.Replicas;
+using KvStore.Node.Snapshots;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Node.HandOffs;
+
+/// <summary>The node services that the drivers of hand-offs share.</summary>
+internal sealed record HandOffServices(NodeOptions Options, Func<NodeView> View, HandOffWorker Worker,
+    GroupCalls Calls, CopyPace Pace, HandOffWaits Waits, HandOffCounts Counts, ILogger Logger);

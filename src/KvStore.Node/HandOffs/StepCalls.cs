@@ -1,0 +1,84 @@
+using System.Text;
+using KvStore.Node.Calls;
+using KvStore.Node.Peer;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.HandOffs;
+
+/// <summary>
+/// Sends the steps of hand-offs for as long as a replica leads its group. Only the <see cref="HandOffWorker"/> uses it.
+/// Every method throws <see cref="StepFailedException"/>.
+/// </summary>
+internal sealed class StepCalls(GroupReplica leader, HandOffWorker worker, GroupCalls calls)
+{
+    public static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(5);
+
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>Repeats a step until the group has accepted it, or until the patience has run out.</summary>
+    public async Task<CommandResult> RunAsync(GroupId group, GroupCommand step, TimeSpan patience)
+    {
+        var until = worker.Now + patience;
+        while (true)
+        {
+            var result = await TryRunAsync(group, step, until);
+            if (result.Status == CommandStatus.Ok) return result;
+            if (worker.Now >= until)
+                throw new StepFailedException(StepFailure.Unanswered, $"group {group} kept answering {result.Status}");
+            await worker.DelayAsync(RetryAfter * 4);
+        }
+    }
+
+    /// <summary>Returns the first result, which is either Ok or a reason to propose the step again later.</summary>
+    public async Task<CommandResult> TryRunAsync(GroupId group, GroupCommand step, MonotonicTime until)
+    {
+        var result = await AskAsync(group, until,
+            (deadline, completed) => calls.Call(group, step, deadline, CallRetry.UntilAnswered, completed));
+        return result.Status switch
+        {
+            CommandStatus.Aborted =>
+                throw new StepFailedException(StepFailure.Ended, $"group {group} has ended the hand-off"),
+            CommandStatus.FailedPrecondition or CommandStatus.InvalidArgument =>
+                throw new StepFailedException(StepFailure.Refused, Encoding.UTF8.GetString(result.Response ?? [])),
+            _ => result,
+        };
+    }
+
+    /// <summary>Reads the ranges that each group owns, linearizably for each group.</summary>
+    public async Task<List<RangeDescriptor>> ReadOwnedRangesAsync(ClusterMap map)
+    {
+        var ranges = new List<RangeDescriptor>();
+        foreach (var group in map.Groups) ranges.AddRange(await ReadOwnedRangesAsync(group.Id));
+        return ranges;
+    }
+
+    public async Task<IEnumerable<RangeDescriptor>> ReadOwnedRangesAsync(GroupId group)
+    {
+        var result = await AskAsync(group, worker.Now + CallTimeout, (deadline, completed) =>
+            calls.Check(group, new RangeCheck { RangesOfGroup = group.Value }, deadline, completed));
+        return RangeList.Parser.ParseFrom(result.Response ?? []).Ranges.Select(RangeRecords.FromRecord);
+    }
+
+    private async Task<CommandResult> AskAsync(GroupId group, MonotonicTime until,
+        Action<MonotonicTime, Action<LogIndex, CommandResult, NodeError?>> send)
+    {
+        while (true)
+        {
+            if (!leader.View.IsLeader || leader.StoppedReason is not null)
+                throw new StepFailedException(StepFailure.Outdated, "this node no longer leads the group");
+            var answer = new TaskCompletionSource<(CommandResult, NodeError?)>();
+            var deadline = worker.Now + CallTimeout;
+            send(deadline, (_, result, error) => worker.Post(() => answer.SetResult((result, error))));
+            var (answered, failure) = await answer.Task;
+            if (failure is null) return answered;
+            if (worker.Now >= until)
+                throw new StepFailedException(StepFailure.Unanswered,
+                    $"group {group} did not respond: {failure.Message}");
+            await worker.DelayAsync(RetryAfter * 4);
+        }
+    }
+}

@@ -1,0 +1,39 @@
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Placement;
+
+/// <summary>
+/// Repairs a cluster map that has lost committed hand-offs in a recovery from quorum loss. A group owns a range only
+/// after its Commit, so an owned range with a higher epoch than the map's proves such a loss.
+/// </summary>
+internal static class RangeAdoption
+{
+    public static bool Overlap(RangeDescriptor a, RangeDescriptor b) =>
+        a.Keyspace == b.Keyspace && (a.Contains(b.Start.Span) || b.Contains(a.Start.Span));
+
+    /// <summary>Returns the owned ranges whose epoch is higher than that of any other claim to their keys.</summary>
+    public static List<RangeDescriptor> FindNewer(ClusterMap map, IReadOnlyList<RangeDescriptor> owned) =>
+    [
+        .. owned.Where(range => map.Find(range.Id)?.Epoch != range.Epoch
+            && map.Ranges.Where(listed => Overlap(listed, range)).ToList() is { Count: > 0 } replaced
+            && replaced.TrueForAll(listed => listed.Epoch < range.Epoch)
+            && !owned.Any(other => other.Epoch > range.Epoch && Overlap(other, range))),
+    ];
+
+    /// <summary>The result's number is the count of adopted ranges.</summary>
+    public static MapChange Apply(ClusterMap map, RangeList owned)
+    {
+        if (map.ClusterVersion < ClusterVersions.MovingRanges) return MapChange.Refused("the change is not known");
+        var newer = FindNewer(map, [.. owned.Ranges.Select(RangeRecords.FromRecord)]);
+        if (newer.Count == 0) return MapChange.None(0);
+        List<RangeDescriptor> ranges = [.. map.Ranges.Where(range => !IsReplaced(range)), .. newer];
+        // The source of a split may not have applied the outcome yet. The leader then proposes the change again.
+        if (ClusterMapRules.FirstProblem(map.ClusterId.Span, map.Nodes, map.Groups, ranges, map.Keyspaces) is { } gap)
+            return MapChange.Refused($"the groups' ranges do not fit the cluster map: {gap}");
+        var handOffs = map.HandOffs.Select(handOff => handOff.Phase == HandOffPhase.Copying && IsReplaced(handOff.Moved)
+            ? handOff with { Phase = HandOffPhase.Committed } : handOff);
+        return MapChange.To(map.Next(ranges: ranges, handOffs: [.. handOffs]), (ulong)newer.Count);
+
+        bool IsReplaced(RangeDescriptor range) => newer.Exists(other => Overlap(other, range));
+    }
+}
