@@ -10,6 +10,7 @@ using KvStore.Server.Leases;
 using KvStore.Server.Locks;
 using KvStore.Server.Membership;
 using KvStore.Server.Metrics;
+using KvStore.Server.Ranges;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.Server.Session;
@@ -72,6 +73,7 @@ internal sealed class ClientApi(
             NamedNodeCalls.Wrap(Protocol.V1.Cluster.BindService(cluster), node.Id, router),
             NamedNodeCalls.Wrap(Protocol.V1.Monitoring.BindService(monitoring), node.Id, router),
             Protocol.V1.Members.BindService(new MembersService(node, router, time)),
+            Protocol.V1.Ranges.BindService(new RangesService(node, ranges, router, time)),
             Protocol.V1.Recovery.BindService(new RecoveryService(node, time)),
             Protocol.V1.Users.BindService(access.Users),
             .. Reflection.Services(),

@@ -1,4 +1,5 @@
 using KvStore.Protocol.V1;
+using KvStore.Server.Routes;
 using KvStore.StateMachine.Users;
 
 namespace KvStore.Server.Access;
@@ -23,6 +24,10 @@ internal static class Subjects
         ReseedReplicaRequest r => $"group {r.GroupId} on node {r.NodeId}",
         TransferLeadershipRequest r => $"group {r.GroupId} to node {r.TargetNode}",
         TakeOverRequest r => $"group {r.GroupId} without nodes {string.Join(' ', r.LostNodes)}",
+        SplitRangeRequest { RangeId: 0 } r => $"keyspace {RangeResolver.OrDefault(r.Keyspace)}",
+        SplitRangeRequest r => $"range {r.RangeId}",
+        MoveRangeRequest r => $"range {r.RangeId} to group {r.TargetGroup}",
+        MergeRangesRequest r => $"ranges {r.RangeId} and {r.OtherRangeId}",
         ReadRangeRequest r => $"range {r.Route?.RangeId}",
         _ => "",
     };

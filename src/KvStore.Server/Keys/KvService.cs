@@ -41,7 +41,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     public override Task<GetResponse> Get(GetRequest request, ServerCallContext context)
     {
         limits.CheckKey(request.Key);
-        return Serve(context, request.Consistency,
+        return Serve(context, request.Consistency, request.Route,
             () => ranges.Resolve(request.Keyspace, request.Key.Span, request.Route),
             range => ReadAsync(range, request, context.CancellationToken),
             (channel, options) => new Kv.KvClient(channel).GetAsync(request, options).ResponseAsync);
@@ -121,7 +121,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         KeyReservations.ReserveAsync(node, ranges, time, request, context);
 
     public override Task<ScanResponse> Scan(ScanRequest request, ServerCallContext context) =>
-        Serve(context, request.Consistency, () => _scans.RangeOf(request),
+        Serve(context, request.Consistency, ScanService.RouteOf(request), () => _scans.RangeOf(request),
             range => _scans.PageAsync(range, request, context.CancellationToken).AsTask(),
             (channel, options) => new Kv.KvClient(channel).ScanAsync(request, options).ResponseAsync);
 
@@ -132,7 +132,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         _snapshots.HoldAsync(request, context);
 
     public override Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context) =>
-        Serve(context, Consistency.Linearizable,
+        Serve(context, Consistency.Linearizable, request.Route,
             () => request.Route is { } route
                 ? ranges.Find(route.RangeId, route.Epoch) : ranges.Resolve(request.Keyspace, request.Key.Span, null),
             range => OpenSessionAsync(range, Caller.Of(context), CallTime.Deadline(context, time)),
@@ -165,8 +165,8 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
 
     private Task<TResponse> Write<TResponse>(ServerCallContext context, WriteHead head, Operation operation,
         Respond<TResponse> respond, Func<GrpcChannel, CallOptions, Task<TResponse>> forward) =>
-        Serve(context, Consistency.Linearizable, () => ranges.Resolve(head.Keyspace, head.Key.Span, head.Route),
-            range =>
+        Serve(context, Consistency.Linearizable, head.Route,
+            () => ranges.Resolve(head.Keyspace, head.Key.Span, head.Route), range =>
         {
             var now = time.Now;
             var write = new AwaitedWrite<TResponse>(_completions, range, respond)
@@ -231,14 +231,14 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         };
     }
 
-    private Task<TResponse> Serve<TResponse>(ServerCallContext context, Consistency consistency,
+    private Task<TResponse> Serve<TResponse>(ServerCallContext context, Consistency consistency, Route? route,
         Func<RangeDescriptor> find, Func<RangeDescriptor, Task<TResponse>> here,
         Func<GrpcChannel, CallOptions, Task<TResponse>> there, CallEffect effect = CallEffect.Reads)
     {
         var wanted = consistency is Consistency.Follower or Consistency.Bounded or Consistency.Stale
             ? ReplicaWanted.Any : ReplicaWanted.Leader;
-        return router.ServeAsync(context, new Routing(wanted, effect, AtDeadline: NotProposed), find,
-            static range => range.Group, here, there);
+        var routing = new Routing(wanted, effect, AtDeadline: NotProposed) { FollowsMoves = route is null };
+        return router.ServeAsync(context, routing, find, static range => range.Group, here, there);
     }
 
     private static void AtDeadline(ServerCallContext context, string error) => DeadlineTrailer.Set(context, error);

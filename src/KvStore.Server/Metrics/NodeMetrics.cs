@@ -70,6 +70,7 @@ internal sealed class NodeMetrics : IDisposable
         DescribeProcess();
         BackupMetrics.Describe(_meter, node);
         TransactionMetrics.Describe(_meter, node);
+        HandOffMetrics.Describe(_meter, node);
         if (node.Scrubber is { } scrubber) ScrubMetrics.Describe(_meter, scrubber);
         Counters("kvstore_operation_errors_total",
             () => operations.Failures.Select(
@@ -89,7 +90,7 @@ internal sealed class NodeMetrics : IDisposable
                 "Time from the commit of a client's log entry until it is applied. Investigate if the 99th percentile "
                 + "exceeds 0.1 s.",
                 () => [new MetricSeries([], 0, measures.Applies)]),
-            TransactionMetrics.LockWaits(node));
+            TransactionMetrics.LockWaits(node), HandOffMetrics.Pauses(node));
     }
 
     public MetricReader Reader { get; }

@@ -23,6 +23,7 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
         + (CallTime.Left(context) is var left && left < node.LeaderPatience ? left : node.LeaderPatience);
     private NodeId _hint;
     private int _refusals;
+    private bool _hasMoved;
     private int? _firstGuess;
     private (GroupId Group, int Guess) _asked;
 
@@ -54,6 +55,17 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
         if (_refusals++ == 0 && isNews) return;
         var pause = PauseMin * (1 << Math.Min(_refusals, 5));
         await Task.Delay(pause < PauseMax ? pause : PauseMax, context.CancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Prepares the next attempt of a request without a route, whose range has been replaced.</summary>
+    /// <exception cref="RpcException">The time for retries is over.</exception>
+    public async Task MovedAsync(NodeError error)
+    {
+        if (time.Now >= _until) throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, error.Message));
+        (_hint, _firstGuess, _refusals) = (NodeId.None, null, 0);
+        // This node's map normally has the new range by the time of the refusal.
+        if (_hasMoved) await Task.Delay(PauseMin, context.CancellationToken).ConfigureAwait(false);
+        _hasMoved = true;
     }
 
     /// <summary>Like <see cref="RefusedAsync(NodeError)"/>, but for the error of a forwarded request.</summary>

@@ -1,6 +1,8 @@
 using KvStore.Node;
+using KvStore.Node.HandOffs;
 using KvStore.Protocol.V1;
 using KvStore.StateMachine;
+using KvStore.StateMachine.Ranges;
 using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
 using Colocation = KvStore.StateMachine.Placement.Colocation;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
@@ -25,7 +27,7 @@ internal sealed class RangeResolver(KvNode node)
         var map = Map;
         if (route is not null)
         {
-            var routed = Find(map, route.RangeId, route.Epoch);
+            var routed = Find(map, route.RangeId, route.Epoch, key);
             if (routed.Contains(key)) return routed;
             throw new NodeException(Stale(map, routed, route.RangeId, route.Epoch, key));
         }
@@ -53,19 +55,22 @@ internal sealed class RangeResolver(KvNode node)
     /// <exception cref="NodeException">There is no such range at that epoch.</exception>
     public RangeDescriptor Find(ulong range, ulong epoch) => Find(Map, range, epoch);
 
-    private static RangeDescriptor Find(ClusterMap map, ulong range, ulong epoch)
+    private static RangeDescriptor Find(ClusterMap map, ulong range, ulong epoch, ReadOnlySpan<byte> key = default)
     {
         var found = map.Find(new RangeId(range));
         if (found is not null && found.Epoch == epoch) return found;
-        throw new NodeException(Stale(map, found, range, epoch, default));
+        // The caller may have learned of a hand-off before this node. Its request then waits for the map.
+        return MovingRoutes.FindPromised(map, new RangeRoute(new RangeId(range), epoch))
+            ?? throw new NodeException(Stale(map, found, range, epoch, key));
     }
 
     private static NodeError Stale(ClusterMap map, RangeDescriptor? found, ulong range, ulong epoch,
         ReadOnlySpan<byte> key)
     {
-        var owner = found is null || key.IsEmpty ? found : map.Resolve(found.Keyspace, key);
+        var owner = found is null ? MovingRoutes.FindSuccessor(map, new RangeId(range), key)
+            : key.IsEmpty ? found : map.Resolve(found.Keyspace, key);
         return new NodeError(NodeErrorCode.EpochNotMatch,
-            found is null
+            owner is null
                 ? $"route: there is no range {range}"
                 : $"route: range {range} at epoch {epoch} is out of date or does not contain this key; refresh the "
                     + "cluster map")

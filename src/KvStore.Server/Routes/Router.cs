@@ -70,6 +70,11 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
                 // A node that is joining or replacing another one cannot know what exists. Another node must answer.
                 throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, "this node has no cluster map yet"));
             }
+            catch (NodeException e) when (e.Error.Code == NodeErrorCode.EpochNotMatch && routing.FollowsMoves)
+            {
+                await search.MovedAsync(e.Error).ConfigureAwait(false);
+                continue;
+            }
             catch (NodeException e)
             {
                 refusal = e.Error;
@@ -152,4 +157,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
 /// The error trailer to send if the deadline passes, unless an attempt sets another one.
 /// </param>
 internal readonly record struct Routing(ReplicaWanted Wanted, CallEffect Effect,
-    Forwarding Forwarding = Forwarding.Once, string? AtDeadline = null);
+    Forwarding Forwarding = Forwarding.Once, string? AtDeadline = null)
+{
+    /// <summary>The request has no route, so the node finds its range again after a hand-off.</summary>
+    public bool FollowsMoves { get; init; }
+}

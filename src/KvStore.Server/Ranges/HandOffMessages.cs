@@ -1,0 +1,34 @@
+using Google.Protobuf;
+using KvStore.Node;
+using KvStore.Protocol.V1;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Server.Ranges;
+
+/// <summary>Converts hand-offs to kvstore.v1 messages.</summary>
+internal static class HandOffMessages
+{
+    /// <summary>Only the leader of the source group knows the progress of the copy.</summary>
+    public static HandOffStatus ToProto(HandOff handOff, KvNode node)
+    {
+        var progress = node.HandOffs.ProgressOf(handOff.Id) ?? default;
+        return new HandOffStatus
+        {
+            HandOffId = handOff.Id, SourceGroup = handOff.SourceGroup.Value, TargetGroup = handOff.TargetGroup.Value,
+            Kind = handOff.IsMerge ? HandOffKind.Merge : handOff.Kept is null ? HandOffKind.Move : HandOffKind.Split,
+            Stage = handOff.Phase switch
+            {
+                HandOffPhase.Committed => HandOffStage.Committed,
+                HandOffPhase.Aborted => HandOffStage.Aborted,
+                _ => progress.IsClosed ? HandOffStage.Closed : HandOffStage.Copying,
+            },
+            BytesCopied = (ulong)progress.BytesCopied, BytesTotal = (ulong)progress.BytesTotal, Reason = handOff.Reason,
+            SplitKey = ResultsOf(handOff) is [_, var upper] ? ByteString.CopyFrom(upper.Start.Span) : ByteString.Empty,
+        };
+    }
+
+    /// <summary>The ranges after a commit, in key order.</summary>
+    public static StateMachine.Placement.RangeDescriptor[] ResultsOf(HandOff handOff) =>
+        handOff.Kept is not { } kept ? [handOff.Moved]
+        : HandOffRules.Precedes(kept, handOff.Moved) ? [kept, handOff.Moved] : [handOff.Moved, kept];
+}

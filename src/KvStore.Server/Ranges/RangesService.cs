@@ -1,0 +1,166 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Raft;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
+using Commands = KvStore.StateMachine.Protos.Commands;
+using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
+using V1 = KvStore.Protocol.V1;
+
+namespace KvStore.Server.Ranges;
+
+/// <summary>
+/// Implements kvstore.v1.Ranges. The meta group's leader begins a hand-off, because it has the newest map. Repeated
+/// requests go to the source group's leader, which knows the progress.
+/// </summary>
+internal sealed class RangesService(KvNode node, RangeResolver ranges, Router router, ITimeSource time)
+    : V1.Ranges.RangesBase
+{
+    private const string Reason = "requested by an operator";
+
+    /// <summary>How long a call waits for the outcome before it reports the progress instead.</summary>
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
+
+    public override Task<ListRangesResponse> List(ListRangesRequest request, ServerCallContext context)
+    {
+        try
+        {
+            var map = ranges.Map;
+            var keyspace = request.Keyspace.Length == 0 ? null : ranges.Resolve(request.Keyspace, default, null);
+            var listed = map.Ranges.Where(range => keyspace is null || range.Keyspace == keyspace.Keyspace)
+                .Select(range => StatusOf(range, map));
+            return Task.FromResult(new ListRangesResponse { Ranges = { listed } });
+        }
+        catch (NodeException e)
+        {
+            throw Errors.ToRpc(e.Error);
+        }
+    }
+
+    private RangeStatus StatusOf(RangeDescriptor range, ClusterMap map) => new()
+    {
+        Range = Errors.ToProto(range, map), LeaderNode = node.LeaderOf(range.Group).Value,
+        HandOff = map.HandOffs.FirstOrDefault(handOff => handOff.Sources.Any(source => source.Id == range.Id))
+            is { } running ? HandOffMessages.ToProto(running, node) : null,
+    };
+
+    public override Task<HandOffResponse> Split(SplitRangeRequest request, ServerCallContext context) =>
+        ServeAsync(context, request.RequestId, (leader, options) => leader.SplitAsync(request, options), (map, id) =>
+        {
+            if (request.Key.IsEmpty) throw Error(NodeErrorCode.InvalidArgument, "key: the split key must not be empty");
+            if (request.TargetGroup != 0) RequireGroup(map, request.TargetGroup);
+            var range = request.RangeId != 0
+                ? Find(map, request.RangeId) : ranges.Resolve(request.Keyspace, request.Key.Span, null);
+            if (range.Start.Span.SequenceEqual(request.Key.Span))
+                return Done(map, [.. map.Ranges.Where(lower => HandOffRules.Precedes(lower, range)), range]);
+            return BeginAsync(context, new()
+            {
+                BeginHandOff = new()
+                {
+                    Route = RouteOf(range), SplitKey = request.Key, RequestId = id, Reason = Reason, UnixTimeMs = Now,
+                    Part = request.MoveLower ? Commands.HandOffPart.Lower : Commands.HandOffPart.Upper,
+                    TargetGroup = request.TargetGroup != 0 ? request.TargetGroup : ChooseTarget(map, range).Value,
+                },
+            });
+        });
+
+    public override Task<HandOffResponse> Move(MoveRangeRequest request, ServerCallContext context) =>
+        ServeAsync(context, request.RequestId, (leader, options) => leader.MoveAsync(request, options), (map, id) =>
+        {
+            var range = Find(map, request.RangeId);
+            RequireGroup(map, request.TargetGroup);
+            var isLeaving = map.HandOffOf(range.Group) is { Phase: HandOffPhase.Copying } running
+                && running.Sources.Any(source => source.Id == range.Id);
+            if (range.Group.Value == request.TargetGroup && !isLeaving) return Done(map, [range]);
+            return BeginAsync(context, new()
+            {
+                BeginHandOff = new()
+                {
+                    Route = RouteOf(range), TargetGroup = request.TargetGroup, RequestId = id, Reason = Reason,
+                    UnixTimeMs = Now,
+                },
+            });
+        });
+
+    public override Task<HandOffResponse> Merge(MergeRangesRequest request, ServerCallContext context) =>
+        ServeAsync(context, request.RequestId, (leader, options) => leader.MergeAsync(request, options), (map, id) =>
+            BeginAsync(context, new()
+            {
+                BeginMerge = new()
+                {
+                    First = RouteOf(Find(map, request.RangeId)), Second = RouteOf(Find(map, request.OtherRangeId)),
+                    DropsHistory = request.Now, RequestId = id, Reason = Reason, UnixTimeMs = Now,
+                },
+            }));
+
+    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+    private Task<HandOffResponse> ServeAsync(ServerCallContext context, ulong requestId,
+        Func<V1.Ranges.RangesClient, CallOptions, AsyncUnaryCall<HandOffResponse>> forward,
+        Func<ClusterMap, ulong, Task<HandOffResponse>> begin)
+    {
+        var id = requestId != 0 ? requestId : (ulong)Random.Shared.NextInt64(1, long.MaxValue);
+        return router.ServeAsync(context,
+            new Routing(ReplicaWanted.Leader, requestId != 0 ? CallEffect.Reads : CallEffect.Writes), () => ranges.Map,
+            map => FindRequest(map, id)?.SourceGroup ?? GroupId.Meta,
+            map => FindRequest(map, id) is { } begun ? AwaitAsync(context, begun.Id) : begin(map, id),
+            (channel, options) => forward(new V1.Ranges.RangesClient(channel), options).ResponseAsync);
+    }
+
+    private async Task<HandOffResponse> BeginAsync(ServerCallContext context, Commands.ChangeClusterMap begin)
+    {
+        var id = await node.HandOffs.BeginAsync(begin, CallTime.Deadline(context, time)).ConfigureAwait(false);
+        return await AwaitAsync(context, id).ConfigureAwait(false);
+    }
+
+    private async Task<HandOffResponse> AwaitAsync(ServerCallContext context, ulong id)
+    {
+        var wait = CallTime.Left(context) / 2 is var half && half < WaitMax ? half : WaitMax;
+        await node.HandOffs.WaitAsync(id, time.Now + wait).ConfigureAwait(false);
+        var map = ranges.Map;
+        var response = new HandOffResponse { HandOffId = id };
+        if (map.FindHandOff(id) is not { } handOff) return response;
+        // The target of an aborted hand-off may stay unavailable, so the caller does not wait for the end.
+        if (handOff.Phase == HandOffPhase.Aborted)
+            throw Error(NodeErrorCode.FailedPrecondition,
+                $"hand-off {id} was aborted, and the ranges are unchanged: {handOff.AbortReason}");
+        response.Done = !map.HandOffs.Contains(handOff);
+        if (response.Done) response.Ranges.Add(HandOffMessages.ResultsOf(handOff).Select(r => Errors.ToProto(r, map)));
+        else response.HandOff = HandOffMessages.ToProto(handOff, node);
+        return response;
+    }
+
+    private static Task<HandOffResponse> Done(ClusterMap map, RangeDescriptor[] results) =>
+        Task.FromResult(new HandOffResponse { Done = true, Ranges = { results.Select(r => Errors.ToProto(r, map)) } });
+
+    private static HandOff? FindRequest(ClusterMap map, ulong id) =>
+        map.HandOffs.Concat(map.EndedHandOffs).FirstOrDefault(handOff => handOff.RequestId == id);
+
+    /// <summary>Prefers an idle group, and then the one with the fewest ranges.</summary>
+    private static GroupId ChooseTarget(ClusterMap map, RangeDescriptor range) =>
+        map.Groups.Where(group => group.Id != GroupId.Meta && group.Id != range.Group)
+            .MinBy(group => (map.HandOffOf(group.Id) is not null, map.Ranges.Count(each => each.Group == group.Id)))
+            ?.Id
+        ?? throw Error(NodeErrorCode.FailedPrecondition,
+            "a split hands one part to another group, but the cluster has only one data group");
+
+    private static RangeDescriptor Find(ClusterMap map, ulong range) =>
+        map.Find(new RangeId(range)) ?? throw Error(NodeErrorCode.NotFound,
+            $"there is no range {range}; kvctl range list shows the current ranges");
+
+    private static void RequireGroup(ClusterMap map, ulong group)
+    {
+        if (map.Find(new GroupId(group)) is null)
+            throw Error(NodeErrorCode.NotFound, $"there is no group {group}; kvctl cluster status shows the groups");
+    }
+
+    private static Commands.Route RouteOf(RangeDescriptor range) =>
+        new() { RangeId = range.Id.Value, Epoch = range.Epoch };
+
+    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
+}
