@@ -35,6 +35,22 @@ public interface IKvCluster
     /// <inheritdoc cref="KvCluster.TransferLeadershipAsync"/>
     Task TransferLeadershipAsync(ulong group, ulong targetNode, CancellationToken cancellationToken = default);
 
+    /// <inheritdoc cref="KvCluster.ListRangesAsync"/>
+    Task<IReadOnlyList<KvRangeStatus>> ListRangesAsync(string? keyspace = null,
+        CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <inheritdoc cref="KvCluster.SplitRangeAsync"/>
+    Task<IReadOnlyList<KvRangePlace>> SplitRangeAsync(KvBytes key, KvSplitOptions? options = null,
+        CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <inheritdoc cref="KvCluster.MoveRangeAsync"/>
+    Task<KvRangePlace> MoveRangeAsync(ulong range, ulong group, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException();
+
+    /// <inheritdoc cref="KvCluster.MergeRangesAsync"/>
+    Task<KvRangePlace> MergeRangesAsync(ulong range, ulong other, KvMergeMode mode = KvMergeMode.OnlyWithoutHistory,
+        CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
     /// <inheritdoc cref="KvCluster.AddNodeAsync"/>
     Task<ulong> AddNodeAsync(string clientAddress, string peerAddress,
         CancellationToken cancellationToken = default) => throw new NotSupportedException();

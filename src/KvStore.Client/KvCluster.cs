@@ -16,6 +16,7 @@ public sealed class KvCluster : IKvCluster
     private readonly KvClient _client;
     private readonly RepeatedCalls _calls;
     private readonly NodeCalls _nodes;
+    private readonly RangeCalls _ranges;
 
     internal KvCluster(Dispatcher dispatcher, KvClient client)
     {
@@ -23,6 +24,7 @@ public sealed class KvCluster : IKvCluster
         _client = client;
         _calls = new RepeatedCalls(client);
         _nodes = new NodeCalls(dispatcher.Connections, dispatcher.Topology);
+        _ranges = new RangeCalls(client);
         History = new HistoryCalls(client);
     }
 
@@ -156,6 +158,52 @@ public sealed class KvCluster : IKvCluster
             }
         }, cancellationToken);
     }
+
+    /// <summary>Lists the ranges with their size, load and running hand-offs, by keyspace and start key.</summary>
+    /// <param name="keyspace">The keyspace to list, or null for all.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvNotFoundException">The keyspace does not exist.</exception>
+    public Task<IReadOnlyList<KvRangeStatus>> ListRangesAsync(string? keyspace = null,
+        CancellationToken cancellationToken = default) => _ranges.ListAsync(keyspace, cancellationToken);
+
+    /// <summary>
+    /// Divides a range at a key, hands one part to another group, and returns both parts when that is complete. If a
+    /// range already starts at the key, nothing changes. The client's timeout applies to each poll, not to the copy.
+    /// </summary>
+    /// <param name="key">The first key of the upper part.</param>
+    /// <param name="options">The keyspace and the target group.</param>
+    /// <param name="cancellationToken">Cancels the waiting. The split continues.</param>
+    /// <exception cref="KvNotFoundException">The keyspace, range or group does not exist.</exception>
+    /// <exception cref="KvPreconditionFailedException">The range cannot be split at the key, one of the groups is busy
+    /// with another hand-off, or the split was aborted. Nothing was changed.</exception>
+    public Task<IReadOnlyList<KvRangePlace>> SplitRangeAsync(KvBytes key, KvSplitOptions? options = null,
+        CancellationToken cancellationToken = default) => _ranges.SplitAsync(key, options ?? new(), cancellationToken);
+
+    /// <summary>
+    /// Hands a range to another group, and returns when that is complete. If the group already owns the range, nothing
+    /// changes. The client's timeout applies to each poll, not to the copy.
+    /// </summary>
+    /// <param name="range">The range's id, which stays the same.</param>
+    /// <param name="group">The id of the target group.</param>
+    /// <param name="cancellationToken">Cancels the waiting. The move continues.</param>
+    /// <exception cref="KvNotFoundException">The range or the group does not exist.</exception>
+    /// <exception cref="KvPreconditionFailedException">The range never moves, one of the groups is busy with another
+    /// hand-off, or the move was aborted. Nothing was changed.</exception>
+    public Task<KvRangePlace> MoveRangeAsync(ulong range, ulong group, CancellationToken cancellationToken = default) =>
+        _ranges.MoveAsync(range, group, cancellationToken);
+
+    /// <summary>
+    /// Merges two neighbouring ranges of one group that hold at most 16 MiB together, and returns the new range.
+    /// </summary>
+    /// <param name="range">The id of one range.</param>
+    /// <param name="other">The id of its neighbour.</param>
+    /// <param name="mode">What happens if the ranges still have history.</param>
+    /// <param name="cancellationToken">Cancels the waiting. The merge continues.</param>
+    /// <exception cref="KvNotFoundException">A range does not exist.</exception>
+    /// <exception cref="KvPreconditionFailedException">The ranges cannot be merged. Nothing was changed.</exception>
+    public Task<KvRangePlace> MergeRangesAsync(ulong range, ulong other,
+        KvMergeMode mode = KvMergeMode.OnlyWithoutHistory, CancellationToken cancellationToken = default) =>
+        _ranges.MergeAsync(range, other, mode, cancellationToken);
 
     /// <summary>Asks a group's leader to transfer its leadership to another node.</summary>
     /// <param name="group">The group's id.</param>

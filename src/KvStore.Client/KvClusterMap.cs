@@ -31,9 +31,7 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
             {
                 Wanted = [.. g.Wanted.Select(KvReplica.From)],
             })],
-        [.. map.Ranges.Select(
-            r => new KvRangePlace(r.RangeId, r.Epoch, r.Group, r.Keyspace,
-                new KvRange(new KvBytes(r.Start.Memory), new KvBytes(r.End.Memory))))
+        [.. map.Ranges.Select(KvRangePlace.From)
             .OrderBy(r => r.Keyspace, StringComparer.Ordinal).ThenBy(r => Convert.ToHexString(r.Keys.Start.Memory.Span),
                 StringComparer.Ordinal)])
     {
@@ -110,4 +108,8 @@ public enum KvReplicaKind
 /// <param name="Group">The id of the owning group.</param>
 /// <param name="Keyspace">The keyspace that contains the range.</param>
 /// <param name="Keys">The interval of keys that the range covers.</param>
-public sealed record KvRangePlace(ulong Id, ulong Epoch, ulong Group, string Keyspace, KvRange Keys);
+public sealed record KvRangePlace(ulong Id, ulong Epoch, ulong Group, string Keyspace, KvRange Keys)
+{
+    internal static KvRangePlace From(RangeDescriptor range) => new(range.RangeId, range.Epoch, range.Group,
+        range.Keyspace, new KvRange(new KvBytes(range.Start.Memory), new KvBytes(range.End.Memory)));
+}

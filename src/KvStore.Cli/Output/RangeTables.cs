@@ -1,0 +1,38 @@
+using KvStore.Client;
+
+namespace KvStore.Cli.Output;
+
+/// <summary>The results of the <c>kvctl range</c> commands.</summary>
+internal static class RangeTables
+{
+    private static readonly string[] PlaceColumns = ["range", "keyspace", "start", "end", "group"];
+
+    public static CommandResult Places(IEnumerable<KvRangePlace> ranges, KeyEncoding keys) =>
+        CommandResult.List(PlaceColumns, ranges.Select(range => Cells(range, keys)));
+
+    public static CommandResult Statuses(IEnumerable<KvRangeStatus> ranges, KeyEncoding keys, OutputFormat format) =>
+        CommandResult.List([.. PlaceColumns, "leader", "keys", "bytes", "ops_per_second", "hand_off"],
+            ranges.Select(status => (object?[])
+            [
+                .. Cells(status.Range, keys), status.Leader == 0 ? null : status.Leader, status.Keys, status.Bytes,
+                status.OperationsPerSecond is { } rate ? Math.Round(rate, 1) : null,
+                status.HandOff is not { } running ? null
+                    : format == OutputFormat.Json ? Fields(running) : Sentence(running),
+            ]));
+
+    private static object?[] Cells(KvRangePlace range, KeyEncoding keys) =>
+        [range.Id, range.Keyspace, keys.Write(range.Keys.Start), keys.Write(range.Keys.End), range.Group];
+
+    private static CommandResult Fields(KvHandOff handOff) => CommandResult.One(
+        ("id", handOff.Id), ("kind", Name(handOff.Kind)), ("target_group", handOff.TargetGroup),
+        ("stage", Name(handOff.Stage)), ("bytes_copied", handOff.BytesCopied), ("bytes_total", handOff.BytesTotal),
+        ("reason", handOff.Reason));
+
+    private static string Sentence(KvHandOff handOff) =>
+        (handOff.Kind == KvHandOffKind.Merge ? "merge" : $"{Name(handOff.Kind)} to group {handOff.TargetGroup}")
+        + $": {Name(handOff.Stage)}"
+        + (handOff is { Stage: KvHandOffStage.Copying, BytesTotal: > 0 }
+            ? $", {100 * handOff.BytesCopied / handOff.BytesTotal} %" : "");
+
+    private static string Name(Enum value) => value.ToString().ToLowerInvariant();
+}

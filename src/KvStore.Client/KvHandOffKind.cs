@@ -1,0 +1,14 @@
+namespace KvStore.Client;
+
+/// <summary>What a hand-off does to its range.</summary>
+public enum KvHandOffKind
+{
+    /// <summary>The node did not report the kind.</summary>
+    Unknown,
+    /// <summary>The whole range goes to another group.</summary>
+    Move,
+    /// <summary>The range is divided, and one part goes to another group.</summary>
+    Split,
+    /// <summary>The range and its neighbour become one range.</summary>
+    Merge,
+}
