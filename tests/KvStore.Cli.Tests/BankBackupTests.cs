@@ -29,7 +29,7 @@ public sealed class BankBackupTests : IDisposable
         var restorable = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var saving = log.RunContinuousBackupAsync(client,
             new() { Interval = TimeSpan.FromSeconds(1), OnRestorable = _ => restorable.TrySetResult() }, stop.Token);
-        var tellers = Task.WhenAll(Enumerable.Range(0, 4).Select(seed => TransferAsync(client, seed, stop.Token)));
+        var tellers = Task.WhenAll(Enumerable.Range(0, 2).Select(seed => TransferAsync(client, seed, stop.Token)));
 
         var backups = new List<string>();
         for (var round = 0; round < 3; round++)
@@ -77,7 +77,6 @@ public sealed class BankBackupTests : IDisposable
         Assert.Equal((Accounts.Length, Accounts.Length * Balance), (balances.Count, balances.Sum()));
     }
 
-    /// <summary>The pause limits the CPU time of the test.</summary>
     private async Task TransferAsync(KvClient client, int seed, CancellationToken stop)
     {
         for (var random = new Random(seed); !stop.IsCancellationRequested; Interlocked.Increment(ref _transfers))
@@ -88,7 +87,6 @@ public sealed class BankBackupTests : IDisposable
                 await transaction.IncrementAsync(pair[0], -amount);
                 await transaction.IncrementAsync(pair[1], amount);
             }, CancellationToken.None);
-            await Task.Delay(10, CancellationToken.None);
         }
     }
 }

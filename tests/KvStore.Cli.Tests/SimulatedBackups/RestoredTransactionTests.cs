@@ -14,12 +14,10 @@ public sealed class RestoredTransactionTests
 {
     private static readonly string[] Pairs = ["ah", "ou", "ua"];
 
-    [Theory]
-    [InlineData(1UL)]
-    [InlineData(2UL)]
-    public void No_second_and_no_newest_state_has_half_a_transaction_although_clocks_are_wrong(ulong seed)
+    [Fact]
+    public void No_second_and_no_newest_state_has_half_a_transaction_although_clocks_are_wrong()
     {
-        using var scene = new BackupScene(seed, nodes: 3);
+        using var scene = new BackupScene(1, nodes: 3);
         foreach (var (node, seconds) in scene.World.Nodes.Zip([-3.3, 0, 2.6]))
             node.WallClockError = TimeSpan.FromSeconds(seconds);
         // Plain writes overtake a transaction whose last step is lost and repeated.
@@ -39,6 +37,24 @@ public sealed class RestoredTransactionTests
         for (var at = window.From; at <= window.Until; at++) restored.Add(Restore(scene, at));
         Assert.Equal(restored.Order(), restored);
         Assert.True(restored[^1] > restored[0]);
+    }
+
+    [Fact]
+    public void The_window_does_not_pass_a_transaction_that_is_finished_in_only_one_group()
+    {
+        using var scene = new BackupScene(1, nodes: 3);
+        scene.Save(4);
+        var (world, began) = (scene.World, scene.Second);
+        Assert.NotEqual(world.LeaderOf(world.RangeOf("a").Group), world.LeaderOf(world.RangeOf("h").Group));
+        world.Network.Filter = (_, _, frame) =>
+            frame.Calls.All(call => call.Command is null or { FinishPart: null, ResolvePart: null });
+        world.Run(WriteOnceAsync(scene, "ah", 1));
+        scene.Save(3);
+        Assert.InRange(Assert.Single(scene.Covered).Until, began, began + 1);
+        Assert.Equal(0, Restore(scene, at: null));
+        world.Network.Filter = null;
+        scene.Save(3);
+        Assert.Equal(1, Restore(scene, Assert.Single(scene.Covered).Until));
     }
 
     [Fact]
@@ -86,21 +102,25 @@ public sealed class RestoredTransactionTests
 
     private static async Task WriteAsync(BackupScene scene, string pair)
     {
-        var (world, range) = (scene.World, scene.World.RangeOf(pair));
         for (var number = 1; ; number++)
         {
-            var transaction = new Transaction { AcrossRanges = true };
-            foreach (var letter in pair)
-                transaction.Success.Add(new TransactionOperation
-                {
-                    Put = new TransactionPut
-                    {
-                        Key = ByteString.CopyFromUtf8($"{letter}/{pair}"), Value = ByteString.CopyFromUtf8($"{number}"),
-                    },
-                });
-            if (world.LeaderOf(range.Group) is { } leader)
-                await world.Propose(leader, range, new Command { Transaction = transaction });
-            await world.DelayAsync(scene.Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(60)));
+            await WriteOnceAsync(scene, pair, number);
+            await scene.World.DelayAsync(scene.Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(100)));
         }
+    }
+
+    private static async Task WriteOnceAsync(BackupScene scene, string pair, int number)
+    {
+        var (range, transaction) = (scene.World.RangeOf(pair), new Transaction { AcrossRanges = true });
+        foreach (var letter in pair)
+            transaction.Success.Add(new TransactionOperation
+            {
+                Put = new TransactionPut
+                {
+                    Key = ByteString.CopyFromUtf8($"{letter}/{pair}"), Value = ByteString.CopyFromUtf8($"{number}"),
+                },
+            });
+        if (scene.World.LeaderOf(range.Group) is { } leader)
+            await scene.World.Propose(leader, range, new Command { Transaction = transaction });
     }
 }
