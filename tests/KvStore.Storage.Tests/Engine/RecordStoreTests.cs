@@ -67,6 +67,30 @@ public sealed class RecordStoreTests
         GroupStoreTests.Checkpoint(store, "");
         Assert.True(store.Reclaim());
         Assert.Throws<SnapshotEndedException>(() => GroupStoreTests.Get(range, "a"));
+        Assert.Throws<SnapshotEndedException>(() => range.Snapshot());
+    }
+
+    [Theory, MemberData(nameof(Kinds))]
+    public void The_records_that_a_split_gave_away_are_reclaimed_and_never_come_back(string kind)
+    {
+        using var twins = new StoreTwins(kind);
+        using (var store = twins.Open())
+        {
+            var range = store.CreateRange(new Stay(1));
+            GroupStoreTests.Put(range, "a", "1", 1);
+            for (ulong i = 2; i < 2400; i++) GroupStoreTests.Put(range, $"z{i}", new string('v', 2000), i);
+            Assert.False(store.NeedsReclaim);
+            var kept = store.NarrowRange(range.Stay, default, "m"u8.ToArray());
+            GroupStoreTests.Checkpoint(store, "");
+            Assert.True(store.NeedsReclaim);
+            Assert.True(store.Reclaim());
+            GroupStoreTests.Checkpoint(store, "");
+            Assert.False(store.NeedsReclaim);
+            Assert.Equal("1", GroupStoreTests.Get(kept, "a"));
+        }
+
+        using var again = twins.Open();
+        Assert.Equal(1, Assert.Single(again.Ranges).Keys);
     }
 
     [Theory, MemberData(nameof(Kinds))]

@@ -1,6 +1,5 @@
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.HandOffs;
-using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
 using static KvStore.Node.Tests.StateMachine.HandOffs.MovingCluster;

@@ -2,6 +2,7 @@ using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.HandOffs;
+using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -225,6 +226,37 @@ public sealed class HandOffStateTests : IDisposable
         Assert.True(_cluster.Apply(1, finish).Flag);
         Assert.Equal(1001UL, _cluster.Write("a", Put("a", "1")).Revision.Value);
         Assert.Null(_cluster[1].Machine.Owned.Find(handOff.Source.Id));
+    }
+
+    [Fact]
+    public void ACommittedRangeIsCopiedAgainAfterBothGroupsWereRecovered()
+    {
+        _cluster.Write("a", Put("a", "1"));
+        var handOff = RunUntilClosed(_cluster.Begin("a", 2)) with { Phase = HandOffPhase.Committed };
+        _cluster.Apply(0, HandOffSteps.Commit(handOff));
+        _cluster.Apply(1, new() { StartAbove = new() { Number = 1000, LeaseGap = 1 } });
+        Assert.Equal(CommandStatus.FailedPrecondition, _cluster.Apply(2, HandOffSteps.Finish(handOff)).Status);
+        Assert.Equal(CommandStatus.Ok, _cluster.Apply(1, HandOffSteps.Start(handOff)).Status);
+        var source = _cluster[1].Machine.HandOffs.Outgoing!;
+        using var reader = new ChunkReader(source);
+        _cluster.Apply(2, HandOffSteps.Stage(handOff, reader.Read(new RecordPosition { Revision = 1 }, 0)));
+        Assert.Equal(CommandStatus.Ok, _cluster.Apply(2, HandOffSteps.Seal(source, 0, 0)).Status);
+        _cluster.Run(handOff);
+        Assert.Equal(2, _cluster.Write("a", Increment("a", 1)).Number);
+    }
+
+    [Fact]
+    public void AGroupThatARestoreDidNotReachRaisesItsCountersAndKeepsItsHistory()
+    {
+        _cluster.Write("a", Put("a", "1"));
+        _cluster.Apply(0, new() { StartAbove = new() { Number = 1000, LeaseNumber = 50 } });
+        _cluster.Move("a", 2);
+        _cluster.Apply(2, _cluster[2].Machine.CommandToReach(_cluster.Map.Floors)!);
+        Assert.Null(_cluster[2].Machine.CommandToReach(_cluster.Map.Floors));
+        var lease = _cluster.Apply(2, new() { GrantLease = new() { TimeToLiveUs = Second } }).Number;
+        Assert.Equal(LeaseId.Given(new(2), 51).Value, (ulong)lease);
+        Assert.True(_cluster.Apply(2, new() { OpenSession = new() { TimeToLiveUs = Second } }).Number > 1000);
+        Assert.Equal(Revision.Zero, _cluster.OwnerOf("a").Store.CompactRevision);
     }
 
     private static Transaction PutAll(params string[] keys) => new()
