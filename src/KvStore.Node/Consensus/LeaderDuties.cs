@@ -34,15 +34,23 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
         if (replica.Group == GroupId.Meta && machine.Map is null && services.Options.Founders.Count > 0
             && now >= _mapPatience)
             ProposeFirstMap(proposals, now);
-        if (services.Map() is { } map) CreateRanges(map, machine.Owned, proposals, now);
+        if (services.Map() is { } map)
+        {
+            if (machine.CommandToReach(map.Floors) is { } raise) Propose(proposals, raise, now);
+            CreateRanges(map, machine.Owned, proposals, now);
+        }
         var ranges = machine.Owned.All.ToList();
         _history.DivideBudget(ranges);
         // Apply does not compact the source of a hand-off.
         var moving = machine.HandOffs.Outgoing?.HandOff.Sources ?? [];
         foreach (var owned in ranges.Where(owned => moving.All(source => source.Id != owned.Descriptor.Id)))
-            if (_history.Next(owned, now, replica.GroupTimeAt(now)) is { } compaction)
+            if ((_history.Next(owned, now, replica.GroupTimeAt(now)) ?? FreeHiddenKeys(owned)) is { } compaction)
                 Propose(proposals, new GroupCommand { CompactRange = compaction }, now);
     }
+
+    /// <summary>Every compaction frees some of the keys that a split gave away, even if it drops no history.</summary>
+    private static CompactRange? FreeHiddenKeys(OwnedRange owned) => owned.Store.HasHiddenKeys
+        ? new CompactRange { RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch } : null;
 
     /// <summary>
     /// A new cluster starts at the newest version that all initial members support. An unresponsive member has reported
