@@ -12,7 +12,8 @@ internal sealed class KeyFreshnessCheck(Findings findings, CommittedWrites log, 
 {
     private readonly List<Observation> _observations = [];
 
-    private readonly record struct Observation(string What, RangeId Range, KeyInterval Keys, long Called, ulong Revision);
+    private readonly record struct Observation(string What, RangeId Range, KeyInterval Keys, long Called,
+        ulong Revision);
 
     public void Observed(string what, RangeId range, KeyInterval keys, long called, ulong revision) =>
         _observations.Add(new Observation(what, range, keys, called, revision));
@@ -30,12 +31,13 @@ internal sealed class KeyFreshnessCheck(Findings findings, CommittedWrites log, 
         earliest[^1] = long.MaxValue;
         for (var i = history.Count - 1; i >= 0; i--)
             earliest[i] = Math.Min(earliest[i + 1], AcknowledgedAt(history[i]));
+        // A call needs time to reach a node, so it also follows an acknowledgement of the same instant.
         var firstUnseen = 0;
         foreach (var seen in byRevision)
         {
             while (firstUnseen < history.Count && history[firstUnseen].Revision <= seen.Revision) firstUnseen++;
-            for (var i = firstUnseen; earliest[i] < seen.Called; i++)
-                if (AcknowledgedAt(history[i]) < seen.Called && seen.Keys.Contains(history[i].Key))
+            for (var i = firstUnseen; earliest[i] <= seen.Called; i++)
+                if (AcknowledgedAt(history[i]) <= seen.Called && seen.Keys.Contains(history[i].Key))
                     findings.Report(FreshnessCheck.Name,
                         $"a {seen.What} of {seen.Keys}, called at {seen.Called / 1e9:F6} s, saw revision "
                         + $"{seen.Revision}, but {history[i]} was acknowledged before that call");

@@ -53,6 +53,8 @@ internal sealed class ListAppendWorkload(SimulationRun run, string name) : TeamW
 
     private async Task<ReadAnswer?> GetAsync(CrossGroupCaller caller, string key)
     {
+        // The checker would treat a call at the instant of the previous answer as concurrent with that operation.
+        await Run.Cluster.DelayAsync(TimeSpan.FromMicroseconds(1));
         var operation = Operation.Get(caller.Client.HistoryNumber, key, caller.Client.Time);
         if (await caller.GetAsync(key) is not { } read) return null;
         _history.Add(operation.ReturnedValue(ListIn(read.Value), caller.Client.Time));

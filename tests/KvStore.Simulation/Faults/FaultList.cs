@@ -13,4 +13,7 @@ internal static class FaultList
         new OrderlyStop(flipsBits: false), new OrderlyStop(flipsBits: true),
         new DamagedFile(), new WipedNode(), new CorruptSnapshot(),
     ];
+
+    /// <summary>Every run across groups has these too. In <see cref="All"/>, they would change all seeds.</summary>
+    public static IReadOnlyList<IFault> AcrossGroups { get; } = [new SlowTakeover()];
 }

@@ -15,10 +15,10 @@ internal sealed class FaultPlan
 
     public IReadOnlyList<PlannedFault> Faults { get; }
 
-    public static FaultPlan Of(ulong seed, TimeSpan duration)
+    public static FaultPlan Of(ulong seed, TimeSpan duration, IReadOnlyList<IFault> additional)
     {
         var random = VirtualRandom.Stream(seed, "faults");
-        var kinds = Selection(seed);
+        List<IFault> kinds = [.. Selection(seed), .. additional];
         var faults = new List<PlannedFault>();
         for (var at = random.Between(PauseMin, PauseMax); at < duration; at += random.Between(PauseMin, PauseMax))
             faults.Add(new PlannedFault(faults.Count, at, Pick(random, kinds), Length(random), random.Next()));

@@ -54,7 +54,7 @@ internal sealed class SimulationRun : IDisposable
             new LiveCopiesCheck(Findings, Cluster),
         ]);
         new ReplicaWatch(Cluster, _book);
-        _plan = FaultPlan.Of(seed, options.Duration);
+        _plan = FaultPlan.Of(seed, options.Duration, CrossesGroups ? FaultList.AcrossGroups : []);
         _nemesis = new Nemesis(this, _plan);
         CrossGroup = new CrossGroupScene(this, _plan);
         _workloads = WorkloadList.Make(this, options.Workload);
