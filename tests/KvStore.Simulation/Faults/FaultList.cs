@@ -15,5 +15,6 @@ internal static class FaultList
     ];
 
     /// <summary>Every run across groups has these too. In <see cref="All"/>, they would change all seeds.</summary>
-    public static IReadOnlyList<IFault> AcrossGroups { get; } = [new SlowTakeover()];
+    public static IReadOnlyList<IFault> AcrossGroups { get; } =
+        [new SlowTakeover(), new CutBetweenLeaders(), new RepeatedFrames()];
 }

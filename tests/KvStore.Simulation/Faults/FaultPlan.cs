@@ -21,7 +21,11 @@ internal sealed class FaultPlan
         List<IFault> kinds = [.. Selection(seed), .. additional];
         var faults = new List<PlannedFault>();
         for (var at = random.Between(PauseMin, PauseMax); at < duration; at += random.Between(PauseMin, PauseMax))
-            faults.Add(new PlannedFault(faults.Count, at, Pick(random, kinds), Length(random), random.Next()));
+        {
+            var (kind, time) = (Pick(random, kinds), Length(random));
+            if (time < kind.TimeMin) time = kind.TimeMin;
+            faults.Add(new PlannedFault(faults.Count, at, kind, time, random.Next()));
+        }
         return new FaultPlan(faults);
     }
 

@@ -9,6 +9,9 @@ internal interface IFault
     /// <summary>How often it comes up beside the others.</summary>
     int Weight { get; }
 
+    /// <summary>The plan never gives it less time than this.</summary>
+    TimeSpan TimeMin => TimeSpan.Zero;
+
     /// <summary>
     /// Makes it happen. Returns what ends it after the scene's time, which may be nothing; null when it cannot happen
     /// now, and then nothing was changed.

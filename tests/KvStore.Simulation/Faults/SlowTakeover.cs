@@ -6,12 +6,13 @@ namespace KvStore.Simulation.Faults;
 /// </summary>
 internal sealed class SlowTakeover : IFault
 {
-    /// <summary>Long enough for an election and for the first requests to the new leader.</summary>
-    private static readonly TimeSpan StallTime = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan KillAfterMax = TimeSpan.FromMilliseconds(3);
 
     public string Name => "slow-takeover";
-    public int Weight => 6;
+    public int Weight => 8;
+
+    /// <summary>Long enough for an election and for the first requests to the new leader.</summary>
+    public TimeSpan TimeMin => TimeSpan.FromSeconds(1.5);
 
     public Action? Begin(FaultScene scene)
     {
@@ -19,7 +20,6 @@ internal sealed class SlowTakeover : IFault
         var stalled = scene.Cluster.Up.Where(node => node != leader).Select(node => node.Workers)
             .Where(workers => workers.Stalled is null).ToList();
         foreach (var workers in stalled) workers.Stalled = "apply";
-        scene.Cluster.Clock.After(StallTime, () => stalled.ForEach(workers => workers.Stalled = null));
         var isOver = false;
         scene.Cluster.Clock.After(scene.Random.Between(TimeSpan.Zero, KillAfterMax), () =>
         {
@@ -28,6 +28,7 @@ internal sealed class SlowTakeover : IFault
         return () =>
         {
             isOver = true;
+            foreach (var workers in stalled) workers.Stalled = null;
             scene.Run.Machines.Start(leader);
         };
     }

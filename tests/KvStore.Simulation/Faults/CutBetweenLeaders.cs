@@ -1,0 +1,29 @@
+using KvStore.Raft;
+
+namespace KvStore.Simulation.Faults;
+
+/// <summary>
+/// Two nodes that lead data groups cannot reach each other. Both keep their quorums, so calls between these groups fail
+/// without an election that would end the outage.
+/// </summary>
+internal sealed class CutBetweenLeaders : IFault
+{
+    public string Name => "cut-between-leaders";
+    public int Weight => 8;
+
+    /// <summary>Longer than the deadline of a call between groups.</summary>
+    public TimeSpan TimeMin => TimeSpan.FromSeconds(2.5);
+
+    public Action? Begin(FaultScene scene)
+    {
+        var leaders = Enumerable.Range(1, scene.Run.Shape.DataGroups)
+            .Select(group => scene.Cluster.LeaderOf(new GroupId((ulong)group))?.Id)
+            .OfType<NodeId>().Distinct().ToList();
+        if (leaders.Count < 2) return null;
+        var one = scene.Random.Pick(leaders);
+        leaders.Remove(one);
+        var cuts = new Cuts(scene.Cluster.Network);
+        cuts.Both(one, scene.Random.Pick(leaders));
+        return cuts.Mend;
+    }
+}
