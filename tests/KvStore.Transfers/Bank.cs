@@ -38,12 +38,13 @@ public sealed class Bank(KvClient client)
 
         var callers = Task.WhenAll(Enumerable.Range(0, Callers).Select(_ => TransferUntilAsync(stop)));
         var audits = 0;
+        using var pace = new PeriodicTimer(AuditPause);
         for (; !callers.IsCompleted; audits++)
         {
             var total = (await ReadBalancesAsync()).Sum();
             if (total != Accounts * OpeningBalance)
                 throw new InvalidDataException($"A snapshot has a total of {total}.");
-            await Task.Delay(AuditPause);
+            await pace.WaitForNextTickAsync();
         }
         var transfers = (await callers).Sum();
         if (!(await ReadBalancesAsync()).SequenceEqual(_expected))
