@@ -1,6 +1,10 @@
+using Google.Protobuf;
+using Grpc.Core;
+using Grpc.Net.Client;
 using KvStore.Client.Transactions;
 using KvStore.Server.Tests.EndToEnd;
 using static KvStore.Client.Transactions.KvOperation;
+using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Client.Tests.CrossRange;
 
@@ -105,6 +109,21 @@ public sealed class OneShotTests(SingleNode node) : CrossRangeTest(node)
         await Assert.ThrowsAsync<KvPreconditionFailedException>(
             async () => await Across().Then(Put("a", "1"), SetTimeToLive("u", Hour)).CommitAsync());
         Assert.Equal("", await StoredAsync());
+    }
+
+    /// <summary>The SDK cannot express this request.</summary>
+    [Fact]
+    public async Task A_nested_transaction_in_another_keyspace_is_refused()
+    {
+        var put = new V1.TransactionOperation { Put = new() { Key = ByteString.CopyFromUtf8("second keyspace") } };
+        var nested = new V1.TransactionOperation { Transaction = new() { Keyspace = "etcd", Success = { put } } };
+        var request = new V1.TransactionRequest { AcrossRanges = true, Success = { Put("a", "1").Message, nested } };
+        using var channel = GrpcChannel.ForAddress(Node.Endpoint);
+        var refusal = await Assert.ThrowsAsync<RpcException>(
+            () => new V1.Kv.KvClient(channel).TransactionAsync(request).ResponseAsync);
+        Assert.Equal(StatusCode.InvalidArgument, refusal.StatusCode);
+        Assert.Equal("", await StoredAsync());
+        Assert.Null(await Client.Keyspace("etcd").GetAsync("second keyspace"));
     }
 
     [Fact]
