@@ -5,7 +5,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.HandOffs;
 
-/// <summary>A hand-off ends, and every key has one owner, whichever leader dies and whatever a recovery loses.</summary>
+/// <summary>Every key has one owner after a hand-off, whichever leader dies and whatever a recovery loses.</summary>
 public sealed class HandOffFailureTests
 {
     public static TheoryData<string, int> Steps()
