@@ -3,6 +3,7 @@ using KvStore.Node.Consensus;
 using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
 using KvStore.Node.Locks;
+using KvStore.Node.Measures;
 using KvStore.Node.Membership;
 using KvStore.Node.Reads;
 using KvStore.Node.Reads.Snapshots;
@@ -54,6 +55,7 @@ public sealed class KvNode : IDisposable
         _watches = new WatchPath(_replicas, runtime.Watches, _reads);
         _writes = runtime.Writes;
         Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, _reads);
+        RangeReports = new RangeReports(() => _replicas.View, runtime.Calls, runtime.HandOffs);
         runtime.Calls.Checks = new RangeChecks(this, _reads);
         Users = new KnownUsers(_replicas, _reads, services.Time);
         Scrubber = Scrubbing.Scrubber.Of(options, services, wal.Integrity, runtime, failure);
@@ -184,6 +186,9 @@ public sealed class KvNode : IDisposable
 
     /// <summary>Splits, moves and merges of ranges.</summary>
     public NodeHandOffs HandOffs => _runtime.HandOffs;
+
+    /// <summary>The size and load of the cluster's ranges.</summary>
+    public RangeReports RangeReports { get; }
 
     internal TransactionCounts TransactionCounts => _runtime.Transactions.Counts;
 

@@ -22,7 +22,8 @@ public sealed class RangeCommandTests(SingleNode node) : IClassFixture<SingleNod
         Assert.Contains("history", (await RunAsync("range", "merge", lower, upper)).Error, StringComparison.Ordinal);
         var merged = (await JsonAsync("range", "merge", lower, upper, "--now"))[0];
 
-        Assert.Equal(Field(merged, "range"), Field((await JsonAsync("range", "list"))[0], "range"));
+        var listed = (await JsonAsync("range", "list"))[0];
+        Assert.Equal((Field(merged, "range"), "2"), (Field(listed, "range"), Field(listed, "keys")));
         Assert.Equal("a/1\ta/1\nc/1\tc/1\n", (await RunAsync("scan")).Output);
     }
 

@@ -19,6 +19,9 @@ namespace KvStore.Node.Consensus;
 /// </summary>
 internal sealed class LeaderTasks
 {
+    /// <summary>Only a new leader waits this long to continue a hand-off. A new map starts it at once.</summary>
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10);
+
     private readonly GroupReplica _replica;
     private readonly RaftNode _raft;
     private readonly GroupClock _clock;
@@ -33,6 +36,7 @@ internal sealed class LeaderTasks
     private readonly FenceRemovals _fences;
     private readonly ReconciliationDuties _reconciliation;
     private readonly TransactionDuties _transactions;
+    private MonotonicTime _nextLook;
 
     public LeaderTasks(GroupReplica replica, RaftNode raft, GroupClock clock, ProposalQueue proposals,
         FollowerProgress followers, DriverServices services)
@@ -59,7 +63,10 @@ internal sealed class LeaderTasks
         if (_raft.Role == RaftRole.Leader && _replica.Machine is { } machine) _fences.Run(machine.Locks.Removals, now);
         _reconciliation.Run(_raft, now);
         _transactions.Run(_raft, now);
+        if (now < _nextLook) return;
+        _nextLook = now + LookInterval;
         _services.DriveHandOffs(_replica);
+        if (_replica.Machine is { Owned: var owned }) _replica.Load.Sample(owned, now);
     }
 
     /// <summary>Records the newest cluster version that a node supports, as reported in a heartbeat response.</summary>

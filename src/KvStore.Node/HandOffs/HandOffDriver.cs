@@ -108,6 +108,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     /// <summary>Closes the source ranges and, unless they are merged, gives the target everything it needs.</summary>
     private async Task PrepareAsync()
     {
+        RequireMetaLeader();
         await _steps.RunAsync(begun.SourceGroup, HandOffSteps.Start(begun), CopyPatience);
         if (begun.IsMerge)
         {
@@ -139,9 +140,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     /// </summary>
     private async Task CloseAsync(RangeCopy? copy)
     {
-        // Only the meta group can end the pause.
-        if (services.View().Find(GroupId.Meta)?.View.Leader == NodeId.None)
-            throw new StepFailedException(StepFailure.Outdated, "the meta group has no leader");
+        RequireMetaLeader();
         var until = _worker.Now + KeyLockTimes.ReservationLifetime + PausePatience;
         while (true)
         {
@@ -175,6 +174,13 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
             else await PrepareAsync();
             await _steps.RunAsync(committed.TargetGroup, finish, PausePatience);
         }
+    }
+
+    /// <summary>Only the meta group can end the pause, so the range keeps serving while it has no leader.</summary>
+    private void RequireMetaLeader()
+    {
+        if (services.View().Find(GroupId.Meta)?.View.Leader == NodeId.None)
+            throw new StepFailedException(StepFailure.Outdated, "the meta group has no leader");
     }
 
     /// <summary>Another leader may have applied the step that was just answered.</summary>

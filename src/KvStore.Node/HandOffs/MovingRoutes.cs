@@ -1,5 +1,4 @@
 using KvStore.Node.Replicas;
-using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Ranges;

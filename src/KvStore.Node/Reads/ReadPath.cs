@@ -213,6 +213,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     private async ValueTask<GetAnswer> GetAsync(GroupReplica replica, GetQuery query)
     {
         var store = Owned(replica, query.Route, query.Consistency).Store;
+        replica.Load.Count(query.Route.Range, 1);
         while (true)
         {
             // The answer names the revision that it was read at: that one is asked for exactly, whatever is published

@@ -74,6 +74,7 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTra
         using var snapshot = query is { At: null, Consistency: not (ReadConsistency.Stale or ReadConsistency.Bounded) }
             ? SnapshotWithoutWriters(owned, KeysOf(query)) : owned.Store.Snapshot(query.At);
         if (snapshot is null) return null;
+        replicas.View.Find(owned.Descriptor.Group)?.Load.Count(owned.Descriptor.Id, 1);
         if (query.Kind == ScanResultKind.Count)
             return new ScanAnswer([], snapshot.Count(query.Start.Span, query.End.Span), false, snapshot.Revision);
         var (values, more) = await snapshot.ReadPageAsync(

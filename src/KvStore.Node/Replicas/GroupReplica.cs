@@ -40,6 +40,7 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     public ReplicaLoop Loop { get; } = loop;
     public ApplyWorker ApplyWorker { get; } = applyWorker;
     public RecoveryPointTracker RecoveryPoint { get; } = new();
+    public RangeLoads Load { get; } = new();
 
     public ReplicaView View { get => Volatile.Read(ref _view); set => Volatile.Write(ref _view, value); }
 

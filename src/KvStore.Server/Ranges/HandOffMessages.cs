@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using KvStore.Node;
+using KvStore.Node.HandOffs;
 using KvStore.Protocol.V1;
 using KvStore.StateMachine.Placement;
 
@@ -9,9 +9,9 @@ namespace KvStore.Server.Ranges;
 internal static class HandOffMessages
 {
     /// <summary>Only the leader of the source group knows the progress of the copy.</summary>
-    public static HandOffStatus ToProto(HandOff handOff, KvNode node)
+    public static HandOffStatus ToProto(HandOff handOff, CopyProgress? copy)
     {
-        var progress = node.HandOffs.ProgressOf(handOff.Id) ?? default;
+        var progress = copy ?? default;
         return new HandOffStatus
         {
             HandOffId = handOff.Id, SourceGroup = handOff.SourceGroup.Value, TargetGroup = handOff.TargetGroup.Value,

@@ -26,28 +26,8 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
     /// <summary>How long a call waits for the outcome before it reports the progress instead.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
 
-    public override Task<ListRangesResponse> List(ListRangesRequest request, ServerCallContext context)
-    {
-        try
-        {
-            var map = ranges.Map;
-            var keyspace = request.Keyspace.Length == 0 ? null : ranges.Resolve(request.Keyspace, default, null);
-            var listed = map.Ranges.Where(range => keyspace is null || range.Keyspace == keyspace.Keyspace)
-                .Select(range => StatusOf(range, map));
-            return Task.FromResult(new ListRangesResponse { Ranges = { listed } });
-        }
-        catch (NodeException e)
-        {
-            throw Errors.ToRpc(e.Error);
-        }
-    }
-
-    private RangeStatus StatusOf(RangeDescriptor range, ClusterMap map) => new()
-    {
-        Range = Errors.ToProto(range, map), LeaderNode = node.LeaderOf(range.Group).Value,
-        HandOff = map.HandOffs.FirstOrDefault(handOff => handOff.Sources.Any(source => source.Id == range.Id))
-            is { } running ? HandOffMessages.ToProto(running, node) : null,
-    };
+    public override Task<ListRangesResponse> List(ListRangesRequest request, ServerCallContext context) =>
+        new RangeStatuses(node, ranges, time).ListAsync(request, context);
 
     public override Task<HandOffResponse> Split(SplitRangeRequest request, ServerCallContext context) =>
         ServeAsync(context, request.RequestId, (leader, options) => leader.SplitAsync(request, options), (map, id) =>
@@ -131,7 +111,7 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
                 $"hand-off {id} was aborted, and the ranges are unchanged: {handOff.AbortReason}");
         response.Done = !map.HandOffs.Contains(handOff);
         if (response.Done) response.Ranges.Add(HandOffMessages.ResultsOf(handOff).Select(r => Errors.ToProto(r, map)));
-        else response.HandOff = HandOffMessages.ToProto(handOff, node);
+        else response.HandOff = HandOffMessages.ToProto(handOff, node.HandOffs.ProgressOf(id));
         return response;
     }
 

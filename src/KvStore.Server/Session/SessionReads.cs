@@ -68,6 +68,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
 
                 var (buffer, gets) = piece.Take();
                 SessionWire.Require(gets > 0);
+                node.RangeReports.CountReads(range, gets);
                 telemetry.End(answered, gets, error: null);
                 answered += gets;
                 if (answered < header.Count) output.PostPart(buffer);

@@ -185,6 +185,27 @@ public sealed class HandOffTests
         Assert.InRange(writes, 10, 200);
     }
 
+    [Fact]
+    public void Any_node_reports_the_size_and_load_of_both_parts_of_a_split()
+    {
+        using var cluster = new MovingCluster(seed: 10);
+        var world = cluster.World;
+        foreach (var key in (string[])["a", "d", "e"]) world.Put(key, "12");
+        cluster.End(cluster.Begin("a", "c/"));
+        for (var i = 0; i < 150; i++)
+        {
+            if (i % 2 == 0) world.Get("d");
+            else world.Put("d", "12");
+            world.RunFor(TimeSpan.FromMilliseconds(50));
+        }
+
+        var reports = world.Run(world.Nodes[2].Node.RangeReports.ReadAsync(world.SoonEnough));
+        var (idle, busy) = (reports[world.RangeOf("a").Id], reports[world.RangeOf("d").Id]);
+        Assert.Equal((1, 3, 0), (idle.Keys, idle.Bytes, idle.OperationsPerSecond));
+        Assert.Equal((2, 6, world.LeaderOf(world.RangeOf("d").Group)!.Id), (busy.Keys, busy.Bytes, busy.Leader));
+        Assert.InRange(busy.OperationsPerSecond!.Value, 15, 21);
+    }
+
     private static TestWatch Watch(VirtualCluster world, ulong? from)
     {
         var query = new WatchQuery(MovingCluster.RouteOf(world.RangeOf("a")), Encoding.UTF8.GetBytes("a"), default,

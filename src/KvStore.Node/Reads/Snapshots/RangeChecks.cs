@@ -11,7 +11,7 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Reads.Snapshots;
 
-/// <summary>Serves one round of a snapshot for one range, or lists a group's ranges, on the group's leader.</summary>
+/// <summary>Serves one round of a snapshot for one range, or describes a group's ranges, on its leader.</summary>
 internal sealed class RangeChecks(KvNode node, ReadPath reads)
 {
     /// <param name="check">The range and its intervals.</param>
@@ -24,7 +24,8 @@ internal sealed class RangeChecks(KvNode node, ReadPath reads)
         CommandResult result;
         try
         {
-            result = await (check.HasRangesOfGroup ? ListAsync(new GroupId(check.RangesOfGroup)) : CheckAsync(check));
+            result = check.HasStatisticsOfGroup ? node.RangeReports.Answer(new GroupId(check.StatisticsOfGroup))
+                : await (check.HasRangesOfGroup ? ListAsync(new GroupId(check.RangesOfGroup)) : CheckAsync(check));
         }
         catch (Exception e)
         {

@@ -1,0 +1,50 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Measures;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
+using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
+
+namespace KvStore.Server.Ranges;
+
+/// <summary>Lists the ranges of this node's map with the statistics that their leaders report.</summary>
+internal sealed class RangeStatuses(KvNode node, RangeResolver ranges, ITimeSource time)
+{
+    /// <summary>A group without a leader delays the list by this much.</summary>
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
+
+    public async Task<ListRangesResponse> ListAsync(ListRangesRequest request, ServerCallContext context)
+    {
+        try
+        {
+            var map = ranges.Map;
+            var first = request.Keyspace.Length == 0 ? null : ranges.Resolve(request.Keyspace, default, null);
+            var wait = CallTime.Left(context) / 2 is var half && half < WaitMax ? half : WaitMax;
+            var reports = await node.RangeReports.ReadAsync(time.Now + wait).ConfigureAwait(false);
+            var listed = map.Ranges.Where(range => first is null || range.Keyspace == first.Keyspace)
+                .Select(range => StatusOf(range, map, reports.GetValueOrDefault(range.Id)));
+            return new ListRangesResponse { Ranges = { listed } };
+        }
+        catch (NodeException e)
+        {
+            throw Errors.ToRpc(e.Error);
+        }
+    }
+
+    private RangeStatus StatusOf(RangeDescriptor range, ClusterMap map, RangeReport? report)
+    {
+        var status = new RangeStatus
+        {
+            Range = Errors.ToProto(range, map), LeaderNode = (report?.Leader ?? node.LeaderOf(range.Group)).Value,
+        };
+        if (report is not null) (status.Keys, status.Bytes) = ((ulong)report.Keys, (ulong)report.Bytes);
+        if (report?.OperationsPerSecond is { } rate) status.OperationsPerSecond = rate;
+        if (map.HandOffOf(range.Group) is { } running
+            && running.Sources.Concat(HandOffMessages.ResultsOf(running)).Any(other => other.Id == range.Id))
+            status.HandOff = HandOffMessages.ToProto(running, report?.Copy);
+        return status;
+    }
+}
