@@ -23,7 +23,7 @@ public sealed class NodeHandOffs
     /// <summary>Records a hand-off in the cluster map and returns its id. The source's leader then drives it.</summary>
     /// <param name="begin">A BeginHandOff or a BeginMerge. It needs a request id, because it may be sent twice.</param>
     /// <param name="deadline">The time by which the meta group must have answered.</param>
-    /// <exception cref="NodeException">The map does not allow the hand-off, or the meta group did not answer.</exception>
+    /// <exception cref="NodeException">The map forbids the hand-off, or the meta group did not answer.</exception>
     public async Task<ulong> BeginAsync(ChangeClusterMap begin, MonotonicTime deadline)
     {
         var done = new TaskCompletionSource<ulong>(TaskCreationOptions.RunContinuationsAsynchronously);
