@@ -28,6 +28,8 @@ internal sealed class CrossAppendWorkload : IWorkload
             < 14 => AppendOnceAsync(actor, keys),
             _ => AppendUntilCommittedAsync(actor, keys),
         }).ConfigureAwait(false);
+        // Just after a commit is acknowledged, the groups other than the coordinator may not have applied it yet.
+        if (actor.Role == ActorRole.Writer) await RegisterOperations.GetAsync(actor, keys[1]).ConfigureAwait(false);
         await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
     }
 
