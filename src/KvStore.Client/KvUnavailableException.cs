@@ -10,6 +10,12 @@ public sealed class KvUnavailableException : KvException
     public KvUnavailableException(string message, KvOutcome outcome = KvOutcome.NotApplied, Exception? inner = null)
         : base(message, outcome, inner) { }
 
+    /// <summary>
+    /// Whether the call named a range that has been split or merged. Repeat it for the ranges of a new cluster map.
+    /// Only the calls on which backups are built name a range.
+    /// </summary>
+    public bool IsRangeReplaced { get; init; }
+
     /// <inheritdoc/>
     public override bool IsTransient => true;
 }

@@ -22,7 +22,7 @@ internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long Fir
     /// <summary>Whether the log, up to this segment, contains every write that the full backup contains.</summary>
     public static bool HasReached(LogSegment segment, BackupManifest full) =>
         segment.Written >= full.Started && segment.Written >= full.Finished
-        && segment.Ranges.Zip(full.Ranges, (log, range) => log.Through >= range.Revision && log.Second > 0).All(x => x);
+        && Pairs(segment, full).All(pair => pair.Log.Through >= pair.Full.Revision && pair.Log.Second > 0);
 
     /// <summary>Returns null if the consecutive segments from first to last do not continue the backup.</summary>
     public static async Task<RecoveryWindow?> FindAsync(StoredBackup backup, LogFolder log, long first, LogSegment last,
@@ -30,20 +30,21 @@ internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long Fir
     {
         var full = backup.Manifest;
         // Revisions alone are not enough, because a cluster that is rebuilt with the same settings has the same id.
-        if (full.ClusterId != last.ClusterId || full.Started < last.Started
-            || !full.Ranges.Select(range => range.Range).SequenceEqual(last.Ranges.Select(range => range.Range))
-            || !HasReached(last, full))
-            return null;
+        if (full.ClusterId != last.ClusterId || full.Started < last.Started || !HasReached(last, full)) return null;
         var needed = await log.SearchAsync(first, last, IsNeeded, cancellationToken).ConfigureAwait(false);
-        if (Pairs(needed).Any(pair => pair.Log.After > pair.Full.Revision)) return null;
+        if (!RangeLayouts.AreComparable(needed.Ranges, full.Ranges)
+            || Pairs(needed, full).Any(pair => pair.Log.After > pair.Full.Revision))
+            return null;
         var reached =
             await log.SearchAsync(needed.Number, last, segment => HasReached(segment, full), cancellationToken)
                 .ConfigureAwait(false);
-        return new RecoveryWindow(backup, log, needed.Number, last, reached.Latest + 1);
-
-        IEnumerable<(LogRange Log, BackupRange Full)> Pairs(LogSegment segment) => segment.Ranges.Zip(full.Ranges);
+        return RangeLayouts.AreComparable(reached.Ranges, full.Ranges)
+            ? new RecoveryWindow(backup, log, needed.Number, last, reached.Latest + 1) : null;
 
         bool IsNeeded(LogSegment segment) =>
-            segment.Written >= full.Started || Pairs(segment).Any(pair => pair.Log.Through > pair.Full.Revision);
+            segment.Written >= full.Started || Pairs(segment, full).Any(pair => pair.Log.Through > pair.Full.Revision);
     }
+
+    private static IEnumerable<(LogRange Log, BackupRange Full)> Pairs(LogSegment segment, BackupManifest full) =>
+        RangeLayouts.Overlaps(segment.Ranges, full.Ranges);
 }

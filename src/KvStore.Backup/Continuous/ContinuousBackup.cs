@@ -84,6 +84,11 @@ internal sealed class ContinuousBackup(IBackupCluster cluster, IBackupStorage st
             await CloseLogAsync().ConfigureAwait(false);
             return;
         }
+        if (log.HaveKeyspacesChanged)
+        {
+            await CloseLogAsync().ConfigureAwait(false);
+            return;
+        }
         await _monitor.FindFirstRecoveryPointAsync(log.Last, cancellationToken).ConfigureAwait(false);
         if (mayStartFullBackup && (_monitor.Base is not { } newest
             || time.GetUtcNow() - newest.Manifest.Started >= options.FullBackupInterval))

@@ -21,9 +21,12 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
     /// <exception cref="KvBackupException">
     /// The key or a keyspace is wrong, the cluster version is too low, or the location belongs to another cluster.
     /// </exception>
-    public async Task<OpenedLog> OpenAsync(LogSegment? abandoned, CancellationToken cancellationToken)
+    public Task<OpenedLog> OpenAsync(LogSegment? abandoned, CancellationToken cancellationToken) =>
+        CurrentMap.UseAsync(cluster, time, map => OpenAsync(map, abandoned, cancellationToken), cancellationToken);
+
+    private async Task<OpenedLog> OpenAsync(KvClusterMap map, LogSegment? abandoned,
+        CancellationToken cancellationToken)
     {
-        var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         RequiredClusterVersion.Require(map, "continuous backup");
         var ranges = RangeSelection.Of(map, keyspaces);
         var logs = await CheckLocationAsync(map, ranges, cancellationToken).ConfigureAwait(false);
@@ -34,7 +37,10 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
         {
             var folder = found.WithKey(userKey);
             var stopped = new OpenedLog(folder, await folder.ReadAsync(last.Number, cancellationToken)
-                .ConfigureAwait(false), folder.Files.UnwrapKey(last, userKey), new(last.Name, last.Log, run), map);
+                .ConfigureAwait(false), folder.Files.UnwrapKey(last, userKey), new(last.Name, last.Log, run), map)
+            {
+                Keyspaces = keyspaces,
+            };
             RequireSameOptions(stopped, ranges);
             await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
             var obstacle = found.CorruptSegments.Values.FirstOrDefault()?.Message
@@ -68,26 +74,30 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
         ulong run, CancellationToken cancellationToken)
     {
         await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
-        var hold = new KvHistoryHold(previous?.Name ?? RetentionHoldName.Derive(storage), run, run);
+        var hold = new KvHistoryHold(previous?.Name ?? RetentionHoldName.Derive(storage), run, run) { FollowsMoves = true };
         var starts = new List<LogRange>();
         foreach (var range in ranges)
         {
             var mark = await cluster.History.BeginAsync(range, hold, cancellationToken).ConfigureAwait(false);
             starts.Add(new LogRange(range.Id, range.Keyspace, mark.Revision, mark.Revision, mark.Second)
             {
-                LatestSecond = mark.LatestSecond,
+                Keys = RangeBounds.Of(range), LatestSecond = mark.LatestSecond,
             });
         }
         var (now, key) = (time.GetUtcNow(), userKey is null ? null : BackupKey.Generate(userKey));
         var origin = new LogSegment(BackupFormat.Current, map.ClusterId, hold.Name, hold.Log, now, key?.Wrapped,
             previous?.PromisedSeconds ?? 0, Number: 0, now, starts, new BackupFile("", 0, 0, 0, ""));
-        return new OpenedLog(new LogFolder(storage, BackupFolder.NameAt(now), userKey), origin, key, hold, map);
+        return new OpenedLog(new LogFolder(storage, BackupFolder.NameAt(now), userKey), origin, key, hold, map)
+        {
+            Keyspaces = keyspaces,
+        };
     }
 
     private void RequireSameOptions(OpenedLog log, List<KvRangePlace> ranges)
     {
         var stored = log.Last.Ranges.Select(range => range.Keyspace).Distinct().ToList();
         var difference = log.Key is null && userKey is not null ? "is not encrypted"
+            : keyspaces is null && log.Last.AllKeyspaces ? null
             : stored.SequenceEqual(ranges.Select(range => range.Keyspace).Distinct()) ? null
             : $"covers the keyspaces {string.Join(',', stored)}";
         if (difference is not null)
@@ -99,15 +109,15 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
     private async Task<string?> TakeOverHoldAsync(OpenedLog log, List<KvRangePlace> ranges,
         CancellationToken cancellationToken)
     {
-        if (!ranges.Select(range => range.Id).SequenceEqual(log.Last.Ranges.Select(range => range.Range)))
-            return "the ranges of the cluster have changed";
+        if (LogPositions.Continue(log.Last.Ranges, ranges) is not { } positions)
+            return "the keyspaces of the cluster have changed";
         try
         {
-            foreach (var (range, saved) in ranges.Zip(log.Last.Ranges))
+            foreach (var (range, saved) in ranges.Zip(positions))
             {
                 var mark =
-                    await cluster.History.AdvanceAsync(range, log.Hold, new(saved.Through, 0), cancellationToken)
-                        .ConfigureAwait(false);
+                    await cluster.History.AdvanceAsync(range, log.HoldAfter(log.Last), new(saved.Through, 0),
+                        cancellationToken).ConfigureAwait(false);
                 // This read fails if the log has lost its last files, because the hold is then ahead of it.
                 await cluster.History.ReadAsync(range, saved.Through, mark.Revision, cancellationToken)
                     .AnyAsync(cancellationToken).ConfigureAwait(false);

@@ -1,3 +1,5 @@
+using KvStore.Backup.Files;
+
 namespace KvStore.Backup.Continuous;
 
 /// <summary>The writes to one range that a segment contains.</summary>
@@ -6,8 +8,10 @@ namespace KvStore.Backup.Continuous;
 /// <param name="After">The segment has every write after this revision.</param>
 /// <param name="Through">The last revision in the segment.</param>
 /// <param name="Second">All writes before this second are stored. 0 if unknown.</param>
-internal sealed record LogRange(ulong Range, string Keyspace, ulong After, ulong Through, long Second)
+internal sealed record LogRange(ulong Range, string Keyspace, ulong After, ulong Through, long Second) : IStoredRange
 {
+    public RangeBounds? Keys { get; init; }
+
     /// <summary>
     /// No write up to <see cref="Through"/> is later than the greater of this second and <see cref="Second"/>. Absent
     /// in format 1.

@@ -16,7 +16,7 @@ namespace KvStore.Backup.Continuous;
 /// <param name="PromisedSeconds">The retention period. Younger recovery points are never pruned.</param>
 /// <param name="Number">The position in the log, from 1.</param>
 /// <param name="Written">The writer's time before it asked the cluster for new writes. It never decreases.</param>
-/// <param name="Ranges">The same ranges in all segments. Each continues where the previous segment ended.</param>
+/// <param name="Ranges">The ranges at that time. Each continues where the previous segment ended for its keys.</param>
 /// <param name="File">The data file with the writes.</param>
 internal sealed record LogSegment(int Format, string ClusterId, string Name, ulong Log, DateTimeOffset Started,
     string? Key, long PromisedSeconds, long Number, DateTimeOffset Written, List<LogRange> Ranges, BackupFile File)
@@ -27,6 +27,9 @@ internal sealed record LogSegment(int Format, string ClusterId, string Name, ulo
 
     /// <summary>Whether the file contains the users. It does whenever they may have changed.</summary>
     public bool HasUsers { get; init; }
+
+    /// <summary>Whether the log is meant to cover every keyspace, including those that are created later.</summary>
+    public bool AllKeyspaces { get; init; }
 
     /// <summary>All writes before this second are in this segment or in earlier ones.</summary>
     [JsonIgnore]
@@ -42,9 +45,10 @@ internal sealed record LogSegment(int Format, string ClusterId, string Name, ulo
         && Ranges.TrueForAll(range => range is
         {
             Second: >= 0 and <= SecondMax, LatestSecond: >= 0 and <= SecondMax, Through: <= long.MaxValue,
-        });
+        })
+        && RangeLayouts.IsWellFormed(Ranges);
 
     public bool Follows(LogSegment previous) =>
-        Log == previous.Log
-        && Ranges.Select(range => range.After).SequenceEqual(previous.Ranges.Select(range => range.Through));
+        Log == previous.Log && RangeLayouts.AreComparable(Ranges, previous.Ranges)
+        && RangeLayouts.Overlaps(Ranges, previous.Ranges).All(pair => pair.One.After == pair.Other.Through);
 }

@@ -18,13 +18,14 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     private const int LeasesPerBatch = 64;
     private const int ClockSkewSecondsMax = 5;
 
-    private readonly Dictionary<ulong, KvRangePlace> _places = log.Map.Ranges.ToDictionary(place => place.Id);
     /// <summary>The leases that writes have referred to and that no segment has recorded since.</summary>
     private readonly HashSet<KvLeaseId> _leases = [];
     /// <summary>The users as they were last stored, or null if that is unknown.</summary>
     private byte[]? _users;
     /// <summary>The ranges of <see cref="Last"/>, with the newest second at which each was seen unchanged.</summary>
     private List<LogRange> _saved = log.Last.Ranges;
+    private KvClusterMap _map = log.Map;
+    private Dictionary<ulong, KvRangePlace> _places = [];
     private bool _hasWarnedOfClock;
 
     public LogFolder Folder => log.Folder;
@@ -37,6 +38,9 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
 
     /// <summary>Whether the last segment was too small for all pending writes.</summary>
     public bool IsBehind { get; private set; }
+
+    /// <summary>Whether a keyspace was created or dropped. The log then ends with its last segment.</summary>
+    public bool HaveKeyspacesChanged { get; private set; }
 
     /// <inheritdoc cref="SegmentSchedule.Request"/>
     public void RequestSegment() => schedule.Request();
@@ -54,6 +58,8 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
             _users = null;
         }
         var now = time.GetUtcNow();
+        await FollowRangesAsync(cancellationToken).ConfigureAwait(false);
+        if (HaveKeyspacesChanged) return;
         var marks =
             await Task.WhenAll(_saved.Select(range => AdvanceAsync(range, cancellationToken)))
                 .ConfigureAwait(false);
@@ -74,9 +80,11 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         {
             Number = Last.Number + 1, Written = now > Last.Written ? now : Last.Written, Ranges = ranges,
             PromisedSeconds = retention is { } age ? (long)Math.Ceiling(age.TotalSeconds) : Last.PromisedSeconds,
-            Format = BackupFormat.Current, HasUsers = users is not null,
+            Format = BackupFormat.Current, HasUsers = users is not null, AllKeyspaces = log.Keyspaces is null,
         };
-        if (writes == 0 && recorded.Count == 0 && users is null && !schedule.IsDue(Last, segment))
+        // A split or a merge can advance a revision without a write, and the hold must not pass the stored segments.
+        var isUnchanged = ranges.Select(Position).SequenceEqual(Last.Ranges.Select(Position));
+        if (isUnchanged && recorded.Count == 0 && users is null && !schedule.IsDue(Last, segment))
         {
             // The stored segments already contain every write before these seconds, so the nodes may report them.
             _saved = ranges;
@@ -93,6 +101,19 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         _leases.ExceptWith(recorded);
     }
 
+    private static (ulong, ulong) Position(LogRange range) => (range.Range, range.Through);
+
+    /// <summary>A range that is replaced later in this step is not advanced, and the next step continues it.</summary>
+    private async Task FollowRangesAsync(CancellationToken cancellationToken)
+    {
+        var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        if (map.Revision >= _map.Revision) _map = map;
+        var places = RangeSelection.Of(_map, log.Keyspaces);
+        var positions = LogPositions.Continue(_saved, places);
+        HaveKeyspacesChanged = positions is null;
+        (_saved, _places) = (positions ?? _saved, places.ToDictionary(place => place.Id));
+    }
+
     private void Adopt(LogSegment stored)
     {
         schedule.RecordStored(Last, stored);
@@ -105,7 +126,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         {
             var asked = time.GetUtcNow().ToUnixTimeSeconds();
             var mark =
-                await cluster.History.AdvanceAsync(_places[saved.Range], log.Hold,
+                await cluster.History.AdvanceAsync(_places[saved.Range], log.HoldAfter(Last),
                     new(saved.Through, HasFullBackup ? Math.Min(saved.Second, asked) : 0), cancellationToken)
                     .ConfigureAwait(false);
             var dated = Math.Max(mark.Second, mark.LatestSecond);
@@ -117,7 +138,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         }
         catch (KvException e) when (e.IsTransient && e is not KvFutureRevisionException)
         {
-            warn(e.Message);
+            if (e is not KvUnavailableException { IsRangeReplaced: true }) warn(e.Message);
             return null;
         }
     }
@@ -138,7 +159,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         }
         catch (KvException e) when (e.IsTransient)
         {
-            warn(e.Message);
+            if (e is not KvUnavailableException { IsRangeReplaced: true }) warn(e.Message);
         }
         return false;
     }
@@ -167,7 +188,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     /// <returns>The users, or null if they were not written.</returns>
     private async Task<byte[]?> WriteUsersAsync(BackupFileWriter file, CancellationToken cancellationToken)
     {
-        if (Last.Ranges.Count != _places.Count) return null;
+        if (_places.Count != _map.Ranges.Count) return null;
         try
         {
             var users = await cluster.ExportUsersAsync(cancellationToken).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using KvStore.Backup.Encryption;
+using KvStore.Backup.Files;
 using KvStore.Client;
 using KvStore.Client.History;
 
@@ -11,4 +12,11 @@ namespace KvStore.Backup.Continuous;
 /// <param name="Hold">Identifies the retention hold and this process to the cluster.</param>
 /// <param name="Map">The cluster map.</param>
 internal sealed record OpenedLog(LogFolder Folder, LogSegment Last, BackupKey? Key, KvHistoryHold Hold,
-    KvClusterMap Map);
+    KvClusterMap Map)
+{
+    /// <summary>The keyspaces that the user has selected, or null for all.</summary>
+    public IReadOnlyList<string>? Keyspaces { get; init; }
+
+    /// <summary>A log of format 1 can follow a split only after it has stored the bounds of its ranges.</summary>
+    public KvHistoryHold HoldAfter(LogSegment last) => Hold with { FollowsMoves = RangeLayouts.HasBounds(last.Ranges) };
+}

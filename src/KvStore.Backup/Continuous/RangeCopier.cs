@@ -26,7 +26,7 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file, HashSet
     public void Add(KvChange change, KvHistoryMark mark)
     {
         if (_open is [var first, ..] && first.Entry.ModRevision != change.Entry.ModRevision) Close(mark);
-        RequireSaved(change.Entry.ModRevision - 1);
+        RequireSaved(change.Entry.ModRevision - 1, mark);
         _open.Add(change);
     }
 
@@ -35,10 +35,10 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file, HashSet
     public void End(KvHistoryMark mark)
     {
         if (_open.Count > 0) Close(mark);
-        RequireSaved(mark.Revision);
+        RequireSaved(mark.Revision, mark);
         Range = Range with
         {
-            Second = Math.Max(Range.Second, mark.Second),
+            Through = mark.Revision, Second = Math.Max(Range.Second, mark.Second),
             LatestSecond = Math.Max(Range.LatestSecond, mark.LatestSecond),
         };
     }
@@ -65,10 +65,10 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file, HashSet
         _open.Clear();
     }
 
-    /// <summary>Every revision has at least one write, so a gap is always detectable.</summary>
-    private void RequireSaved(ulong revision)
+    /// <summary>Every revision has a write, unless the cluster says that splits and merges may skip some.</summary>
+    private void RequireSaved(ulong revision, KvHistoryMark mark)
     {
-        if (revision != Range.Through)
+        if (mark.MaySkipRevisions ? revision < Range.Through : revision != Range.Through)
             throw new KvBackupException(KvBackupError.Failed,
                 $"range {Range.Range} continues after revision {revision} instead of {Range.Through}: refusing to "
                 + "write a backup with missing revisions");

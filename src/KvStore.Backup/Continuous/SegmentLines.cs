@@ -46,10 +46,12 @@ internal sealed class SegmentLines
 
     /// <summary>Reads the writes of a cut that follow a full backup, and the users before the given second.</summary>
     /// <exception cref="KvBackupException">The content is invalid.</exception>
-    public static SegmentLines Read(BackupFileContent content, BackupKey? key, BackupManifest full, RecoveryCut cut,
-        long usersBefore)
+    public static SegmentLines Read(BackupFileContent content, BackupKey? key, LogSegment segment, BackupManifest full,
+        RecoveryCut cut, long usersBefore)
     {
-        var ranges = full.Ranges.ToDictionary(range => range.Range);
+        var bases = RangeLayouts.Overlaps(segment.Ranges, full.Ranges).ToLookup(pair => pair.One, pair => pair.Other);
+        var ranges = segment.Ranges.DistinctBy(range => range.Range)
+            .ToDictionary(range => range.Range, range => new BaseRevisions(range.Keyspace, bases[range]));
         var lines = new SegmentLines();
         foreach (var write in content.ReadLines(key, json => lines.ReadLine(json, ranges, cut, usersBefore)))
             if (write is { } entry) lines.Writes[(entry.Keyspace, entry.Key)] = entry;
@@ -57,7 +59,7 @@ internal sealed class SegmentLines
     }
 
     /// <summary>Returns the line's write if it applies. Lines with leases and users are recorded directly.</summary>
-    private BackupEntry? ReadLine(JsonElement json, Dictionary<ulong, BackupRange> ranges, RecoveryCut cut,
+    private BackupEntry? ReadLine(JsonElement json, Dictionary<ulong, BaseRevisions> ranges, RecoveryCut cut,
         long usersBefore)
     {
         if (json.TryGetProperty("alive", out var lease)) Leases.Add(BackupLease.Read(lease));
@@ -68,8 +70,8 @@ internal sealed class SegmentLines
         else if (cut.Includes(json.GetProperty("second").GetInt64()))
         {
             var range = ranges[json.GetProperty("range").GetUInt64()];
-            if (json.GetProperty("revision").GetUInt64() > range.Revision)
-                return BackupEntry.Read(json, range.Keyspace);
+            var entry = BackupEntry.Read(json, range.Keyspace);
+            if (json.GetProperty("revision").GetUInt64() > range.Of(entry.Key)) return entry;
         }
         return null;
     }

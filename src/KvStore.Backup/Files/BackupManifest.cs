@@ -49,7 +49,7 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
     public bool IsWellFormed() =>
         LeaseNumber <= long.MaxValue && Ranges.Count > 0
         && Ranges.TrueForAll(range => range is { Range: > 0, Revision: <= long.MaxValue })
-        && Ranges.DistinctBy(range => range.Range).Count() == Ranges.Count
+        && Ranges.DistinctBy(range => range.Range).Count() == Ranges.Count && RangeLayouts.IsWellFormed(Ranges)
         && Files.TrueForAll(file => file is not null && file.IsWellFormed()
             && (file.Range == 0 || Ranges.Exists(range => range.Range == file.Range)));
 

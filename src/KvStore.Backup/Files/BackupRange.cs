@@ -6,4 +6,8 @@ namespace KvStore.Backup.Files;
 /// <param name="Revision">The revision of the snapshot, or 0 if there is none yet or nothing was ever written.</param>
 /// <param name="At">The time of the snapshot, by the clock of the process that took the backup.</param>
 /// <param name="Complete">Whether all keys of the range are stored.</param>
-internal sealed record BackupRange(ulong Range, string Keyspace, ulong Revision, DateTimeOffset At, bool Complete);
+internal sealed record BackupRange(ulong Range, string Keyspace, ulong Revision, DateTimeOffset At, bool Complete)
+    : IStoredRange
+{
+    public RangeBounds? Keys { get; init; }
+}

@@ -49,12 +49,10 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         return await WriteAsync(map, survey, resumable, cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task<(KvClusterMap Map, ClusterSurvey Survey)> SurveyAsync(CancellationToken cancellationToken)
-    {
-        var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        return (map,
-            await ClusterSurvey.TakeAsync(cluster, map.ClusterId, map.Ranges, cancellationToken).ConfigureAwait(false));
-    }
+    private Task<(KvClusterMap Map, ClusterSurvey Survey)> SurveyAsync(CancellationToken cancellationToken) =>
+        CurrentMap.UseAsync(cluster, time, async map => (map,
+            await ClusterSurvey.TakeAsync(cluster, map.ClusterId, map.Ranges, cancellationToken).ConfigureAwait(false)),
+            cancellationToken);
 
     private async Task<StoredBackup> WriteAsync(KvClusterMap map, ClusterSurvey survey,
         IEnumerable<StoredBackup> unfinished, CancellationToken cancellationToken)
@@ -109,9 +107,9 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
             if (resumed is null)
             {
                 var snapshot = await cluster.History.SnapshotAsync(scope, cancellationToken).ConfigureAwait(false);
-                await backup.BeginSnapshotAsync(id,
-                    snapshot.ToDictionary(taken => taken.Range.Id, taken => taken.Revision), cancellationToken)
-                    .ConfigureAwait(false);
+                await backup.BeginSnapshotAsync(id, snapshot, cancellationToken).ConfigureAwait(false);
+                var places = snapshot.ToDictionary(taken => taken.Range.Id, taken => taken.Range);
+                ranges = backup.Manifest.Ranges.ConvertAll(range => places[range.Range]);
             }
             if (backup.Manifest.LeasesFile is null
                 && await WriteLeasesAsync(backup, cancellationToken).ConfigureAwait(false) is { } leases)
@@ -139,8 +137,8 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     {
         var complete = backup.Manifest.Ranges.Where(range => range.Complete).Select(range => range.Range).ToHashSet();
         var waiting = new ConcurrentQueue<KvRangePlace>(ranges.Where(range => !complete.Contains(range.Id)));
-        var meter = new ProgressMeter(time, waiting.Sum(range => survey.Ranges[range.Id].RangeBytes),
-            options.BytesPerSecondMax, options.Progress);
+        var bytes = waiting.Sum(range => survey.Ranges.GetValueOrDefault(range.Id)?.RangeBytes ?? 0);
+        var meter = new ProgressMeter(time, bytes, options.BytesPerSecondMax, options.Progress);
         var writer = new RangeSnapshotWriter(cluster, backup, meter, time);
         using var failure = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         await Task.WhenAll(Enumerable.Range(0, options.Parallelism).Select(_ => ReadAsync())).ConfigureAwait(false);

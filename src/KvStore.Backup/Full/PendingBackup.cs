@@ -5,6 +5,7 @@ using KvStore.Backup.Files;
 using KvStore.Backup.Progress;
 using KvStore.Backup.Storage;
 using KvStore.Client;
+using KvStore.Client.History;
 
 namespace KvStore.Backup.Full;
 
@@ -83,7 +84,7 @@ internal sealed class PendingBackup : IAsyncDisposable
         }
         var key = userKey is null ? null : BackupKey.Generate(userKey);
         var manifest = new BackupManifest(BackupFormat.Current, clusterId, now, null, key?.Wrapped, 0,
-            ranges.ConvertAll(range => new BackupRange(range.Id, range.Keyspace, 0, default, false)), []);
+            ranges.ConvertAll(Unread), []);
         return await LockAsync(new StoredBackup(new BackupFolder(storage, BackupFolder.NameAt(now)), manifest), key)
             .ConfigureAwait(false);
 
@@ -109,21 +110,24 @@ internal sealed class PendingBackup : IAsyncDisposable
 
     /// <summary>Discards all that was stored, so that every range is read from the given snapshot.</summary>
     /// <param name="hold">The id of the snapshot's hold.</param>
-    /// <param name="revisions">The snapshot's revision of each range, by range id.</param>
+    /// <param name="snapshot">The snapshot. Its ranges replace those with which the backup was opened.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
-    public async Task BeginSnapshotAsync(ulong hold, Dictionary<ulong, ulong> revisions,
+    public async Task BeginSnapshotAsync(ulong hold, IReadOnlyList<KvRangeRevision> snapshot,
         CancellationToken cancellationToken)
     {
         var (discarded, now) = (_manifest.Files, _time.GetUtcNow());
-        _manifest = _manifest with
+        var keyspaces = snapshot.ToLookup(taken => taken.Range.Keyspace);
+        var manifest = _manifest with
         {
             Snapshot = hold, Files = [], Updated = now,
             // A range that was never written is empty, and a read at revision 0 would return its newest state.
-            Ranges = _manifest.Ranges.ConvertAll(range => range with
-            {
-                Revision = revisions[range.Range], At = now, Complete = revisions[range.Range] == 0,
-            }),
+            Ranges = [.. _manifest.Keyspaces.SelectMany(name => keyspaces[name]).Select(taken =>
+                Unread(taken.Range) with { Revision = taken.Revision, At = now, Complete = taken.Revision == 0 })],
         };
+        if (!manifest.IsWellFormed() || !manifest.Keyspaces.SequenceEqual(_manifest.Keyspaces))
+            throw new KvBackupException(KvBackupError.Failed,
+                "the cluster's snapshot does not cover all keys: refusing to write an incomplete backup");
+        _manifest = manifest;
         // This write must succeed, because an earlier progress file may list a lease file that is about to be replaced.
         await Folder.WriteProgressAsync(_manifest, Key, cancellationToken).ConfigureAwait(false);
         foreach (var file in discarded)
@@ -160,6 +164,9 @@ internal sealed class PendingBackup : IAsyncDisposable
         _updating.Dispose();
         return _lock.DisposeAsync();
     }
+
+    private static BackupRange Unread(KvRangePlace range) =>
+        new(range.Id, range.Keyspace, 0, default, false) { Keys = RangeBounds.Of(range) };
 
     /// <summary>Returns 0 for a file that does not hold the keys of a range.</summary>
     private static int NumberOf(string file) =>

@@ -41,7 +41,7 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     /// <summary>Reads what one of the segments adds to the full backup, up to the recovery point.</summary>
     public async Task<SegmentLines> ReadAsync(LogSegment segment, CancellationToken cancellationToken) =>
         SegmentLines.Read(await Log!.Files.ReadFileAsync(segment.File, cancellationToken).ConfigureAwait(false), LogKey,
-            Full, Cut, At ?? long.MaxValue);
+            segment, Full, Cut, At ?? long.MaxValue);
 
     /// <summary>Reads the users and roles as of the recovery point. The result is empty if there were none.</summary>
     public async Task<byte[]> ReadUsersAsync(CancellationToken cancellationToken)

@@ -6,6 +6,10 @@ namespace KvStore.Client.History;
 /// The timestamped change log of each range, which is retained until a continuous backup has stored it. It requires
 /// cluster version 2. Thread-safe, and each call can be retried.
 /// </summary>
+/// <remarks>
+/// The calls follow a range that moves. After a split or a merge, the calls for retention holds and changes fail with
+/// <see cref="KvUnavailableException.IsRangeReplaced"/>.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IKvHistory
 {

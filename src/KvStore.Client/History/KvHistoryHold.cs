@@ -8,4 +8,11 @@ namespace KvStore.Client.History;
 /// <param name="Run">The number of the backup process. After a greater number has used the hold, smaller numbers are
 /// rejected.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record KvHistoryHold(string Name, ulong Log, ulong Run);
+public sealed record KvHistoryHold(string Name, ulong Log, ulong Run)
+{
+    /// <summary>
+    /// Whether the owner continues with the new ranges after a split or a merge. They inherit the hold and the
+    /// revisions. Otherwise the cluster does not split, move or merge a range while the hold exists.
+    /// </summary>
+    public bool FollowsMoves { get; init; }
+}

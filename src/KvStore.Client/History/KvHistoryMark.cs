@@ -14,4 +14,9 @@ public readonly record struct KvHistoryMark(ulong Revision, long Second)
     /// It exceeds <see cref="Second"/> only while a transaction across ranges is open.
     /// </summary>
     public long LatestSecond { get; init; }
+
+    /// <summary>
+    /// Whether splits and merges may have left revisions without a write. Otherwise every revision has one.
+    /// </summary>
+    public bool MaySkipRevisions { get; init; }
 }

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client.History;
+using KvStore.Client.Internal.Watching;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
@@ -34,33 +35,17 @@ internal sealed class HeldSnapshotCalls(KvClient client)
                 : new Kv.KvClient(node).HoldSnapshotAsync(request, options), cancellationToken);
     }
 
+    /// <summary>Reads by key, so the range may be split or moved meanwhile.</summary>
     public async IAsyncEnumerable<KvEntry> ScanAsync(KvRangeRevision snapshot, KvRange keys,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(snapshot);
         var (range, revision) = snapshot;
-        var start = keys.Start.Span.SequenceCompareTo(range.Keys.Start.Span) > 0 ? keys.Start : range.Keys.Start;
-        var end = IsBefore(keys.End, range.Keys.End) && keys.End.Length > 0 ? keys.End : range.Keys.End;
-        if (revision == 0 || !IsBefore(start, end)) yield break;
-        var request = new ScanRequest
-        {
-            Keyspace = range.Keyspace, Start = ByteString.CopyFrom(start.Span), End = ByteString.CopyFrom(end.Span),
-            Route = new Route { RangeId = range.Id, Epoch = range.Epoch }, Revision = revision,
-        };
-        do
-        {
-            var page = await CallAsync("scan", $"scan range {range.Id}", range.Group,
-                (node, options) => new Kv.KvClient(node).ScanAsync(request, options), cancellationToken)
-                .ConfigureAwait(false);
-            foreach (var kv in page.Kvs) yield return KvEntry.From(kv);
-            request.Resume = page.Next;
-        }
-        while (!request.Resume.IsEmpty);
+        if (revision == 0 || Intervals.Overlap(keys, range.Keys) is not { } interval) yield break;
+        var pager = new ScanPager(client.Dispatcher, range.Keyspace, new(), client.Options.Timeout, revision);
+        await foreach (var entry in pager.ReadAsync(interval, cancellationToken).ConfigureAwait(false))
+            yield return entry;
     }
-
-    /// <summary>An empty end is the end of the keyspace.</summary>
-    private static bool IsBefore(KvBytes key, KvBytes end) =>
-        end.Length == 0 || key.Span.SequenceCompareTo(end.Span) < 0;
 
     private static KvRangePlace PlaceOf(RangeDescriptor range) => new(range.RangeId, range.Epoch, range.Group,
         range.Keyspace, new KvRange(range.Start.Memory, range.End.Memory));

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Grpc.Core;
 using KvStore.Client.History;
+using KvStore.Client.Internal.Routing;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
@@ -27,13 +28,15 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
     public async IAsyncEnumerable<KvChange> ReadAsync(KvRangePlace range, ulong after, ulong through,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        var request = new ReadChangesRequest { Route = RouteOf(range), After = after, Through = through };
+        ArgumentNullException.ThrowIfNull(range);
+        var request = new ReadChangesRequest { After = after, Through = through };
         for (var more = after < through; more;)
         {
-            var page =
-                await CallAsync("read", $"read changes of range {range.Id}", range.Group,
-                    (node, options) => node.ReadChangesAsync(request, options), cancellationToken)
-                    .ConfigureAwait(false);
+            var page = await CallAsync("read", $"read changes of range {range.Id}", range.Group, (node, options) =>
+            {
+                request.Route = RouteOf(range);
+                return node.ReadChangesAsync(request, options);
+            }, cancellationToken).ConfigureAwait(false);
             foreach (var change in page.Changes)
             {
                 var kv = change.Kv;
@@ -68,18 +71,22 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
         CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(hold);
-        (request.Route, request.Name, request.Log, request.Run) = (RouteOf(range), hold.Name, hold.Log, hold.Run);
-        var answer =
-            await CallAsync("hold", $"hold history of range {range.Id}", range.Group,
-                (node, options) => node.HoldHistoryAsync(request, options), cancellationToken).ConfigureAwait(false);
-        return new KvHistoryMark(answer.Revision, (long)answer.Second) { LatestSecond = (long)answer.LatestSecond };
+        ArgumentNullException.ThrowIfNull(range);
+        (request.Name, request.Log, request.Run) = (hold.Name, hold.Log, hold.Run);
+        request.FollowsMoves = hold.FollowsMoves;
+        var answer = await CallAsync("hold", $"hold history of range {range.Id}", range.Group, (node, options) =>
+        {
+            request.Route = RouteOf(range);
+            return node.HoldHistoryAsync(request, options);
+        }, cancellationToken).ConfigureAwait(false);
+        return new KvHistoryMark(answer.Revision, (long)answer.Second)
+        {
+            LatestSecond = (long)answer.LatestSecond, MaySkipRevisions = answer.MaySkipRevisions,
+        };
     }
 
-    private static Route RouteOf(KvRangePlace range)
-    {
-        ArgumentNullException.ThrowIfNull(range);
-        return new Route { RangeId = range.Id, Epoch = range.Epoch };
-    }
+    private Route RouteOf(KvRangePlace range) =>
+        new() { RangeId = range.Id, Epoch = client.Dispatcher.Topology.Current.Follow(range).Epoch };
 
     private Task<T> CallAsync<T>(string operation, string what, ulong group,
         Func<Backup.BackupClient, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken) =>

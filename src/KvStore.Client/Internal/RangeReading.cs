@@ -1,12 +1,15 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Grpc.Core;
+using KvStore.Client.Internal.Routing;
+using KvStore.Client.Internal.Watching;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
 
 /// <summary>
-/// Reads one range at one revision from one of its replicas, and goes on at another one when that fails.
+/// Reads one range at one revision from one of its replicas, and continues at another one when that fails. If the
+/// range is split, the ranges that replace it are read at the same revision.
 /// </summary>
 internal sealed class RangeReading(Dispatcher dispatcher, KvRangePlace range, KvClientOptions options)
 {
@@ -16,40 +19,61 @@ internal sealed class RangeReading(Dispatcher dispatcher, KvRangePlace range, Kv
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var deadline = dispatcher.DeadlineAfter(options.Timeout);
+        // A merged range also has keys before those that were asked for.
+        if (start.Span.SequenceCompareTo(range.Keys.Start.Span) < 0) start = range.Keys.Start;
         for (var attempt = 0; ; attempt++)
         {
-            using var call = Call(attempt, revision, start, cancellationToken);
+            var route = RouteFor(start, revision);
+            using var call = Call(route, attempt, revision, start, cancellationToken);
             Failure? failure = null;
             while (call is not null)
             {
                 (var part, failure) = await NextAsync(call, cancellationToken).ConfigureAwait(false);
                 if (failure is not null) break;
-                if (part is null) yield break;
+                if (part is null)
+                {
+                    if (Intervals.Behind(range.Keys with { Start = start }, route!.End) is not { } rest) yield break;
+                    start = rest.Start;
+                    break;
+                }
                 if (part.Entries.Count > 0) start = KvRange.Single(part.Entries[^1].Key).End;
                 revision = part.Revision;
                 yield return part;
                 deadline = dispatcher.DeadlineAfter(options.Timeout);
             }
+            if (call is not null && failure is null) continue;
             failure ??= new Failure(ErrorCode.Unavailable, "no replica of the range is known");
             if (failure.Denied || failure.Code is not (ErrorCode.Unavailable or ErrorCode.NotLeader
-                or ErrorCode.DeadlineExceeded or ErrorCode.ResourceExhausted) || dispatcher.Now >= deadline)
+                or ErrorCode.DeadlineExceeded or ErrorCode.ResourceExhausted or ErrorCode.EpochNotMatch)
+                || dispatcher.Now >= deadline)
                 throw FailureTranslation.ToException(failure, $"{What}: {failure.Message}", KvOutcome.NotApplied);
             await dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
             await Task.Delay(dispatcher.Pause(attempt), options.TimeProvider, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    private AsyncServerStreamingCall<ReadRangeResponse>? Call(int attempt, ulong revision, KvBytes start,
-        CancellationToken cancellationToken)
+    /// <summary>Returns the range that has the next key, or null if this client's map is behind.</summary>
+    private RangeRoute? RouteFor(KvBytes start, ulong revision)
     {
-        var route = dispatcher.Topology.Current.Ranges.FirstOrDefault(known => known.RangeId == range.Id);
+        var topology = dispatcher.Topology.Current;
+        // The parts of a split have no current revision in common.
+        var epoch = revision == 0 ? topology.Follow(range).Epoch : range.Epoch;
+        var next = KeyIntervals.Contains(range.Keys, start) ? start : range.Keys.Start;
+        return topology.Find(range.Keyspace, next.Span) is { } route && route.Epoch >= epoch
+            && (revision != 0 || route.RangeId == range.Id) ? route : null;
+    }
+
+    private AsyncServerStreamingCall<ReadRangeResponse>? Call(RangeRoute? route, int attempt, ulong revision,
+        KvBytes start, CancellationToken cancellationToken)
+    {
         if (route is null) return null;
         var replica = dispatcher.NodeFor(route, ReplicaChoice.Any, attempt);
         if (dispatcher.Paths.To(route.Group, replica, attempt)?.Connection is not { } node) return null;
         var request = new ReadRangeRequest
         {
-            Route = new Route { RangeId = range.Id, Epoch = range.Epoch }, Revision = revision,
+            Route = new Route { RangeId = route.RangeId, Epoch = route.Epoch }, Revision = revision,
             Start = UnsafeByteOperations.UnsafeWrap(start.Memory),
+            End = route.RangeId == range.Id ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(range.Keys.End.Memory),
         };
         return new Backup.BackupClient(node.Invoker).ReadRange(request, cancellationToken: cancellationToken);
     }

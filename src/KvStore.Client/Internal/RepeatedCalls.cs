@@ -68,6 +68,7 @@ internal sealed class RepeatedCalls(KvClient client)
                 failure = FailureReader.Read(e, address);
                 telemetry?.Failed(failure);
             }
+            if (failure.Range is { } moved) _dispatcher.Topology.Learn(moved);
             if (failure.OutcomeUnknown)
             {
                 outcome = outcomeOfLostAnswer;
@@ -103,7 +104,7 @@ internal sealed class RepeatedCalls(KvClient client)
         IsFromOutdatedMap(failure)
             || (!failure.Denied
                 && failure.Code is ErrorCode.Unavailable or ErrorCode.NotLeader or ErrorCode.ResourceExhausted
-                    or ErrorCode.DeadlineExceeded);
+                    or ErrorCode.DeadlineExceeded or ErrorCode.EpochNotMatch);
 
     /// <summary>The node has not yet seen the upgrade that another node has reported.</summary>
     private bool IsFromOutdatedMap(Failure failure) =>

@@ -4,13 +4,14 @@ using Grpc.Core;
 using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Telemetry;
 using KvStore.Client.Internal.Transport;
+using KvStore.Client.Internal.Watching;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
 
 /// <summary>
-/// Walks an interval range by range and page by page. All pages of a range come from one snapshot, unless the range
-/// moves in between. With a revision other than 0, all pages are read at that revision.
+/// Walks an interval range by range and page by page. All pages of a range come from one snapshot, even if the range is
+/// split or moved in between. With a revision other than 0, all pages are read at that revision.
 /// </summary>
 internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOptions options, TimeSpan timeout,
     ulong revision = 0)
@@ -56,7 +57,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         while (true)
         {
             var page = await PageAsync(cursor, limit, countOnly, cancellationToken).ConfigureAwait(false);
-            var covered = Clip(cursor.Behind, cursor.Route!);
+            var covered = Intervals.Overlap(cursor.Behind, cursor.Part) ?? Clip(cursor.Behind, cursor.Route!);
             if (!page.Next.IsEmpty && page.Kvs.Count > 0)
                 covered = Through(covered, page.Kvs[^1].Key.Memory, options.Order);
             yield return new ScanPage(page, covered);
@@ -65,11 +66,13 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             cursor.Resume = page.Next;
             if (!page.Next.IsEmpty)
             {
+                cursor.Snapshot ??= (cursor.Part, page.Header?.Revision ?? 0);
                 if (page.Kvs.Count > 0) cursor.Behind = Behind(cursor.Left, page.Kvs[^1].Key);
                 continue;
             }
             if (Rest(cursor.Left, cursor.Part) is not { } rest) yield break;
             cursor.Left = cursor.Behind = rest;
+            if (cursor.Snapshot is var (keys, _) && Intervals.Overlap(keys, rest) is null) cursor.Snapshot = null;
         }
     }
 
@@ -97,7 +100,13 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                         new CallOptions(telemetry?.Headers,
                             DateTime.UtcNow.AddMilliseconds(dispatcher.MillisecondsUntil(deadline, dispatcher.Now)),
                             cancellationToken);
-                    return await connection.Kv.ScanAsync(Request(cursor, limit, countOnly), call).ConfigureAwait(false);
+                    var page =
+                        await connection.Kv.ScanAsync(Request(cursor, limit, countOnly), call).ConfigureAwait(false);
+                    // A resumed request has no route, so a range that this client does not know yet may answer it.
+                    if (cursor.Resume.IsEmpty || page.Header is not { RangeId: > 0 } header
+                        || header.RangeId == cursor.Route!.RangeId)
+                        return page;
+                    failure = new Failure(ErrorCode.EpochNotMatch, $"range {cursor.Route.RangeId} has been replaced");
                 }
                 catch (Exception e) when (e is RpcException or InvalidOperationException or IOException
                     or ObjectDisposedException or OperationCanceledException)
@@ -106,7 +115,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     failure = FailureReader.Read(e, connection.Address);
                     telemetry?.Failed(failure);
                     // The page before came from a replica that is further than this one.
-                    var isBehind = failure.Code == ErrorCode.FutureRevision && !cursor.Resume.IsEmpty;
+                    var isBehind = failure.Code == ErrorCode.FutureRevision && cursor.Snapshot is not null;
                     if (!IsTransient(failure) && !isBehind)
                         throw FailureTranslation.ToException(failure, $"scan: {failure.Message}", KvOutcome.NotApplied);
                     if (failure.Range is { } moved) dispatcher.Topology.Learn(moved);
@@ -131,9 +140,9 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
     private NodeConnection? Aim(Cursor cursor, int attempt, CountOnly countOnly)
     {
         if (First(cursor.Left) is not { } route) return null;
-        if (!cursor.Resume.IsEmpty && (cursor.Route!.RangeId != route.RangeId || cursor.Route.Epoch != route.Epoch))
+        if (!cursor.Resume.IsEmpty && cursor.Route!.RangeId != route.RangeId)
         {
-            // The range moved or was split between two pages: its snapshot is gone, so go on behind what was read.
+            // The range was replaced between two pages. The new ranges continue its revisions.
             if (countOnly == CountOnly.Yes)
                 throw new KvUnavailableException("count: a range moved during the count; retry the call");
             cursor.Resume = ByteString.Empty;
@@ -142,7 +151,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             route = next;
         }
         cursor.Route = route;
-        cursor.Part = Clip(cursor.Left, route);
+        cursor.Part = Clip(cursor.Snapshot is var (keys, _) && Intervals.Overlap(keys, cursor.Left) is { } same
+            ? same : cursor.Left, route);
         cursor.Node = dispatcher.NodeFor(route, Choice, attempt);
         return dispatcher.Paths.To(route.Group, cursor.Node, attempt)?.Connection;
     }
@@ -184,7 +194,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         MaxStalenessMs = options.Consistency == KvConsistency.Bounded
             ? (uint)options.MaxStaleness.TotalMilliseconds : 0,
         Resume = cursor.Resume,
-        Revision = revision,
+        Revision = cursor.Resume.IsEmpty && cursor.Snapshot is var (_, taken) ? taken : revision,
         Route = new Route { RangeId = cursor.Route!.RangeId, Epoch = cursor.Route.Epoch },
     };
 
@@ -194,7 +204,11 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         if (options.Order == KvScanOrder.Ascending) return topology.Find(keyspace, left.Start.Memory.Span);
         var ranges = topology.RangesOf(keyspace);
         for (var i = ranges.Length - 1; i >= 0; i--)
-            if (RangeRoute.IsBefore(ranges[i].Start.Span, left.End.Memory.Span)) return ranges[i];
+        {
+            if (!RangeRoute.IsBefore(ranges[i].Start.Span, left.End.Memory.Span)) continue;
+            // The map has a gap while only one part of a split is known. Its keys must not be skipped.
+            return Intervals.Earlier(left.End, ranges[i].End) == left.End ? ranges[i] : null;
+        }
         return null;
     }
 
@@ -222,9 +236,11 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
     private sealed class Cursor
     {
         public KvRange Left;
-        /// <summary>What is left if the snapshot is lost.</summary>
+        /// <summary>What is left if the resume token cannot be used.</summary>
         public KvRange Behind;
         public KvRange Part;
+        /// <summary>The keys of a range that takes several pages, and the revision of the first page.</summary>
+        public (KvRange Keys, ulong Revision)? Snapshot;
         public ByteString Resume = ByteString.Empty;
         public RangeRoute? Route;
         public ulong Node;

@@ -29,7 +29,7 @@ internal sealed class NodeBackups(KvNode node)
             },
             CommandStatus.FailedPrecondition => throw Refusal((HoldRefusal)result.Number, hold.Name),
             CommandStatus.EpochNotMatch => throw Error(NodeErrorCode.Unavailable,
-                "the range has not been created in its group yet; try again"),
+                "the range is moving, or has not been created in its group yet; try again"),
             _ => throw Error(NodeErrorCode.FutureRevision,
                 $"saved_revision is greater than the current revision of the range, {result.Revision}"),
         };
@@ -59,10 +59,17 @@ internal sealed class NodeBackups(KvNode node)
         RequireAtMost("lease_number", leaseNumber, CounterLimits.LeaseNumberMax);
         var map = MapOf(ClusterVersions.Restoring, "restoring a backup");
         var command = new GroupCommand { StartAbove = new StartAbove { Number = number, LeaseNumber = leaseNumber } };
-        if ((await ProposeToAllAsync(map, command, deadline)).Any(result => result.Status != CommandStatus.Ok))
+        var results = await ProposeToAllAsync(map, command, deadline);
+        // A range may have moved from a group that the command had not reached to one that it had passed.
+        if (results.Any(result => result.Status == CommandStatus.ResourceExhausted) || HasRangeMoved(map))
+            throw Error(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
+        if (results.Any(result => result.Status != CommandStatus.Ok))
             throw Error(NodeErrorCode.InvalidArgument,
                 "number or lease_number is too large: the counters would overflow");
     }
+
+    private bool HasRangeMoved(ClusterMap before) =>
+        node.Map is { } now && before.Ranges.Any(range => now.Find(range.Id)?.Epoch != range.Epoch);
 
     private ClusterMap MapOf(uint version, string what) =>
         node.Map is not { } map ? throw Error(NodeErrorCode.Unavailable, "this node has no cluster map yet")

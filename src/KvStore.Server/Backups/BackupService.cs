@@ -9,6 +9,7 @@ using KvStore.Server.Routes;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
+using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Backups;
@@ -83,16 +84,18 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         AnswerAsync(async () =>
     {
         var range = Find(request.Route);
+        var canMove = ranges.Map.ClusterVersion >= ClusterVersions.MovingRanges;
         var hold = new HoldHistory
         {
             Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, Name = request.Name, Log = request.Log,
             Run = request.Run, Begin = request.Begin, SavedRevision = request.SavedRevision,
-            SavedSecond = request.SavedSecond,
+            SavedSecond = request.SavedSecond, FollowsMoves = canMove && request.FollowsMoves,
         };
         var held = await _backups.HoldAsync(range.Group, hold, CallTime.Deadline(context, time)).ConfigureAwait(false);
         return new HoldHistoryResponse
         {
             Revision = held.Revision.Value, Second = held.Second, LatestSecond = held.LatestSecond,
+            MaySkipRevisions = canMove,
         };
     });
 

@@ -10,7 +10,8 @@ namespace KvStore.Server.Keys;
 
 /// <summary>
 /// Reads the pages of a scan. A page covers one range, and all pages of a range use the same snapshot revision. The
-/// resume token carries the scan across range boundaries.
+/// resume token carries the scan across range boundaries. Both parts of a split have the history of the range, so a
+/// scan keeps its revision for all keys of the range in which it began.
 /// </summary>
 internal sealed class ScanService(KvNode node, RangeResolver ranges)
 {
@@ -35,14 +36,14 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     public async ValueTask<ScanResponse> PageAsync(RangeDescriptor range, ScanRequest request,
         CancellationToken cancellationToken)
     {
-        if (request.Revision != 0 && !Covers(range, request))
+        var position = ScanPosition.Of(request);
+        if (request.Revision != 0 && position.Revision != request.Revision && !Covers(range, request))
             throw Bad($"revision: the interval extends beyond range {range.Id}, and a revision belongs to one range. "
                 + "Scan each range's part separately");
-        var position = ScanPosition.Of(request);
         var (start, end) = position.RestOf(request);
         if (start.Span.SequenceCompareTo(range.Start.Span) < 0) start = range.Start;
         if (!range.End.IsEmpty && (end.IsEmpty || end.Span.SequenceCompareTo(range.End.Span) > 0)) end = range.End;
-        var revision = request.Revision == 0 && position.Range == range.Id.Value ? position.Revision : request.Revision;
+        var revision = request.Revision == 0 ? position.Revision : request.Revision;
         var at = revision == 0 ? (Revision?)null : new Revision(revision);
         var answer = await node.ScanAsync(new ScanQuery(new RangeRoute(range.Id, range.Epoch), start, end,
             request.Limit == 0 ? PageKeysMax : (int)Math.Min(request.Limit, PageKeysMax), PageBytesMax,
@@ -58,7 +59,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
                 RangeId = range.Id.Value, Epoch = range.Epoch, Revision = answer.Revision.Value,
             },
             Count = (ulong)answer.Count,
-            Next = Next(range, request, answer),
+            Next = Next(range, request, answer, position.Range == 0 ? range.Id.Value : position.Range),
         };
         var clock = new TtlClock(node, range.Group);
         foreach (var value in answer.Values) response.Kvs.Add(CommandResponses.ToProto(value, clock));
@@ -69,22 +70,32 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         request.Start.Span.SequenceCompareTo(range.Start.Span) >= 0
         && (range.End.IsEmpty || (!request.End.IsEmpty && request.End.Span.SequenceCompareTo(range.End.Span) <= 0));
 
-    private static ByteString Next(RangeDescriptor range, ScanRequest request, ScanAnswer answer)
+    private ByteString Next(RangeDescriptor range, ScanRequest request, ScanAnswer answer, ulong origin)
     {
         if (answer.More)
         {
             var last = answer.Values[^1].Key;
             // An ascending scan resumes at the key's successor. A descending scan uses the key as its exclusive end.
             ReadOnlyMemory<byte> key = request.Descending ? last : (byte[])[.. last.Span, 0];
-            return new ScanPosition(range.Id.Value, answer.Revision.Value, key).Encode();
+            return new ScanPosition(origin, answer.Revision.Value, key).Encode();
         }
 
         if (request.Descending)
             return range.Start.IsEmpty || range.Start.Span.SequenceCompareTo(request.Start.Span) <= 0
-                ? ByteString.Empty : new ScanPosition(0, 0, range.Start).Encode();
+                ? ByteString.Empty : At(range.Start);
         return range.End.IsEmpty || (!request.End.IsEmpty && range.End.Span.SequenceCompareTo(request.End.Span) >= 0)
-            ? ByteString.Empty : new ScanPosition(0, 0, range.End).Encode();
+            ? ByteString.Empty : At(range.End);
+
+        ByteString At(ReadOnlyMemory<byte> boundary) =>
+            (request.Revision != 0 || (origin != range.Id.Value && WasSplitAt(origin, boundary.Span))
+                ? new ScanPosition(origin, answer.Revision.Value, boundary) : new(0, 0, boundary)).Encode();
     }
+
+    /// <summary>Whether the key lies inside a range that one of the hand-offs in the map has replaced.</summary>
+    private bool WasSplitAt(ulong range, ReadOnlySpan<byte> key) =>
+        ranges.Map.HandOffs.Concat(ranges.Map.EndedHandOffs).SelectMany(handOff => handOff.Sources)
+            .FirstOrDefault(source => source.Id.Value == range) is { } replaced
+        && replaced.Contains(key) && !replaced.Start.Span.SequenceEqual(key);
 
     // Finds the range that holds the keys just below an exclusive end. An empty end selects the last range.
     private RangeDescriptor LastBefore(string keyspace, ReadOnlyMemory<byte> end)

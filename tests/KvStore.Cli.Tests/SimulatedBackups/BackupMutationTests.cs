@@ -75,7 +75,8 @@ public sealed class BackupMutationTests : IDisposable
             else if (file == BackupFormat.LeasesFile)
                 foreach (var lease in content.ReadLines(key, BackupLease.Read)) lease.RemainingAt(_scene.GetUtcNow());
             else if (name.StartsWith("log/", StringComparison.Ordinal))
-                SegmentLines.Read(content, key, source.Full, RecoveryCut.Everything, long.MaxValue);
+                SegmentLines.Read(content, key, source.Segments[^1], source.Full, RecoveryCut.Everything,
+                    long.MaxValue);
             else _ = content.ReadLines(key, json => BackupEntry.Read(json, "default")).Count();
         }
     }

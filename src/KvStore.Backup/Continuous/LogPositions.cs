@@ -1,0 +1,39 @@
+using KvStore.Backup.Files;
+using KvStore.Client;
+
+namespace KvStore.Backup.Continuous;
+
+/// <summary>Carries the positions of a log over to the ranges that have replaced its own.</summary>
+internal static class LogPositions
+{
+    public static LogRange Unwritten(KvRangePlace place) =>
+        new(place.Id, place.Keyspace, 0, 0, 0) { Keys = RangeBounds.Of(place) };
+
+    /// <summary>Returns the position of each range, or null if the ranges cannot continue the log.</summary>
+    /// <exception cref="KvUnavailableException">The ranges come from an older map than the positions.</exception>
+    public static List<LogRange>? Continue(List<LogRange> saved, List<KvRangePlace> places)
+    {
+        var ranges = places.ConvertAll(Unwritten);
+        if (!RangeLayouts.AreComparable(ranges, saved)) return null;
+        return [.. RangeLayouts.Overlaps(ranges, saved).GroupBy(pair => pair.One, pair => pair.Other).Select(Inherit)];
+    }
+
+    /// <summary>
+    /// The cluster merges only ranges whose holds have saved the same revision. If the log has lost that position, the
+    /// lower revision makes the cluster report the gap.
+    /// </summary>
+    private static LogRange Inherit(IGrouping<LogRange, LogRange> sources) =>
+        sources.Any(source => source.Range > sources.Key.Range)
+            ? throw new KvUnavailableException($"a node's cluster map still has range {sources.Key.Range}")
+            {
+                IsRangeReplaced = true,
+            }
+            : sources.Key with
+            {
+                After = sources.Min(source => source.Through), Through = sources.Min(source => source.Through),
+                Second = sources.Min(source => source.Second),
+                LatestSecond = sources.Max(source =>
+                    sources.Count() > 1 ? Math.Max(source.Second, source.LatestSecond) : source.LatestSecond),
+                TransactionSecond = sources.Max(source => source.TransactionSecond),
+            };
+}

@@ -1,0 +1,13 @@
+namespace KvStore.Backup.Files;
+
+/// <summary>A range as a full backup or a log segment describes it.</summary>
+internal interface IStoredRange
+{
+    /// <summary>The id of the range. An id never changes its keys, and later ranges have greater ids.</summary>
+    ulong Range { get; }
+
+    string Keyspace { get; }
+
+    /// <summary>Null in format 1.</summary>
+    RangeBounds? Keys { get; }
+}

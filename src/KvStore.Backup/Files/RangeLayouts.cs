@@ -1,0 +1,32 @@
+namespace KvStore.Backup.Files;
+
+/// <summary>Relates the ranges that a cluster had at different times.</summary>
+/// <remarks>
+/// Both parts of a split continue the revisions of their range, and a merged range continues at the greater revision.
+/// The revisions of two ranges can therefore be compared whenever the ranges have a key in common.
+/// </remarks>
+internal static class RangeLayouts
+{
+    /// <summary>Whether no range has bounds, or the ranges of each keyspace cover it.</summary>
+    public static bool IsWellFormed(IReadOnlyList<IStoredRange> ranges) =>
+        ranges.All(range => range.Keys is null) || ranges.GroupBy(range => range.Keyspace)
+            .All(keyspace => RangeBounds.CoverKeyspace(keyspace.Select(range => range.Keys)));
+
+    public static bool HasBounds(IReadOnlyList<IStoredRange> ranges) => ranges is [{ Keys: not null }, ..];
+
+    /// <summary>Whether both lists cover the same keys, and <see cref="Overlaps"/> finds all their pairs.</summary>
+    public static bool AreComparable(IReadOnlyList<IStoredRange> one, IReadOnlyList<IStoredRange> other) =>
+        HasBounds(one) && HasBounds(other)
+            ? one.Select(range => range.Keyspace).ToHashSet().SetEquals(other.Select(range => range.Keyspace))
+            : one.Select(range => range.Range).ToHashSet().SetEquals(other.Select(range => range.Range));
+
+    /// <summary>Returns the pairs of ranges that are known to have a key in common.</summary>
+    public static IEnumerable<(TOne One, TOther Other)> Overlaps<TOne, TOther>(IEnumerable<TOne> ones,
+        IReadOnlyList<TOther> others) where TOne : IStoredRange where TOther : IStoredRange
+    {
+        var byId = others.ToLookup(other => other.Range);
+        return ones.SelectMany(one => byId.Contains(one.Range) ? byId[one.Range]
+            : others.Where(other => other.Keyspace == one.Keyspace && one.Keys is { } keys
+                && other.Keys is { } theirs && keys.Overlaps(theirs)), (one, other) => (one, other));
+    }
+}

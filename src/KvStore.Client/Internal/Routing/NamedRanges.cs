@@ -1,0 +1,18 @@
+namespace KvStore.Client.Internal.Routing;
+
+/// <summary>Routes the calls that name a range of some cluster map instead of a key.</summary>
+internal static class NamedRanges
+{
+    /// <summary>Returns the range with the newest epoch and group that are known.</summary>
+    /// <exception cref="KvUnavailableException">The range has been split or merged.</exception>
+    public static KvRangePlace Follow(this Topology topology, KvRangePlace range)
+    {
+        var known = topology.Find(range.Keyspace, range.Keys.Start.Span);
+        if (known is null || known.Epoch <= range.Epoch) return range;
+        return known.RangeId == range.Id ? range with { Epoch = known.Epoch, Group = known.Group.GroupId }
+            : throw new KvUnavailableException($"range {range.Id} has been split or merged; read the cluster map again")
+            {
+                IsRangeReplaced = true,
+            };
+    }
+}
