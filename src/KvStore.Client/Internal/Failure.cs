@@ -31,7 +31,8 @@ internal sealed record Failure(ErrorCode Code, string Message)
     {
         OutcomeUnknown = error.OutcomeUnknown,
         RetryAfter = TimeSpan.FromMilliseconds(error.RetryAfterMs),
-        Range = error.Range,
+        Range = error is { Range.Keyspace.Length: 0, RangeKeyspace.Length: > 0 }
+            ? new RangeDescriptor(error.Range) { Keyspace = error.RangeKeyspace } : error.Range,
         LeaderNode = error.LeaderNode,
         Key = error.Key.Memory,
         OtherKey = error.OtherKey.Memory,

@@ -17,7 +17,10 @@ internal static class Errors
         Message = MessageOf(error),
         OutcomeUnknown = error.OutcomeUnknown,
         RetryAfterMs = (uint)Math.Clamp(error.RetryAfter.TotalMilliseconds, 0, uint.MaxValue),
-        Range = error.Range is { } range ? ToProto(range, error.Keyspace) : null,
+        // The SDK 0.2.0 would replace a split range with this one part, and its descending scans would skip the other.
+        // Without the name, it fetches the whole map instead.
+        Range = error.Range is { } range ? ToProto(range, range.Epoch > 1 ? null : error.Keyspace) : null,
+        RangeKeyspace = error.Keyspace ?? "",
         LeaderNode = error.LeaderNode.Value,
         Key = error.Keys is { } keys ? UnsafeByteOperations.UnsafeWrap(keys.Key) : ByteString.Empty,
         OtherKey = error.Keys is { } apart ? UnsafeByteOperations.UnsafeWrap(apart.Other) : ByteString.Empty,
