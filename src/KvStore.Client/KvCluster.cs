@@ -50,8 +50,9 @@ public sealed class KvCluster : IKvCluster
                 if (_dispatcher.Topology.Learn(map, address) is not { } foreign) return KvClusterMap.From(map);
                 failures.Add(foreign);
             }
-            catch (RpcException e) when (!cancellationToken.IsCancellationRequested)
+            catch (RpcException e)
             {
+                cancellationToken.ThrowIfCancellationRequested();
                 failures.Add(FailureReader.Read(e, address));
             }
         }

@@ -141,7 +141,7 @@ public sealed class MovingRangeClientTests(MovingRangeNode node) : IClassFixture
     {
         var old = await node.RangeOfAsync("p4");
         await node.SplitAsync("p4");
-        using var channel = GrpcChannel.ForAddress($"http://{node.Cluster.Endpoints[0]}");
+        using var channel = GrpcChannel.ForAddress(node.Cluster.Endpoints[0]);
         var request = new Protocol.V1.ScanRequest { Route = new() { RangeId = old.Id, Epoch = old.Epoch } };
 
         var refusal = await Assert.ThrowsAsync<RpcException>(

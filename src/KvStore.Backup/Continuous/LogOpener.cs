@@ -74,7 +74,10 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
         ulong run, CancellationToken cancellationToken)
     {
         await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
-        var hold = new KvHistoryHold(previous?.Name ?? RetentionHoldName.Derive(storage), run, run) { FollowsMoves = true };
+        var hold = new KvHistoryHold(previous?.Name ?? RetentionHoldName.Derive(storage), run, run)
+        {
+            FollowsMoves = true,
+        };
         var starts = new List<LogRange>();
         foreach (var range in ranges)
         {

@@ -18,6 +18,9 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     private const int LeasesPerBatch = 64;
     private const int ClockSkewSecondsMax = 5;
 
+    /// <summary>One unresponsive node must not stall the log.</summary>
+    private static readonly TimeSpan MapWaitMax = TimeSpan.FromSeconds(3);
+
     /// <summary>The leases that writes have referred to and that no segment has recorded since.</summary>
     private readonly HashSet<KvLeaseId> _leases = [];
     /// <summary>The users as they were last stored, or null if that is unknown.</summary>
@@ -106,8 +109,16 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     /// <summary>A range that is replaced later in this step is not advanced, and the next step continues it.</summary>
     private async Task FollowRangesAsync(CancellationToken cancellationToken)
     {
-        var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        if (map.Revision >= _map.Revision) _map = map;
+        try
+        {
+            var map = await cluster.MapAsync(cancellationToken).WaitAsync(MapWaitMax, time, cancellationToken)
+                .ConfigureAwait(false);
+            if (map.Revision >= _map.Revision) _map = map;
+        }
+        catch (TimeoutException)
+        {
+            warn("a node has not returned the cluster map in time; continuing with the known ranges");
+        }
         var places = RangeSelection.Of(_map, log.Keyspaces);
         var positions = LogPositions.Continue(_saved, places);
         HaveKeyspacesChanged = positions is null;

@@ -15,6 +15,9 @@ internal sealed class NodeBackups(KvNode node)
 {
     private const int NameLengthMax = 64;
 
+    /// <summary>The part of a call's time that is not spent waiting for hand-offs.</summary>
+    private static readonly TimeSpan SecondReleaseTime = TimeSpan.FromSeconds(1.5);
+
     /// <summary>Places or advances a hold through the group's log, so that no deposed leader answers.</summary>
     public async Task<HoldPosition> HoldAsync(GroupId group, HoldHistory hold, MonotonicTime deadline)
     {
@@ -42,6 +45,13 @@ internal sealed class NodeBackups(KvNode node)
         var command = new GroupCommand { ReleaseHistory = new ReleaseHistory { Name = name } };
         var map = MapOf(ClusterVersions.HoldingHistory, "continuous backup");
         var results = await ProposeToAllAsync(map, command, deadline);
+        // A range that was closed before the command reached it takes the hold to its new group.
+        if (node.Map is { } now && (now.HandOffs.Count > 0 || HasRangeMoved(map)))
+        {
+            var until = deadline + SecondReleaseTime.Negate();
+            foreach (var handOff in now.HandOffs) await node.HandOffs.WaitAsync(handOff.Id, until);
+            results.AddRange(await ProposeToAllAsync(now, command, deadline));
+        }
         return results.Any(result => result.Flag);
     }
 
