@@ -74,11 +74,9 @@ public sealed class MovingRangeBackupTests(MovingRangeNode node) : IClassFixture
         {
             var at = DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds() + 1);
             states.Add((at, await ReadAsync(_client, "a")));
-            await Patiently.UntilAsync(async () =>
-            {
-                await Task.Delay(100);
-                return (await store.ListRecoveryWindowsAsync()).Any(window => window.Until >= at);
-            }, "the state is restorable");
+            await Patiently.UntilAsync(
+                async () => (await store.ListRecoveryWindowsAsync()).Any(window => window.Until >= at),
+                "the state is restorable");
         }
 
         async Task<bool> TryMergeAsync()
@@ -88,7 +86,6 @@ public sealed class MovingRangeBackupTests(MovingRangeNode node) : IClassFixture
                 () => _client.Cluster.MergeRangesAsync(lower.Id, upper.Id, KvMergeMode.DiscardHistory));
             if (refusal is null) return true;
             Assert.Contains("has not saved all history", refusal.Message, StringComparison.Ordinal);
-            await Task.Delay(250);
             return false;
         }
     }
