@@ -24,6 +24,9 @@ public sealed record SimulationOptions
     /// <summary>Every seed gives more nodes than replicas of a group, so that these move.</summary>
     public bool HasSpareNodes { get; init; }
 
+    /// <summary>Ranges are split, moved and merged at random, and each client has a map of its own.</summary>
+    public bool MovesRanges { get; init; }
+
     /// <summary>Takes the readable log of all that happens; null: none.</summary>
     public TextWriter? Trace { get; init; }
 }

@@ -28,7 +28,8 @@ public static class Simulator
     /// Every eighth seed is one of the small simulation of a group whose members change in every way that Raft allows.
     /// </summary>
     private static bool IsMembership(ulong seed, SimulationOptions options) =>
-        options.Workload is null ? seed % MembershipEvery == 0 : options.Workload == MembershipRun.Name;
+        options.Workload is null
+            ? seed % MembershipEvery == 0 && !options.MovesRanges : options.Workload == MembershipRun.Name;
 
     private const ulong MembershipEvery = 8;
 }

@@ -18,21 +18,41 @@ internal sealed class FreshnessCheck(VirtualClock clock, Findings findings)
     /// <summary>A node measures the bound by its own clock.</summary>
     private const double ClockError = 1.06;
 
-    private readonly SortedDictionary<RangeId, List<(long Time, ulong Revision)>> _acknowledged = [];
+    private readonly SortedDictionary<RangeId, List<(long Time, ulong Revision)>> _ranges = [];
+    private readonly Dictionary<string, List<(long Time, ulong Revision)>> _units = [];
+
+    /// <summary>Also compares the revisions of each colocation unit, which keep their order across hand-offs.</summary>
+    public bool FollowsKeys { get; init; }
 
     /// <summary>Switched off when clocks run beyond their bound: then a leader lease promises nothing.</summary>
     public bool TrustsLeases { get; set; } = true;
 
-    public void Acknowledged(RangeId range, Revision revision)
+    public void Acknowledged(RangeId range, Revision revision, string key = "")
     {
-        if (!_acknowledged.TryGetValue(range, out var list)) _acknowledged.Add(range, list = []);
-        if (list.Count == 0 || revision.Value > list[^1].Revision) list.Add((clock.Now.Nanoseconds, revision.Value));
+        Add(_ranges, range, revision);
+        if (FollowsKeys) Add(_units, UnitOf(key), revision);
     }
 
     /// <summary>Before a read is sent: the revision that it has to see.</summary>
-    public Revision Expect(RangeId range, ReadConsistency consistency, TimeSpan maxStaleness)
+    public Revision Expect(RangeId range, ReadConsistency consistency, TimeSpan maxStaleness, string key = "")
     {
-        if (consistency == ReadConsistency.Stale || !_acknowledged.TryGetValue(range, out var list)) return default;
+        var ofRange = Expect(_ranges.GetValueOrDefault(range), consistency, maxStaleness);
+        if (!FollowsKeys) return ofRange;
+        var ofUnit = Expect(_units.GetValueOrDefault(UnitOf(key)), consistency, maxStaleness);
+        return ofUnit > ofRange ? ofUnit : ofRange;
+    }
+
+    private static string UnitOf(string key) => key.IndexOf('/') is >= 0 and var slash ? key[..(slash + 1)] : key;
+
+    private void Add<T>(IDictionary<T, List<(long Time, ulong Revision)>> lists, T scope, Revision revision)
+    {
+        if (!lists.TryGetValue(scope, out var list)) lists.Add(scope, list = []);
+        if (list.Count == 0 || revision.Value > list[^1].Revision) list.Add((clock.Now.Nanoseconds, revision.Value));
+    }
+
+    private Revision Expect(List<(long Time, ulong Revision)>? list, ReadConsistency consistency, TimeSpan maxStaleness)
+    {
+        if (consistency == ReadConsistency.Stale || list is null) return default;
         if (!TrustsLeases && consistency is ReadConsistency.Linearizable or ReadConsistency.Bounded) return default;
         if (consistency != ReadConsistency.Bounded) return new Revision(list[^1].Revision);
         var since = clock.Now.Nanoseconds - (long)(maxStaleness.Ticks * 100 * ClockError);

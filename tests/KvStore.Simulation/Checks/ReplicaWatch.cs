@@ -28,6 +28,9 @@ internal sealed class ReplicaWatch
         cluster.Network.Sent = Sent;
     }
 
+    /// <summary>Called for each replica of a node after every turn of the node's workers.</summary>
+    public Action<GroupReplica>? TurnEnded { get; set; }
+
     /// <summary>
     /// Role and commit index are read from what a replica publishes, after every turn of its node's workers.
     /// </summary>
@@ -37,6 +40,7 @@ internal sealed class ReplicaWatch
         {
             var view = live.View;
             _book.Look(replica, view.Term, view.IsLeader, live.Commit);
+            TurnEnded?.Invoke(live);
         }
     }
 

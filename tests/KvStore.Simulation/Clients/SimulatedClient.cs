@@ -1,6 +1,7 @@
 using System.Text;
 using KvStore.Node;
 using KvStore.Raft;
+using KvStore.Simulation.HandOffs;
 using KvStore.Simulation.Running;
 using KvStore.Simulation.World;
 using KvStore.StateMachine.Commands;
@@ -37,11 +38,13 @@ internal sealed class SimulatedClient
         UsesSessions = !Random.Chance(25);
         _isPatient = VirtualRandom.Stream(run.Seed, $"patience {number}").Chance(40);
         HistoryNumber = number;
+        Map = new ClientMap(run, number);
     }
 
     public int Number { get; }
     public VirtualRandom Random { get; }
     public SimulationRun Run => _run;
+    public ClientMap Map { get; }
 
     /// <summary>Without one, a write of unknown outcome is not repeated.</summary>
     public bool UsesSessions { get; }
@@ -64,18 +67,21 @@ internal sealed class SimulatedClient
     {
         var since = _run.Cluster.Clock.Now;
         var ambiguous = false;
-        if (_run.RangeOf(key) is not { } range) return new WriteOutcome(WriteKnowledge.Failed, default);
+        if (Map.RangeOf(key) is not { } range) return new WriteOutcome(WriteKnowledge.Failed, default);
         var session = await SessionAsync(range.Group, since + Patience);
         if (UsesSessions && session.IsNone) return new WriteOutcome(WriteKnowledge.Failed, default);
         if (UsesSessions) command.Sequence = ++_sequence;
         while (true)
         {
-            var reply = await TryWriteAsync(range, session, command);
+            var reply = await TryWriteAsync(key, range, session, command);
             if (reply.IsAnswered)
             {
                 if (reply.Answer.Status == CommandStatus.SessionExpired)
                 {
-                    _sessions.Remove(range.Group);
+                    _sessions.Remove(session.Group);
+                    // Moves end sessions often. If no attempt can have applied, the SDK opens a new one and retries.
+                    if (_run.Options.MovesRanges && !ambiguous && _run.Cluster.Clock.Now < since + Patience)
+                        return await WriteAsync(key, command);
                     return new WriteOutcome(WriteKnowledge.Unknown, default);
                 }
                 if (reply.Answer.Status is not (CommandStatus.EpochNotMatch or CommandStatus.FenceUnregistered
@@ -90,6 +96,7 @@ internal sealed class SimulatedClient
             if (_run.IsHalted || _run.Cluster.Clock.Now > since + Patience)
                 return new WriteOutcome(ambiguous ? WriteKnowledge.Unknown : WriteKnowledge.Failed, default);
             await BackOffAsync(range.Group, reply.Error);
+            range = Map.RangeOf(key)!;
         }
     }
 
@@ -97,15 +104,16 @@ internal sealed class SimulatedClient
     public async Task<ReadAnswer?> ReadAsync(string key, ReadConsistency consistency, TimeSpan maxStaleness = default)
     {
         var since = _run.Cluster.Clock.Now;
-        if (_run.RangeOf(key) is not { } range) return null;
+        if (Map.RangeOf(key) is not { } range) return null;
         while (true)
         {
             var node = consistency is ReadConsistency.Linearizable or ReadConsistency.Quorum
                 ? Target(range.Group) : Random.Pick(_run.Cluster.Nodes);
-            var expected = _run.Freshness.Expect(range.Id, consistency, maxStaleness);
+            var expected = _run.Freshness.Expect(range.Id, consistency, maxStaleness, key);
+            var routed = range;
             var reply =
                 await _run.ClientNetwork.CallAsync<GetAnswer>(node, AttemptTime(),
-                    (at, answer) => Get(at, range, key, consistency, maxStaleness, answer));
+                    (at, answer) => Get(at, routed, key, consistency, maxStaleness, answer));
             if (reply.IsAnswered)
             {
                 _run.OperationAnswered();
@@ -115,6 +123,7 @@ internal sealed class SimulatedClient
             }
             if (_run.IsHalted || _run.Cluster.Clock.Now > since + Patience) return null;
             await BackOffAsync(range.Group, reply.Error);
+            range = Map.RangeOf(key)!;
         }
     }
 
@@ -122,11 +131,16 @@ internal sealed class SimulatedClient
     /// Repeats a call that may safely run twice, at the leader of a group or at any node, until it is answered, its
     /// revision is compacted, or the client's patience ends.
     /// </summary>
-    public async Task<Reply<T>> CallAsync<T>(GroupId? leaderOf, Func<VirtualNode, Task<T>> call)
+    public Task<Reply<T>> CallAsync<T>(GroupId? leaderOf, Func<VirtualNode, Task<T>> call) =>
+        CallRoutedAsync(() => leaderOf, call);
+
+    /// <summary>The same for a call whose group may change between the attempts.</summary>
+    public async Task<Reply<T>> CallRoutedAsync<T>(Func<GroupId?> route, Func<VirtualNode, Task<T>> call)
     {
         var until = _run.Cluster.Clock.Now + Patience;
         while (true)
         {
+            var leaderOf = route();
             var node = leaderOf is { } group ? Target(group) : Random.Pick(_run.Cluster.Nodes);
             var reply = await _run.ClientNetwork.CallAsync<T>(node, AttemptTime(), Send);
             if (reply.IsAnswered) _run.OperationAnswered();
@@ -164,13 +178,14 @@ internal sealed class SimulatedClient
         return session.IsNone ? default : (session, ++_sequence);
     }
 
-    private async Task<Reply<CommandResult>> TryWriteAsync(RangeDescriptor range, SessionId session, Command command)
+    private async Task<Reply<CommandResult>> TryWriteAsync(string key, RangeDescriptor range, SessionId session,
+        Command command)
     {
         var commands = ClientBatch.CommandsOf(range, session, command);
         var sequence = command.Sequence;
         var reply = await _run.ClientNetwork.CallAsync<CommandResult>(Target(range.Group), AttemptTime(), Send);
         if (reply.IsAnswered && reply.Answer.Status is CommandStatus.Ok or CommandStatus.Mismatch)
-            _run.Freshness.Acknowledged(range.Id, reply.Answer.Revision);
+            _run.Freshness.Acknowledged(range.Id, reply.Answer.Revision, key);
         return reply;
 
         void Send(VirtualNode node, Action<Reply<CommandResult>> answer)
@@ -248,6 +263,7 @@ internal sealed class SimulatedClient
     private Task BackOffAsync(GroupId group, NodeError? error)
     {
         _leaders.Remove(group);
+        Map.CallFailed();
         if (error is { } named && named.LeaderNode != NodeId.None)
             _leaders[group] = _run.Cluster.MachineOf(named.LeaderNode);
         return _run.Cluster.DelayAsync(Random.Between(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(60)));

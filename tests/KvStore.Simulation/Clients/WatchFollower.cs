@@ -4,6 +4,7 @@ using KvStore.Node.Watches;
 using KvStore.Simulation.Checks;
 using KvStore.Simulation.CrossGroup;
 using KvStore.Simulation.World;
+using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Simulation.Clients;
@@ -22,15 +23,22 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
         {
             var node = client.Random.Pick(client.Run.Cluster.Nodes);
             var asked = leg.First == 0 ? leg.Query.From?.Value : leg.Position + 1;
-            var acknowledged = client.Run.Freshness.Expect(leg.Range, ReadConsistency.Quorum, default).Value;
+            var key = Encoding.UTF8.GetString(leg.Query.Start.Span);
+            var range = client.Map.RangeOf(key)!;
+            var acknowledged = client.Run.Freshness.Expect(range.Id, ReadConsistency.Quorum, default, key).Value;
             var (consumer, life, called) = (new Consumer(), node.Life, client.Time);
-            var query = leg.Query with { From = asked is { } from ? new Revision(from) : null };
+            var query = leg.Query with
+            {
+                Route = new RangeRoute(range.Id, range.Epoch), From = asked is { } from ? new Revision(from) : null,
+            };
             var reply =
                 await client.Run.ClientNetwork.CallAsync<Watch>(node,
                     TimeSpan.FromMilliseconds(300 + client.Random.Next(900)),
                     (at, answer) => Open(at, query, consumer, answer));
             if (reply.IsAnswered)
             {
+                // A stale replica may serve a range that is older than the one which the watch has reached.
+                leg.Range = client.Run.RangeOf(key)!.Id;
                 check.Opened(leg, reply.Answer!.First.Value, acknowledged);
                 if (asked is null && client.Run.CrossesGroups) CheckStartByKey(leg, called);
                 await ConsumeAsync(leg, node, life, consumer, reply.Answer, isDone);
@@ -51,6 +59,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
     private void Refused(WatchLeg leg, ulong asked, NodeError error)
     {
         check.Refused(leg, asked, error);
+        client.Map.CallFailed();
         leg.IsOver = error.Code is NodeErrorCode.Compacted or NodeErrorCode.FutureRevision;
     }
 

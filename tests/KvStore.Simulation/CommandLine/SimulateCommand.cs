@@ -17,7 +17,7 @@ internal static class SimulateCommand
     private const string Help = """
         usage: simulate [--seed N [--trace | --shrink]] [--runs N] [--hours H] [--minutes M] [--from SEED]
                         [--workload NAME[,NAME]] [--seconds S] [--clients C] [--without FAULTS] [--one-machine]
-                        [--spare-nodes] [--commits N]
+                        [--spare-nodes] [--commits N] [--move-ranges]
           --seed N        runs one seed; --trace prints a readable log of every event
           --shrink        minimizes a failing seed: less time, fewer faults and fewer clients
           --runs N        runs N seeds (default: 10)
@@ -31,6 +31,7 @@ internal static class SimulateCommand
           --without F     omits planned faults by number, such as 3,5-9
           --one-machine   gives all nodes the address of one machine
           --spare-nodes   uses four to six nodes that join, leave and lose disks, with three replicas per group
+          --move-ranges   splits, moves and merges ranges at random; clients keep stale maps
           --world W       simulates a cluster, or a single Raft group of one of these kinds: {1}
           --plant NAME    enables a planted bug (docs/internals/decisions/proof.md); an unknown name lists all
           --plants WHICH  searches for planted bugs: all, NAME[,NAME], or pinned (at their known seeds);
@@ -55,7 +56,7 @@ internal static class SimulateCommand
             return (int)Run(new Arguments(args,
                 ["seed", "runs", "from", "minutes", "hours", "workload", "seconds", "clients", "without", "plant",
                     "plants", "world", "commits"],
-                ["trace", "shrink", "one-machine", "spare-nodes"]), output);
+                ["trace", "shrink", "one-machine", "spare-nodes", "move-ranges"]), output);
         }
         catch (UsageException wrong)
         {
@@ -121,7 +122,7 @@ internal static class SimulateCommand
         {
             Trace = arguments.Has("trace") ? output : null, Workload = arguments.Text("workload"),
             Clients = (int?)arguments.Number("clients", 1, 1000), OnOneMachine = arguments.Has("one-machine"),
-            HasSpareNodes = arguments.Has("spare-nodes"),
+            HasSpareNodes = arguments.Has("spare-nodes"), MovesRanges = arguments.Has("move-ranges"),
         };
         foreach (var name in options.Workload?.Split(',') ?? [])
             if (!WorkloadNames.Contains(name))
@@ -129,6 +130,9 @@ internal static class SimulateCommand
         if (options.Workload?.Split(',') is { Length: > 1 } several
             && several.FirstOrDefault(name => name is MembershipRun.Name or QuorumLossRun.Name) is { } alone)
             throw new UsageException($"--workload {options.Workload}: {alone} goes alone");
+        if (options.MovesRanges && options.Workload?.Split(',').FirstOrDefault(name =>
+            name is MembershipRun.Name or QuorumLossRun.Name || WorkloadList.NeedsFixedRanges(name)) is { } unable)
+            throw new UsageException($"--move-ranges: the workload {unable} needs fixed ranges");
         if (arguments.Number("seconds", 1, 1_000_000) is { } seconds)
             options = options with { Duration = TimeSpan.FromSeconds(seconds) };
         if (arguments.Text("without") is { } without)

@@ -40,10 +40,9 @@ internal sealed class AtomicWritesCheck(Findings findings, CommittedWrites log)
         write.AcknowledgedAt = time;
     }
 
-    public void Finish(IEnumerable<RangeId> ranges)
+    public void Finish()
     {
-        var stored = ranges.SelectMany(range => log.Of(range).Select(write => (Range: range, Write: write)))
-            .ToLookup(each => ValueTag.WriterOf(each.Write.Value));
+        var stored = log.All.ToLookup(each => ValueTag.WriterOf(each.Write.Value));
         foreach (var write in _writes)
             if (Violation(write, [.. stored[write.Id]]) is { } violation)
             {

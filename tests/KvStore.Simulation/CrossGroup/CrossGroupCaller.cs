@@ -77,13 +77,15 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
     /// <summary>The interval must lie within one range.</summary>
     public async Task<(KeysAndValues Rows, Revision Revision)?> ScanAsync(KeyInterval keys, Revision? at = null)
     {
-        var (range, called, consistency) = (Scene.RangeOf(keys.Start), client.Time, PickConsistency());
-        var query = new ScanQuery(new RangeRoute(range.Id, range.Epoch), Utf8(keys.Start), Utf8(keys.End), RowsMax,
+        var (called, consistency) = (client.Time, PickConsistency());
+        var query = new ScanQuery(default, Utf8(keys.Start), Utf8(keys.End), RowsMax,
             BytesMax, ScanContent.KeysAndValues, ScanOrder.Ascending, ScanResultKind.Records, consistency, default, at);
-        var reply = await client.CallAsync(consistency == ReadConsistency.Follower ? null : range.Group,
-            node => node.Node.ScanAsync(query, CancellationToken.None).AsTask());
+        var reply = await client.CallRoutedAsync(
+            () => consistency == ReadConsistency.Follower ? null : client.Map.RangeOf(keys.Start)!.Group,
+            node => node.Node.ScanAsync(query with { Route = RouteOf(keys.Start) }, CancellationToken.None).AsTask());
         if (reply is not { IsAnswered: true, Answer: { } page }) return null;
-        if (at is null) Scene.Freshness.Observed("scan", range.Id, keys, called, page.Revision.Value);
+        if (at is null)
+            Scene.Freshness.Observed("scan", Scene.RangeOf(keys.Start).Id, keys, called, page.Revision.Value);
         var rows = new KeysAndValues(StringComparer.Ordinal);
         foreach (var row in page.Values) rows.Add(Text(row.Key), Text(row.Value));
         return (rows, page.Revision);
@@ -113,7 +115,7 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
         foreach (var keys in intervals)
         {
             var range = Scene.RangeOf(keys.Start).Id;
-            var revision = revisions.Single(each => each.Range.Id == range).Revision;
+            var revision = revisions.Single(each => each.Range.Contains(Utf8(keys.Start))).Revision;
             Scene.Freshness.Observed("snapshot", range, keys, called, revision.Value);
             if (revision.Value == 0) continue;
             if (await ScanAsync(keys, revision) is not var (found, _)) return null;
@@ -150,6 +152,12 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
         if (write is not null && outcome.Knowledge == WriteKnowledge.Failed) AtomicWritesCheck.Refused(write);
         Run.Cluster.Trace.Line(() => $"client {client.Number}: write {write?.Id} to \"{key}\": {outcome.Knowledge}");
         return outcome;
+    }
+
+    private RangeRoute RouteOf(string key)
+    {
+        var range = client.Map.RangeOf(key)!;
+        return new RangeRoute(range.Id, range.Epoch);
     }
 
     private ReadConsistency PickConsistency() => Random.Next(10) switch

@@ -17,7 +17,7 @@ internal sealed class CrossGroupScene
     {
         _run = run;
         Pace = new Pace(run.Cluster, plan);
-        Log = new CommittedWrites(run.Cluster);
+        Log = new CommittedWrites(run.Cluster) { FollowsHandOffs = run.Options.MovesRanges };
         Writes = new AtomicWritesCheck(run.Findings, Log);
         Freshness = new KeyFreshnessCheck(run.Findings, Log, Writes);
     }
@@ -48,7 +48,7 @@ internal sealed class CrossGroupScene
 
     public void Finish()
     {
-        Writes.Finish(Ranges.Select(range => range.Id));
+        Writes.Finish();
         Freshness.Finish();
     }
 

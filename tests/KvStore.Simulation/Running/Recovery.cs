@@ -1,6 +1,7 @@
 using KvStore.Node;
 using KvStore.Raft;
 using KvStore.Simulation.World;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Simulation.Running;
@@ -127,6 +128,7 @@ internal sealed class Recovery(SimulationRun run)
             var key = range.Start.Length > 0 ? System.Text.Encoding.UTF8.GetString(range.Start.Span) + "~" : "A";
             while (!done && !run.IsHalted)
             {
+                if (run.Options.MovesRanges && range.Keyspace == KeyspaceId.Default) range = run.RangeOf(key)!;
                 if (run.Cluster.LeaderOf(range.Group) is { } leader)
                 {
                     var batch =

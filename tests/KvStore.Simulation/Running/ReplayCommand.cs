@@ -18,6 +18,7 @@ internal static class ReplayCommand
             text.Append(CultureInfo.InvariantCulture, $" --without {NumberRanges.Format(options.WithoutFaults)}");
         if (options.OnOneMachine) text.Append(" --one-machine");
         if (options.HasSpareNodes) text.Append(" --spare-nodes");
+        if (options.MovesRanges) text.Append(" --move-ranges");
         return text.ToString();
     }
 }

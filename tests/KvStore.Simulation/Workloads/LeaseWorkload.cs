@@ -174,6 +174,8 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
                 new GroupCommand { RevokeLease = new RevokeLease { Lease = held.Id.Value } }, CallRetry.WhenRefused);
         if (!reply.IsAnswered) return;
         await RenewAsync(client, held);
+        // A key may have been in another group when the lease was revoked.
+        if (run.Options.MovesRanges) return;
         foreach (var key in held.Keys)
         {
             if (run.RangeOf(key)?.Group != held.Id.Owner) continue;

@@ -31,7 +31,7 @@ internal sealed class WatchWorkload : IWorkload
     public WatchWorkload(SimulationRun run, string name)
     {
         (_run, Name) = (run, name);
-        _log = run.CrossesGroups ? run.CrossGroup.Log : new CommittedWrites(run.Cluster);
+        _log = run.CrossesGroups || run.Options.MovesRanges ? run.CrossGroup.Log : new CommittedWrites(run.Cluster);
         _check = new WatchCheck(run.Findings, _log);
         var (before, queue, history) = (run.Cluster.Configure, 300 + run.Cluster.Seed % 7 * 500,
             200 + run.Cluster.Seed % 5 * 200);
@@ -57,7 +57,8 @@ internal sealed class WatchWorkload : IWorkload
         var limit = _run.Cluster.Clock.Now + TimeSpan.FromSeconds(40);
         var follower = new WatchFollower(client, _check);
         // Other workloads may still write, so the goal is fixed first.
-        var newest = _current.ToDictionary(leg => leg, leg => _log.NewestOf(leg.Range));
+        var newest = _current.ToDictionary(leg => leg,
+            leg => _log.NewestOf(_run.RangeOf(Encoding.UTF8.GetString(leg.Query.Start.Span))!.Id));
         bool IsCaughtUp(WatchLeg leg) => leg.Position >= newest[leg];
         await Task.WhenAll(
             _current.Where(leg => !leg.IsOver).Select(
@@ -166,7 +167,8 @@ internal sealed class WatchWorkload : IWorkload
             < 9 => new Revision(1 + (ulong)client.Random.Between(0, (long)newest + 1)),
             _ => new Revision(newest + 100_000),
         };
-        var (start, end) = client.Random.Next(3) switch
+        // A watch of a whole range would have to be divided at a split, which is the job of the SDK.
+        var (start, end) = client.Random.Next(_run.Options.MovesRanges ? 2 : 3) switch
         {
             0 => (key, key + "\0"),
             1 => (prefix, prefix + "\x7F"),

@@ -51,9 +51,12 @@ internal static class WorkloadList
     {
         var ofSeed = (run.Seed % SeedsInTurn) switch { TransactionsAt => Runs.Transactions,
             ElectionsAt => Runs.Elections, _ => Runs.Usual };
-        return [.. All.Where(each => names is null ? each.Runs == ofSeed : IsNamed(each.Name, each.Runs, names)).Select(
-            each => each.Make(run))];
+        return [.. All.Where(each => names is null ? each.Runs == ofSeed : IsNamed(each.Name, each.Runs, names))
+            .Where(each => !run.Options.MovesRanges || !NeedsFixedRanges(each.Name)).Select(each => each.Make(run))];
     }
+
+    /// <summary>These workloads follow ranges by their ids.</summary>
+    public static bool NeedsFixedRanges(string name) => name is "cross-restore" or "lease-deadlines";
 
     private static bool IsNamed(string name, Runs runs, string names) =>
         names.Split(',').Any(given => given == name || given == AllAcrossGroups && runs == Runs.AcrossGroups);

@@ -1,0 +1,122 @@
+using Google.Protobuf;
+using KvStore.Node.Calls;
+using KvStore.Raft;
+using KvStore.Simulation.Faults;
+using KvStore.Simulation.Running;
+using KvStore.Simulation.World;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Simulation.HandOffs;
+
+/// <summary>
+/// Splits, moves and merges ranges for as long as there are faults. A hand-off takes only milliseconds, so one also
+/// begins just before each planned fault, which then hits it at a random step.
+/// </summary>
+internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
+{
+    public const string Committed = "hand-offs committed";
+
+    private const int RangesMax = 10;
+    private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(20), PauseMax = TimeSpan.FromSeconds(0.6);
+    private static readonly TimeSpan LeadMax = TimeSpan.FromMilliseconds(40), AnswerTime = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// No cut divides an interval that a workload scans or watches. The letters f, m and s are left out because some
+    /// faults write just behind the start of a range, where the phantom workload has its rows.
+    /// </summary>
+    private static readonly string[] Cuts =
+    [
+        .. "bcdghijklnpqrtwxyz".Select(letter => $"{letter}"), "a1", "h1", "p1", "x1",
+        "c-cross-f", "k-cross-f", "q-cross-f", "w-cross-f",
+    ];
+
+    private readonly VirtualRandom _random = VirtualRandom.Stream(run.Seed, "hand-offs");
+    private readonly HashSet<ulong> _counted = [];
+
+    /// <summary>Call this when the faults begin.</summary>
+    public void Start()
+    {
+        foreach (var fault in plan.Faults)
+            run.Cluster.Clock.After(fault.At - _random.Between(TimeSpan.Zero, LeadMax), Begin);
+        Repeat();
+    }
+
+    /// <summary>In a healed cluster, every hand-off must end in the map and in both of its groups.</summary>
+    public void WaitUntilEnded()
+    {
+        new Recovery(run).Wait(() => !Unfinished().Any(), () => string.Join("; ", Unfinished()));
+        CountEnded();
+    }
+
+    private IEnumerable<string> Unfinished() =>
+    [
+        .. run.NewestMap()!.HandOffs.Select(each =>
+            $"hand-off {each.Id} from group {each.SourceGroup} to group {each.TargetGroup} is {each.Phase}"),
+        .. run.Owners.Unfinished(),
+    ];
+
+    private void Repeat()
+    {
+        if (run.IsOver || run.IsHalted) return;
+        CountEnded();
+        Begin();
+        run.Cluster.Clock.After(_random.Between(PauseMin, PauseMax), Repeat);
+    }
+
+    private void CountEnded()
+    {
+        foreach (var ended in run.NewestMap()!.EndedHandOffs.Where(ended => _counted.Add(ended.Id)))
+        {
+            run.Count(ended.Phase == HandOffPhase.Committed ? Committed : "hand-offs aborted");
+            if (ended.Phase != HandOffPhase.Committed) continue;
+            run.Count(ended.IsMerge ? "hand-offs that merged ranges"
+                : ended.Kept is null ? "hand-offs that moved a range" : "hand-offs that split a range");
+        }
+    }
+
+    /// <summary>The node's map may be stale and the groups may be busy. The meta group then refuses.</summary>
+    private void Begin()
+    {
+        if (run.IsOver || run.IsHalted) return;
+        if (_random.Pick(run.Cluster.Nodes) is not { MayRun: true, Node.Map: { } map } asked) return;
+        var change = Pick(map);
+        run.Cluster.Trace.Line(() => $"node {asked.Id} is asked for {change}");
+        asked.Node.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, asked.Clock.Now + AnswerTime,
+            CallRetry.UntilAnswered, static (_, _, _) => { });
+    }
+
+    private ChangeClusterMap Pick(ClusterMap map)
+    {
+        var ranges = map.Ranges.Where(range => range.Keyspace == KeyspaceId.Default).ToList();
+        var neighbours = ranges.SelectMany(_ => ranges, (lower, upper) => (Lower: lower, Upper: upper))
+            .Where(pair => HandOffRules.Precedes(pair.Lower, pair.Upper) && pair.Lower.Group == pair.Upper.Group)
+            .ToList();
+        if (neighbours.Count > 0 && _random.Chance(4 * ranges.Count))
+        {
+            var (lower, upper) = _random.Pick(neighbours);
+            return new ChangeClusterMap
+            {
+                BeginMerge = new BeginMerge
+                {
+                    First = RouteOf(lower), Second = RouteOf(upper), DropsHistory = _random.Chance(85),
+                    RequestId = _random.Next(),
+                },
+            };
+        }
+        var cut = ByteString.CopyFromUtf8(_random.Pick(Cuts));
+        var range = map.Resolve(KeyspaceId.Default, cut.ToByteArray())!;
+        var targets = map.Groups.Where(group => group.Id != GroupId.Meta && group.Id != range.Group).ToList();
+        var begin = new BeginHandOff
+        {
+            Route = RouteOf(range), TargetGroup = _random.Pick(targets).Id.Value, Part = HandOffPart.Whole,
+            RequestId = _random.Next(),
+        };
+        if (ranges.Count < RangesMax && !cut.Span.SequenceEqual(range.Start.Span) && _random.Chance(60))
+            (begin.Part, begin.SplitKey) = (_random.Chance(50) ? HandOffPart.Upper : HandOffPart.Lower, cut);
+        return new ChangeClusterMap { BeginHandOff = begin };
+    }
+
+    private static Route RouteOf(RangeDescriptor range) => new() { RangeId = range.Id.Value, Epoch = range.Epoch };
+}

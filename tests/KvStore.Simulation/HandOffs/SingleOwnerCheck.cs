@@ -1,0 +1,60 @@
+using System.Text;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.Simulation.Checks;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Ranges;
+
+namespace KvStore.Simulation.HandOffs;
+
+/// <summary>
+/// Every key has one owner at all times: no two open ranges contain it, and some range, open or closed, does. A group's
+/// ranges are those of its replica that has applied the most. They are examined after every turn of a node.
+/// </summary>
+internal sealed class SingleOwnerCheck(Findings findings)
+{
+    public const string Name = "one owner per key";
+
+    private readonly SortedDictionary<GroupId, GroupState> _groups = [];
+
+    /// <summary>The first ranges are created one after the other, so they have gaps until this is set.</summary>
+    private bool _wasComplete;
+
+    private sealed record GroupState(LogIndex Applied, OwnedRanges Owned, bool IsInHandOff);
+
+    /// <summary>Returns the replica's ranges if they differ from the last ones of its group.</summary>
+    public OwnedRanges? Observe(GroupReplica replica)
+    {
+        if (replica.Machine is not { } machine) return null;
+        var known = _groups.GetValueOrDefault(replica.Group);
+        if (known is not null && machine.Applied <= known.Applied) return null;
+        var (owned, handOffs) = (machine.Owned, machine.HandOffs);
+        _groups[replica.Group] =
+            new GroupState(machine.Applied, owned, handOffs.Outgoing is not null || handOffs.Incoming is not null);
+        if (ReferenceEquals(owned, known?.Owned)) return null;
+        Check([.. _groups.Values.SelectMany(group => group.Owned.All)
+            .Where(range => range.Descriptor.Keyspace == KeyspaceId.Default)
+            .OrderBy(range => StartOf(range.Descriptor), StringComparer.Ordinal)]);
+        return owned;
+    }
+
+    public IEnumerable<string> Unfinished() =>
+        _groups.Where(group => group.Value.IsInHandOff).Select(group => $"group {group.Key} is still in a hand-off");
+
+    private void Check(List<OwnedRange> ranges)
+    {
+        var open = ranges.Where(range => !range.IsClosed).Select(range => range.Descriptor).ToList();
+        foreach (var (lower, upper) in open.Zip(open.Skip(1)))
+            if (lower.Contains(upper.Start.Span))
+                findings.Report(Name, $"\"{StartOf(upper)}\" is served by range {lower.Id} in group {lower.Group} and "
+                    + $"by range {upper.Id} in group {upper.Group}");
+        // A gap begins at the empty key or at the end of a range.
+        var orphan = ranges.Select(range => range.Descriptor.End.ToArray()).Append([])
+            .FirstOrDefault(key => !ranges.Any(range => range.Descriptor.Contains(key)));
+        if (orphan is null) _wasComplete = true;
+        else if (_wasComplete) findings.Report(Name, $"no group has the key \"{Encoding.UTF8.GetString(orphan)}\"");
+    }
+
+    private static string StartOf(RangeDescriptor range) => Encoding.UTF8.GetString(range.Start.Span);
+}
