@@ -27,6 +27,9 @@ internal sealed class Battlefield(ProcessCluster cluster, Leaders leaders, Clust
     /// <summary>For calls that are part of a fault, such as a transfer of leadership.</summary>
     public KvClient Client => client.Current;
 
+    /// <summary>The workload needs the history of all ranges, so no merge may discard it.</summary>
+    public bool KeepsHistory { get; init; }
+
     public FaultLog Log => log;
 
     /// <summary>Made from the run's seed, for one nemesis alone.</summary>

@@ -16,6 +16,7 @@ internal static class NemesisList
         new CloneNemesis(),
         new RollbackNemesis(),
         new MembershipNemesis(),
+        new MoveNemesis(),
         new RecoveryNemesis(),
     ];
 

@@ -121,7 +121,10 @@ internal sealed class JepsenRun
         var striking = Task.WhenAll(_nemeses.Select((nemesis, i) =>
             Strikes.RunAsync(nemesis,
                 new Battlefield(cluster, leaders, control, claims, _faults,
-                    new Random(unchecked(_options.Seed + ((i + 1) * NemesisSeedStep))), storm.Token))));
+                    new Random(unchecked(_options.Seed + ((i + 1) * NemesisSeedStep))), storm.Token)
+                {
+                    KeepsHistory = _workload.NeedsHistory,
+                })));
         try
         {
             await Task.Delay(_options.Time, cancellationToken).ConfigureAwait(false);

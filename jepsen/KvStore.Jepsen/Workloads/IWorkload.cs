@@ -8,6 +8,9 @@ namespace KvStore.Jepsen.Workloads;
 /// </summary>
 internal interface IWorkload
 {
+    /// <summary>Whether the check requires watches that compaction never ends.</summary>
+    bool NeedsHistory => false;
+
     /// <summary>Writes the initial data, before the load and the faults begin. Nothing of it is recorded.</summary>
     Task PrepareAsync(WorkloadSite site, CancellationToken cancellationToken) => Task.CompletedTask;
 

@@ -15,6 +15,8 @@ internal sealed class StreamWorkload : IWorkload
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(60);
     private int _events;
 
+    public bool NeedsHistory => true;
+
     public async Task StepAsync(Actor actor, CancellationToken stop)
     {
         if (actor.Role == ActorRole.Reader)

@@ -21,6 +21,8 @@ internal sealed class WatchWorkload : IWorkload
     private int _values;
     private int _watches;
 
+    public bool NeedsHistory => true;
+
     public Task StepAsync(Actor actor, CancellationToken stop) =>
         actor.Role == ActorRole.Reader ? WatchAsync(actor, stop) : WriteAsync(actor, stop);
 

@@ -1,0 +1,71 @@
+using System.Text;
+using KvStore.Client;
+
+namespace KvStore.Jepsen.Nemeses;
+
+/// <summary>Splits, moves and merges random ranges of the default keyspace while clients work.</summary>
+internal sealed class MoveNemesis : INemesis
+{
+    private const string Keyspace = "default";
+    private const int RangesMax = 10;
+
+    /// <summary>A hand-off that takes longer continues without the nemesis.</summary>
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
+
+    public string Name => "move";
+
+    public string Summary => "split, move and merge ranges";
+
+    public TimeSpan CalmMax => TimeSpan.FromMilliseconds(500);
+
+    public async Task StrikeAsync(Battlefield field)
+    {
+        using var limit = new CancellationTokenSource(WaitMax);
+        try
+        {
+            var map = await field.Client.Cluster.MapAsync(limit.Token).ConfigureAwait(false);
+            if (field.IsOver) return;
+            var (description, call) = Pick(field, map, limit.Token);
+            var fault = field.Log.Begin(Name, description);
+            try
+            {
+                await call().ConfigureAwait(false);
+            }
+            finally
+            {
+                field.Log.End(fault);
+            }
+        }
+        catch (Exception e) when (e is KvException { IsTransient: true } or KvPreconditionFailedException
+            or KvNotFoundException || e is OperationCanceledException && limit.IsCancellationRequested)
+        {
+            // Another fault is in the way, or an earlier hand-off has changed the map since it was read.
+            return;
+        }
+    }
+
+    private static (string Description, Func<Task> Call) Pick(Battlefield field, KvClusterMap map,
+        CancellationToken limit)
+    {
+        var (cluster, random) = (field.Client.Cluster, field.Random);
+        var ranges = map.Ranges.Where(range => range.Keyspace == Keyspace).ToList();
+        var neighbours = ranges.Zip(ranges.Skip(1)).Where(pair => pair.First.Group == pair.Second.Group).ToList();
+        if (neighbours.Count > 0 && random.Next(2 * RangesMax) < ranges.Count)
+        {
+            var (lower, upper) = neighbours[random.Next(neighbours.Count)];
+            var mode = field.KeepsHistory ? KvMergeMode.OnlyWithoutHistory : KvMergeMode.DiscardHistory;
+            return ($"merge ranges {lower.Id} and {upper.Id}",
+                () => cluster.MergeRangesAsync(lower.Id, upper.Id, mode, limit));
+        }
+        var cut = $"{(char)('b' + random.Next(24))}";
+        var source = ranges.Last(range => range.Keys.Start.Span.SequenceCompareTo(Encoding.UTF8.GetBytes(cut)) <= 0);
+        var targets = map.Groups.Where(group => group.Id != 0 && group.Id != source.Group).ToList();
+        var target = targets[random.Next(targets.Count)].Id;
+        if (ranges.Count >= RangesMax || random.Next(2) == 0)
+            return ($"move range {source.Id} to group {target}",
+                () => cluster.MoveRangeAsync(source.Id, target, limit));
+        var options = new KvSplitOptions { TargetGroup = target, MoveLower = random.Next(2) == 0 };
+        return ($"split range {source.Id} at {cut}, with one part for group {target}",
+            () => cluster.SplitRangeAsync(cut, options, limit));
+    }
+}
