@@ -4,6 +4,7 @@ using KvStore.Simulation.Checks;
 using KvStore.Simulation.Clients;
 using KvStore.Simulation.CrossGroup;
 using KvStore.Simulation.Faults;
+using KvStore.Simulation.HandOffs;
 using KvStore.Simulation.Workloads;
 using KvStore.Simulation.World;
 using KvStore.StateMachine;
@@ -23,6 +24,7 @@ internal sealed class SimulationRun : IDisposable
     private readonly Nemesis _nemesis;
     private readonly ReplicaBook _book;
     private readonly FaultPlan _plan;
+    private readonly RandomHandOffs? _handOffs;
     private readonly IReadOnlyList<IWorkload> _workloads;
     private int _historyNumbers = 1_000_000;
     private int _clientsRunning;
@@ -34,7 +36,7 @@ internal sealed class SimulationRun : IDisposable
         (Seed, Options) = (seed, options);
         Shape = ClusterShape.Of(seed, options.HasSpareNodes);
         CrossesGroups = WorkloadList.CrossesGroups(options.Workload);
-        if (CrossesGroups) Shape = Shape.WithSeveralGroups(seed);
+        if (CrossesGroups || options.MovesRanges) Shape = Shape.WithSeveralGroups(seed);
         Cluster = new VirtualCluster(seed, Shape.Nodes, options.Trace)
         {
             Configure = options.OnOneMachine
@@ -44,7 +46,10 @@ internal sealed class SimulationRun : IDisposable
         Machines = new Machines(this);
         Operator = new Operator(this);
         ClientNetwork = new ClientNetwork(Cluster);
-        Freshness = new FreshnessCheck(Cluster.Clock, Findings) { TrustsLeases = TrustsLeases };
+        Freshness = new FreshnessCheck(Cluster.Clock, Findings)
+        {
+            TrustsLeases = TrustsLeases, FollowsKeys = options.MovesRanges,
+        };
         SessionAnswers = new SessionAnswersCheck(Findings);
         Answers = new AnswersCheck(Cluster.Clock, Findings);
         _book = new ReplicaBook(
@@ -53,10 +58,19 @@ internal sealed class SimulationRun : IDisposable
                 replica => Machines.IsDamaged(Cluster.MachineOf(replica.Node))),
             new LiveCopiesCheck(Findings, Cluster),
         ]);
-        new ReplicaWatch(Cluster, _book);
+        var replicas = new ReplicaWatch(Cluster, _book);
         _plan = FaultPlan.Of(seed, options.Duration, CrossesGroups ? FaultList.AcrossGroups : []);
         _nemesis = new Nemesis(this, _plan);
         CrossGroup = new CrossGroupScene(this, _plan);
+        Owners = new SingleOwnerCheck(Findings);
+        if (options.MovesRanges)
+        {
+            _handOffs = new RandomHandOffs(this, _plan);
+            replicas.TurnEnded = replica =>
+            {
+                if (Owners.Observe(replica) is { } changed) CrossGroup.Log.Look(changed);
+            };
+        }
         _workloads = WorkloadList.Make(this, options.Workload);
     }
 
@@ -71,6 +85,9 @@ internal sealed class SimulationRun : IDisposable
     public FreshnessCheck Freshness { get; }
     public SessionAnswersCheck SessionAnswers { get; }
     public AnswersCheck Answers { get; }
+
+    /// <summary>Active only while ranges move.</summary>
+    public SingleOwnerCheck Owners { get; }
 
     /// <summary>Whether a workload spans groups. Only then is <see cref="CrossGroup"/> active.</summary>
     public bool CrossesGroups { get; }
@@ -136,6 +153,7 @@ internal sealed class SimulationRun : IDisposable
             StartCluster();
             RunUnderFaults();
             new Recovery(this).Run();
+            _handOffs?.WaitUntilEnded();
             if (CrossesGroups) SettleTransactions();
             ReadEverything();
             if (CrossesGroups) CrossGroup.WaitUntilSettled();
@@ -170,6 +188,7 @@ internal sealed class SimulationRun : IDisposable
         var count =
             Options.Clients ?? (CrossesGroups ? ClientsPerCrossGroupWorkload * _workloads.Count : Shape.Clients);
         if (CrossesGroups) CrossGroup.Start();
+        _handOffs?.Start();
         for (var i = 0; i < count; i++) Watch(_workloads[i % _workloads.Count].RunAsync(new SimulatedClient(this, i)));
         if (_workloads.All(workload => workload.Faults == FaultSource.Plan))
         {
