@@ -3,6 +3,8 @@ using KvStore.Node;
 using KvStore.Raft;
 using KvStore.Simulation.World;
 using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Simulation.Checks;
@@ -15,11 +17,23 @@ internal sealed class CommittedWrites(VirtualCluster cluster)
 {
     private readonly SortedDictionary<RangeId, List<CommittedWrite>> _ranges = [];
     private readonly SortedDictionary<RangeId, SortedDictionary<string, string>> _values = [];
+    private readonly SortedDictionary<RangeId, (RangeDescriptor Range, ulong SeenThrough)> _followed = [];
+    private readonly List<(RangeId Range, CommittedWrite Write)> _all = [];
+
+    /// <summary>
+    /// A new range of the default keyspace inherits the writes to its keys. A merge drops history, so the caller must
+    /// pass a group's ranges to <see cref="Look(OwnedRanges)"/> whenever one of them closes or opens.
+    /// </summary>
+    public bool FollowsHandOffs { get; init; }
+
+    /// <summary>Each write to the default keyspace once, with the range that applied it.</summary>
+    public IReadOnlyList<(RangeId Range, CommittedWrite Write)> All => _all;
 
     /// <summary>In order of (revision, place within it).</summary>
     public IReadOnlyList<CommittedWrite> Of(RangeId range) => _ranges.TryGetValue(range, out var writes) ? writes : [];
 
-    public ulong NewestOf(RangeId range) => Of(range) is { Count: > 0 } writes ? writes[^1].Revision : 0;
+    public ulong NewestOf(RangeId range) => _followed.TryGetValue(range, out var followed) ? followed.SeenThrough
+        : Of(range) is { Count: > 0 } writes ? writes[^1].Revision : 0;
 
     public void Look()
     {
@@ -30,11 +44,37 @@ internal sealed class CommittedWrites(VirtualCluster cluster)
         }
     }
 
+    public void Look(OwnedRanges owned)
+    {
+        foreach (var range in owned.All)
+        {
+            if (FollowsHandOffs && range.Descriptor.Keyspace == KeyspaceId.Default) Inherit(range.Descriptor);
+            Look(range.Descriptor, range.Store);
+        }
+    }
+
+    private void Inherit(RangeDescriptor range)
+    {
+        if (_followed.ContainsKey(range.Id)) return;
+        var through = _followed.Values
+            .Where(other => other.Range.Contains(range.Start.Span) || range.Contains(other.Range.Start.Span))
+            .Select(other => other.SeenThrough).DefaultIfEmpty().Max();
+        _followed[range.Id] = (range, through);
+        var writes = _ranges[range.Id] = [.. _all.Select(each => each.Write)
+            .Where(write => range.Contains(Encoding.UTF8.GetBytes(write.Key))).OrderBy(write => write.Revision)];
+        var values = _values[range.Id] = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        foreach (var write in writes)
+        {
+            if (write.Value is null) values.Remove(write.Key);
+            else values[write.Key] = write.Value;
+        }
+    }
+
     private void Look(VirtualNode node, GroupId group)
     {
         try
         {
-            foreach (var range in node.Node.Applied(group).All) Look(range.Descriptor.Id, range.Store);
+            Look(node.Node.Applied(group));
         }
         catch (Exception none) when (none is NodeException or SnapshotEndedException or ObjectDisposedException)
         {
@@ -43,15 +83,21 @@ internal sealed class CommittedWrites(VirtualCluster cluster)
         }
     }
 
-    private void Look(RangeId id, RangeReader store)
+    private void Look(RangeDescriptor range, RangeReader store)
     {
+        var id = range.Id;
         var known = NewestOf(id);
         if (store.Revision.Value <= known || store.CompactRevision.Value > known) return;
         if (!_ranges.TryGetValue(id, out var writes))
             (_ranges[id], _values[id]) = (writes = [], new SortedDictionary<string, string>(StringComparer.Ordinal));
         using var snapshot = store.Snapshot(history: SnapshotHistory.All);
         foreach (var (record, bytes) in snapshot.Records(new Revision(known + 1)))
+        {
             writes.Add(Read(StoredRecord.Parse(bytes, record), _values[id]));
+            if (range.Keyspace == KeyspaceId.Default) _all.Add((id, writes[^1]));
+        }
+        // After a split or a merge, a revision may have no write in the range.
+        if (_followed.ContainsKey(id)) _followed[id] = (range, snapshot.Revision.Value);
     }
 
     private static CommittedWrite Read(in StoredRecord record, SortedDictionary<string, string> values)

@@ -119,7 +119,9 @@ internal sealed class WatchCheck(Findings findings, CommittedWrites log)
 /// <summary>One watch of a client, over all nodes that it was resumed at.</summary>
 internal sealed class WatchLeg(RangeId range, WatchQuery query, string name)
 {
-    public RangeId Range => range;
+    /// <summary>The range that had its keys when it was last opened.</summary>
+    public RangeId Range { get; set; } = range;
+
     public WatchQuery Query => query;
 
     /// <summary>0: no node has begun it yet.</summary>
@@ -142,5 +144,5 @@ internal sealed class WatchLeg(RangeId range, WatchQuery query, string name)
     }
 
     public override string ToString() =>
-        $"{name} of range {range} from {query.From?.ToString() ?? "now"}, at {Position}";
+        $"{name} of range {Range} from {query.From?.ToString() ?? "now"}, at {Position}";
 }
