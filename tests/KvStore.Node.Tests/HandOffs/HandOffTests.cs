@@ -8,7 +8,6 @@ using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
-using KvStore.StateMachine.Ranges;
 using Txn = KvStore.Node.Tests.StateMachine.Transactions.Txn;
 
 namespace KvStore.Node.Tests.HandOffs;
