@@ -13,6 +13,8 @@ internal static class PlantSearch
     public const string Cluster = "cluster";
     /// <summary>A whole cluster with more nodes than replicas a group, which move.</summary>
     public const string Moves = "moves";
+    /// <summary>Before the name of a workload, this selects a cluster whose ranges move.</summary>
+    private const string Moving = "moving-";
 
     /// <summary>Simulated time under faults of a whole cluster.</summary>
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(40);
@@ -58,9 +60,12 @@ internal static class PlantSearch
 
     private static (SimulationVerdict Verdict, string Check, string Message)? FindInCluster(int seed, string? workload)
     {
+        var movesRanges = workload?.StartsWith(Moving, StringComparison.Ordinal) is true;
+        if (movesRanges) workload = workload![Moving.Length..];
         var outcome = Simulator.Run((ulong)seed, new SimulationOptions
         {
             Duration = Duration, Workload = workload == Moves ? null : workload, HasSpareNodes = workload == Moves,
+            MovesRanges = movesRanges,
         });
         if (outcome.Verdict == SimulationVerdict.Passed) return null;
         var message = outcome.Message ?? "";
