@@ -24,17 +24,15 @@ internal static class ClusterOverview
     public static async Task<OverviewView> ReadAsync(ConsoleCalls calls)
     {
         var map = await calls.MapAsync().ConfigureAwait(false);
-        return Of(map, await Task.WhenAll(map.Nodes.Select(node => NodeReport.ReadAsync(calls, node)))
-            .ConfigureAwait(false));
-    }
-
-    public static OverviewView Of(ClusterMap map, NodeReport[] reports)
-    {
+        var ranges = ConsoleCalls.TryAsync(options => calls.Ranges.ListAsync(new(), options));
+        var reading = Task.WhenAll(map.Nodes.Select(node => NodeReport.ReadAsync(calls, node)));
+        await Task.WhenAll(ranges, reading).ConfigureAwait(false);
+        var reports = reading.Result;
         var byId = reports.ToDictionary(report => report.Id);
         GroupView[] groups = [.. map.Groups.Select(group => ViewOf(group, byId))];
         NodeView[] nodes = [.. reports.Select(report => ViewOf(report, groups))];
         return new OverviewView([.. ClusterProblems.Find(reports, groups).OrderByDescending(each => each.IsCritical)],
-            nodes, groups, [.. Activities(map, byId, nodes)], map.ClusterVersion,
+            nodes, groups, [.. HandOffs(ranges.Result), .. Activities(map, byId, nodes)], map.ClusterVersion,
             reports.Max(report => report.Max("backup_age_seconds")), reports.Min(report => report.CertificateSeconds));
     }
 
@@ -61,6 +59,14 @@ internal static class ClusterOverview
         groups.Count(group => group.Leader == report.Id),
         groups.Count(group => group.Replicas.Any(replica => replica.Node == report.Id)),
         report.Max("disk_free_bytes"));
+
+    private static IEnumerable<ActivityView> HandOffs(ListRangesResponse? ranges) =>
+        from range in ranges?.Ranges ?? []
+        where range.HandOff is not null
+        let handOff = range.HandOff
+        let verb = handOff.Kind switch { HandOffKind.Split => "split", HandOffKind.Merge => "merged", _ => "moved" }
+        select new ActivityView($"Range {range.Range.RangeId} is being {verb} (target group {handOff.TargetGroup}).",
+            handOff.BytesTotal > 0 ? Math.Min(1, (double)handOff.BytesCopied / handOff.BytesTotal) : null);
 
     private static IEnumerable<ActivityView> Activities(ClusterMap map, Dictionary<ulong, NodeReport> reports,
         NodeView[] nodes)

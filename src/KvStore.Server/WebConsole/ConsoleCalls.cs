@@ -15,6 +15,7 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
     public Protocol.V1.Locking.Lock.LockClient Locks => new(invoker);
     public Users.UsersClient Users => new(invoker);
     public Cluster.ClusterClient Cluster => new(invoker);
+    public Ranges.RangesClient Ranges => new(invoker);
     public Monitoring.MonitoringClient Monitoring => new(invoker);
 
     public static CallOptions Options => new(deadline: DateTime.UtcNow + Timeout);
@@ -22,13 +23,15 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
     public Task<ClusterMap> MapAsync() => Cluster.GetMapAsync(new(), Options).ResponseAsync;
 
     /// <summary>Makes a call on one node. Returns null if that node does not respond.</summary>
-    public static async Task<T?> AskNodeAsync<T>(ulong node, Func<CallOptions, AsyncUnaryCall<T>> call)
-        where T : class
+    public static Task<T?> AskNodeAsync<T>(ulong node, Func<CallOptions, AsyncUnaryCall<T>> call) where T : class =>
+        TryAsync(options => call(options.WithHeaders(new() { { CallHeaders.Node, $"{node}" } })));
+
+    /// <summary>Makes a call that a page can do without. Returns null if it fails or takes too long.</summary>
+    public static async Task<T?> TryAsync<T>(Func<CallOptions, AsyncUnaryCall<T>> call) where T : class
     {
         try
         {
-            return await call(new CallOptions(new() { { CallHeaders.Node, $"{node}" } }, DateTime.UtcNow + NodeTimeout))
-                .ResponseAsync.ConfigureAwait(false);
+            return await call(new CallOptions(deadline: DateTime.UtcNow + NodeTimeout));
         }
         catch (RpcException e) when (e.StatusCode is not (StatusCode.Unauthenticated or StatusCode.PermissionDenied))
         {

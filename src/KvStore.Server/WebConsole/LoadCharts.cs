@@ -24,6 +24,9 @@ internal static class LoadCharts
             Samples: (await ConsoleCalls.AskNodeAsync(node.NodeId,
                 options => calls.Monitoring.MetricsAsync(new() { History = true }, options)).ConfigureAwait(false))
                 ?.Samples.ToArray() ?? []))).ConfigureAwait(false);
+        // A young cluster gets a shorter axis, so that its lines are not squeezed against the right edge.
+        var oldest = nodes.SelectMany(node => node.Samples).Select(sample => sample.AgeMs).DefaultIfEmpty().Max();
+        var minutes = Math.Clamp(Math.Ceiling(oldest / 180_000.0) * 3, 3, LoadHistory.Length.TotalMinutes);
         return
         [
             Draw("Requests", "per second", sample => sample.OperationsPerSecond, Enumerable.Sum),
@@ -36,7 +39,7 @@ internal static class LoadCharts
             Func<IEnumerable<double>, double> combine)
         {
             var peak = nodes.SelectMany(node => node.Samples).Select(value).DefaultIfEmpty().Max();
-            var model = Frame(top: Math.Max(1, peak * 1.15));
+            var model = Frame(minutes, top: Math.Max(1, peak) * 1.15);
             foreach (var (id, samples) in nodes)
             {
                 var line = new LineSeries
@@ -52,7 +55,7 @@ internal static class LoadCharts
         }
     }
 
-    private static PlotModel Frame(double top) => new()
+    private static PlotModel Frame(double minutes, double top) => new()
     {
         DefaultFont = "sans-serif", DefaultFontSize = 11, TextColor = Text, Padding = new OxyThickness(0),
         PlotMargins = new OxyThickness(40, 6, 14, 20), PlotAreaBorderThickness = new OxyThickness(0),
@@ -60,8 +63,8 @@ internal static class LoadCharts
         {
             new LinearAxis
             {
-                Position = AxisPosition.Bottom, Minimum = -LoadHistory.Length.TotalMinutes, Maximum = 0, MajorStep = 5,
-                TickStyle = TickStyle.None, LabelFormatter = minutes => minutes < 0 ? $"{Format(-minutes)} min" : "now",
+                Position = AxisPosition.Bottom, Minimum = -minutes, Maximum = 0, MajorStep = minutes / 3,
+                TickStyle = TickStyle.None, LabelFormatter = time => time < 0 ? $"{Format(-time)} min" : "now",
             },
             new LinearAxis
             {

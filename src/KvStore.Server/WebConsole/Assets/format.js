@@ -49,8 +49,11 @@ export function indentJson(text) {
 }
 
 /** @param {Base64} start @param {Base64} end */
-export const bounds = (start, end) =>
-  start || end ? `${readable(atob(start)) || "start"} … ${readable(atob(end)) || "end"}` : "all keys";
+export function bounds(start, end) {
+  const [from, to] = [atob(start), atob(end)];
+  if (from.endsWith("/") && to === `${from.slice(0, -1)}0`) return `${readable(from)}*`;
+  return from || to ? `${readable(from) || "start"} … ${readable(to) || "end"}` : "all keys";
+}
 
 /** @param {number | null} value */
 export const count = value => value === null ? "–" : Math.round(value).toLocaleString("en");

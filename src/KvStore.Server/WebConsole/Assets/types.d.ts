@@ -21,8 +21,8 @@ interface Overview {
 }
 interface Chart { title: string; summary: string; svg: string }
 interface RangeInfo {
-  id: number; keyspace: string; start: Base64; end: Base64; group: number; leader: number; keys: number; bytes: number;
-  operationsPerSecond: number; movingToGroup: number;
+  id: number; keyspace: string; start: Base64; end: Base64; group: number; leader: number; keys: number | null;
+  bytes: number | null; operationsPerSecond: number | null; movingToGroup: number | null;
 }
 interface KeyVersion { value: Base64; revision: string; version: number; lease: string | null; ttlMs: number }
 interface Change { key: Base64; isDelete: boolean; revision: string }
