@@ -96,6 +96,21 @@ describe("a cluster without users", () => {
     await page.close();
   });
 
+  test("a range moves while its prefix is followed", async () => {
+    await cluster.import([["zebra/1", "striped"]]);
+    const ranges = await cluster.open("ranges"), keys = await cluster.open("keys?prefix=zebra/&live=1");
+    await keys.locator(".changes[aria-live]").waitFor({ state: "attached" });
+    const cells = ranges.getByRole("row", { name: /t … end/ }).getByRole("cell");
+    await cells.first().waitFor();
+    const [range = "", , group] = await cells.allTextContents();
+    const target = group === "1" ? "2" : "1";
+    await cluster.kvctl("range", "move", range, target);
+    await ranges.getByRole("row", { name: new RegExp(`^${range} t … end ${target} node \\d \\d+ [\\d.]+ (B|KiB)`) }).waitFor();
+    await cluster.kvctl("put", "zebra/2", "after the move");
+    await keys.getByRole("link", { name: "2", exact: true }).waitFor();
+    await Promise.all([ranges.close(), keys.close()]);
+  });
+
   test("a lock is listed with its holder", async () => {
     const holder = cluster.background("elect", "<b>scheduler", "worker-1");
     try {

@@ -23,7 +23,7 @@ try {
     await cluster.kvctl("put", "config/shop", JSON.stringify({ currency, countries: ["CH", "DE"], open: true }));
   commands.push(cluster.background("elect", "scheduler", "worker-1"), cluster.background("elect", "scheduler", "worker-2"),
     cluster.background("backup", "run", "backups"),
-    cluster.background("bench", "put", "--operations", "100000000", "--callers", "1", "--keys", "100"));
+    cluster.background("bench", "put", "--operations", "100000000", "--callers", "1", "--keys", "1"));
   await setTimeout(Number(warmUp) * 1000);
   await capture("healthy");
   await cluster.kvctl("local", "kill", "3");
