@@ -30,6 +30,17 @@ describe("a cluster without users", () => {
     await page.close();
   });
 
+  test("a key that fails to load does not show the previous key's value", async () => {
+    await cluster.import([["pair/a", "first"], ["pair/b", "second"]]);
+    const page = await cluster.open("keys?prefix=pair/&key=pair/a");
+    await page.getByLabel("Value").getByText("first").waitFor();
+    await page.route("**/api/key", route => route.fulfill({ status: 503, body: "No leader." }));
+    await page.getByRole("link", { name: "b", exact: true }).click();
+    await page.getByText("No leader.").waitFor();
+    assert.equal(await page.getByLabel("Value").count(), 0);
+    await page.close();
+  });
+
   test("an edit keeps the TTL, and a conflict overwrites nothing", async () => {
     await cluster.kvctl("put", "edit/price", '{"cents":12345678901234567890}', "--ttl", "1h");
     const page = await cluster.open("keys?prefix=edit/");

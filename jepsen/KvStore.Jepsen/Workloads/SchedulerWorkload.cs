@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using KvStore.Client;
 using KvStore.Client.Locks;
@@ -46,11 +47,14 @@ internal sealed class SchedulerWorkload : IWorkload
         FinalReads.RepeatAsync(() => actor.ReadAsync("worker", EffectHistory.Count, async client =>
         {
             await SchedulerOf(client).DeleteAsync(CronJob).ConfigureAwait(false);
-            // A job that stays beyond this limit is reported as lost.
-            var limit = Task.Delay(TimeSpan.FromSeconds(90));
-            while (!limit.IsCompleted && await client.CountAsync("scheduler/jobs/jobs/").ConfigureAwait(false) > 0)
-                if (!await WorkAsync(client, luck: 9).ConfigureAwait(false))
-                    await Task.Delay(Rest).ConfigureAwait(false);
+            // A job that cannot be taken for this long is reported as lost.
+            var idle = Stopwatch.StartNew();
+            while (idle.Elapsed < TimeSpan.FromMinutes(1)
+                && await client.CountAsync("scheduler/jobs/jobs/").ConfigureAwait(false) > 0)
+            {
+                if (await WorkAsync(client, luck: 9).ConfigureAwait(false)) idle.Restart();
+                else await Task.Delay(Rest).ConfigureAwait(false);
+            }
             return await EffectHistory.ReadCountsAsync(client, Effects).ConfigureAwait(false);
         }));
 

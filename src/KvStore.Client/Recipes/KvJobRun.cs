@@ -51,7 +51,8 @@ public sealed class KvJobRun : IAsyncDisposable
     /// take effect exactly once. It runs again after a conflict.</param>
     /// <param name="cancellationToken">Cancels the call. The transaction may still take effect.</param>
     /// <exception cref="KvFencedException">The caller no longer holds the job. Nothing was changed.</exception>
-    /// <exception cref="KvNotFoundException">The job was deleted or given other times. Nothing was changed.</exception>
+    /// <exception cref="KvNotFoundException">The job was deleted or given other times, or an earlier call with an
+    /// unknown outcome has ended the run. This call changed nothing.</exception>
     public Task CompleteAsync(Func<IKvTransactionContext, Task> effects, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(effects);
@@ -69,7 +70,8 @@ public sealed class KvJobRun : IAsyncDisposable
     /// <param name="reason">The cause, of which the first 4,000 characters are kept.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvFencedException">The caller no longer holds the job. Nothing was changed.</exception>
-    /// <exception cref="KvNotFoundException">The job was deleted or given other times. Nothing was changed.</exception>
+    /// <exception cref="KvNotFoundException">The job was deleted or given other times, or an earlier call with an
+    /// unknown outcome has ended the run. This call changed nothing.</exception>
     public Task FailAsync(string reason, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(reason);
@@ -79,7 +81,7 @@ public sealed class KvJobRun : IAsyncDisposable
             cancellationToken);
     }
 
-    /// <summary>Releases the job. An attempt that was not completed counts as failed.</summary>
+    /// <summary>Releases the job. An unfinished attempt is retried one delay after its start.</summary>
     public ValueTask DisposeAsync() => _held.DisposeAsync();
 
     private async Task EndAsync(Func<IKvTransactionContext, ScheduledJob, Task<ScheduledJob?>> change,
@@ -95,6 +97,7 @@ public sealed class KvJobRun : IAsyncDisposable
         }, new KvRunOptions { Fence = Fence }, cancellationToken).ConfigureAwait(false);
         await _held.DisposeAsync().ConfigureAwait(false);
         if (!ended)
-            throw new KvNotFoundException($"end the run of job '{Job}': the job was deleted or scheduled again");
+            throw new KvNotFoundException($"end the run of job '{Job}': the job was deleted or scheduled again, or an "
+                + "earlier call with an unknown outcome has ended this run");
     }
 }

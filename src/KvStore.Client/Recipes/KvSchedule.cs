@@ -41,9 +41,9 @@ public sealed record KvSchedule
     {
         if (MaxAttempts < 1)
             throw new KvInvalidArgumentException($"{nameof(MaxAttempts)} is {MaxAttempts}; it must be at least 1.");
-        if (RetryDelay < TimeSpan.Zero || MissedAfter < TimeSpan.Zero)
+        if (RetryDelay < TimeSpan.Zero || MissedAfter <= TimeSpan.Zero)
             throw new KvInvalidArgumentException(
-                $"{nameof(RetryDelay)} and {nameof(MissedAfter)} must not be negative.");
+                $"{nameof(RetryDelay)} must not be negative, and {nameof(MissedAfter)} must be positive.");
         if (!Enum.IsDefined(MissedRuns))
             throw new KvInvalidArgumentException($"{MissedRuns} is not a valid value of {nameof(MissedRuns)}.");
     }

@@ -170,7 +170,8 @@ public sealed class KvScheduler
             }, new KvRunOptions { Fence = held.Fence }, cancellationToken).ConfigureAwait(false);
             return claimed is null ? null : new KvJobRun(_client, _table, _clock, job, claimed, held);
         }
-        catch (KvFencedException e)
+        // A job whose time zone this worker lacks must not hold up the jobs behind it.
+        catch (KvException e) when (e is KvFencedException or KvInvalidArgumentException)
         {
             Internal.Log.RecipeRetry(_environment.Log, held.Name, e.Message);
             return null;

@@ -36,7 +36,7 @@ internal sealed class LoadHistory : IDisposable
 
     public void Record()
     {
-        var diskFreeBytes = _diskFreeBytes();
+        var diskFreeBytes = DiskFreeBytes();
         lock (_samples)
         {
             var current = Totals();
@@ -54,6 +54,19 @@ internal sealed class LoadHistory : IDisposable
     }
 
     public void Dispose() => _timer.Dispose();
+
+    /// <summary>An exception in a timer would end the process. Zero makes the failed disk visible instead.</summary>
+    private double DiskFreeBytes()
+    {
+        try
+        {
+            return _diskFreeBytes();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return 0;
+        }
+    }
 
     private static double P99(long[] counts)
     {

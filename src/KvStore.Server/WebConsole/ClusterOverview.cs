@@ -33,7 +33,7 @@ internal static class ClusterOverview
         NodeView[] nodes = [.. reports.Select(report => ViewOf(report, groups))];
         return new OverviewView([.. ClusterProblems.Find(reports, groups).OrderByDescending(each => each.IsCritical)],
             nodes, groups, [.. HandOffs(ranges.Result), .. Activities(map, byId, nodes)], map.ClusterVersion,
-            reports.Max(report => report.Max("backup_age_seconds")), reports.Min(report => report.CertificateSeconds));
+            NodeReport.BackupAgeSeconds(reports), reports.Min(report => report.CertificateSeconds));
     }
 
     private static GroupView ViewOf(GroupDescriptor group, Dictionary<ulong, NodeReport> reports)

@@ -18,8 +18,9 @@ internal static class ClusterProblems
             group.Replicas.Count(replica => replica.Role is not ("down" or "stopped" or "learner")) * 2
             <= group.Replicas.Count(replica => replica.Role != "learner")).ToList();
         if (withoutQuorum.Count > 0)
-            yield return new(true, $"{Subject(withoutQuorum)} no quorum.",
-                "Start the nodes that are down. If they are lost for good, run `kvctl cluster recover`.",
+            yield return new(true, $"{Subject(withoutQuorum)} no quorum that this node can reach.",
+                "Check from another node, and start the nodes that are down. Only if they are lost for good, run "
+                + "`kvctl cluster recover`.",
                 "KvStoreMajorityDown");
         if (groups.Except(withoutQuorum).Where(group => group.Leader is null).ToList() is [_, ..] leaderless)
             yield return new(true, $"{Subject(leaderless)} no leader.",
@@ -27,6 +28,9 @@ internal static class ClusterProblems
                 "KvStoreNoLeader");
         foreach (var problem in reports.SelectMany(Find).OrderBy(problem => problem.Runbook != "KvStoreNodeDown"))
             yield return problem;
+        if (NodeReport.BackupAgeSeconds(reports) > BackupWarning.TotalSeconds)
+            yield return new(false, "The continuous backup is behind.", "Make sure that `kvctl backup run` is running.",
+                "KvStoreBackupBehind");
         if (reports.Select(report => report.Status?.Version).OfType<string>().Distinct().Count() > 1)
             yield return new(false, "The nodes run different releases.",
                 "Upgrade the remaining nodes, then run `kvctl cluster upgrade`.", "KvStoreMixedVersions");
@@ -65,9 +69,6 @@ internal static class ClusterProblems
         if (report.Max("backup_history_lost") > 0)
             yield return new(false, $"The continuous backup has a gap on node {id}.",
                 "Make sure that `kvctl backup run` is running.", "KvStoreBackupHistoryLost");
-        else if (report.Max("backup_age_seconds") > BackupWarning.TotalSeconds)
-            yield return new(false, $"The continuous backup is behind on node {id}.",
-                "Make sure that `kvctl backup run` is running.", "KvStoreBackupBehind");
     }
 
     private static string Subject(List<GroupView> groups) => groups is [var one]

@@ -48,7 +48,7 @@ internal sealed class ConsoleSessions(KvNode node, AccessGate gate, ConsolePolic
 
     /// <summary>The intervals that the caller may read, in order. An empty end is the end of the keyspace.</summary>
     public async Task<IReadOnlyList<(byte[] Start, byte[] End)>> ReadableAsync(ConsoleCalls calls, string keyspace) =>
-        (await calls.Users.WhoAmIAsync(new(), ConsoleCalls.Options)).User is { } user
+        !gate.LastUsers.IsEmpty && (await calls.Users.WhoAmIAsync(new(), ConsoleCalls.Options)).User is { } user
             ? gate.LastUsers.RightsOf(user.Name)?.Readable(keyspace) ?? [] : [([], [])];
 
     private static async Task<string?> NameAsync(ConsoleCalls calls)

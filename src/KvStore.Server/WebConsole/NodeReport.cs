@@ -16,6 +16,12 @@ internal sealed record NodeReport(NodeDescriptor Node, StatusResponse? Status, I
         return new NodeReport(node, status.Result, [.. metrics.Result?.Gauges ?? []]);
     }
 
+    /// <summary>A replica that lags overstates the age, so each range counts with its most recent report.</summary>
+    public static double? BackupAgeSeconds(IEnumerable<NodeReport> reports) =>
+        reports.SelectMany(report => report.Gauges).Where(gauge => gauge.Name == "kvstore_backup_age_seconds")
+            .GroupBy(gauge => (gauge.Labels["backup"], gauge.Labels["range"]))
+            .Max(range => (double?)range.Min(gauge => gauge.Value));
+
     /// <summary>The greatest value of the gauge <c>kvstore_NAME</c>, or null if it has no series.</summary>
     public double? Max(string name) =>
         Gauges.Where(gauge => gauge.Name == "kvstore_" + name).Max(gauge => (double?)gauge.Value);

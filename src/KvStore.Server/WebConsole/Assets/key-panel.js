@@ -1,4 +1,4 @@
-import { call, messageOf } from "./api.js";
+import { ApiError, call, messageOf } from "./api.js";
 import { button, confirmAction, h, note } from "./dom.js";
 import { diff } from "./diff.js";
 import { duration, fromHex, indentJson, readable, size, toBinary, toHex, toText, visible } from "./format.js";
@@ -10,9 +10,10 @@ export class KeyPanel {
   #key = null;
   /** @type {KeyVersion[]} */
   #versions = [];
+  #isLoaded = false;
   #isEditing = false;
 
-  /** @param {View} view @param {string} keyspace @param {(key: string) => Promise<void>} select */
+  /** @param {View} view @param {string} keyspace @param {(key: string) => Promise<unknown>} select */
   constructor(view, keyspace, select) {
     this.view = view;
     this.keyspace = keyspace;
@@ -23,12 +24,17 @@ export class KeyPanel {
   async open(key) {
     const isOther = key !== this.#key;
     this.#key = key;
-    if (isOther) this.#isEditing = false;
+    if (isOther) {
+      this.#isEditing = this.#isLoaded = false;
+      this.#versions = [];
+      this.element.replaceChildren(note("Loading…"));
+    }
     const versions = key ? (await call("key", { keyspace: this.keyspace, key: btoa(key) })).versions : [];
     if (key !== this.#key || this.#isEditing) return;
     const isChanged = versions[0]?.revision !== this.#versions[0]?.revision;
     this.#versions = versions;
-    if (isOther || isChanged) this.#showVersion(0, "");
+    if (!this.#isLoaded || isChanged) this.#showVersion(0, "");
+    this.#isLoaded = true;
   }
 
   /** @param {string} prefix */
@@ -96,7 +102,11 @@ export class KeyPanel {
       current && h("pre", {}, ...diff(comparable(atob(current.value)), comparable(binary))),
       button("Overwrite", () => (revision = current?.revision ?? "0", trySave()), "danger"));
     };
-    const trySave = () => save().catch(error => warn(messageOf(error)));
+    const trySave = () => save().catch(error => {
+      warn(messageOf(error));
+      // The frame asks the user to sign in again, and the text stays in the editor.
+      if (error instanceof ApiError && error.status === 401) this.view.load(() => Promise.reject(error));
+    });
     this.element.replaceChildren(heading, editor, problem, h("div", "toolbar", button("Save", trySave, "primary"),
       button("Cancel", () => (this.#showVersion(0, ""), this.view.load(() => this.open(this.#key ?? "")))),
       !isText && h("span", "muted", "The value is edited as hexadecimal bytes.")));

@@ -1,5 +1,5 @@
 // The key browser: one level of the tree on the left, and the selected key on the right.
-import { ApiError, call, follow, pause } from "./api.js";
+import { call, follow, pause } from "./api.js";
 import { button, card, confirmAction, h, note, show } from "./dom.js";
 import { count, readable, visible } from "./format.js";
 import { KeyPanel } from "./key-panel.js";
@@ -23,6 +23,7 @@ export function keysPage(view) {
   const list = h("ul", { className: "tree", ariaLabel: "Keys" }), pager = h("div", "toolbar");
   const changes = h("ul", { className: "changes", ariaLabel: "Changes" });
   const panel = new KeyPanel(view, keyspace, key => select(key));
+  let isStale = false;
 
   /** Selects a key without opening the page again, which would move the keyboard focus. @param {string} key */
   function select(key) {
@@ -58,27 +59,40 @@ export function keysPage(view) {
     await refresh();
   });
 
-  /** Keeps a watch open. Changes cause at most two refreshes per second. */
-  async function followPrefix() {
-    let isStale = false;
-    const timer = setInterval(() => isStale && (isStale = false, refresh()), 500);
-    view.signal.addEventListener("abort", () => clearInterval(timer));
+  /** Refreshes the page after changes, one refresh at a time and at most twice per second. */
+  async function refreshWhileStale() {
     while (!view.signal.aborted) {
-      await view.load(async () => {
-        await follow(query, view.signal, reported => {
-          if (reported.length > 0 || !changes.ariaLive) isStale = true;
-          changes.ariaLive = "polite";
-          for (const change of reported.slice(-changesShown))
-            changes.prepend(h("li", {}, h("span", `chip ${change.isDelete ? "critical" : "good"}`,
-              change.isDelete ? "delete" : "put"), ` ${readable(atob(change.key))} `,
-              h("span", "muted", `revision ${change.revision}`)));
-          while (changes.children.length > changesShown) changes.lastChild?.remove();
-        });
-        throw new ApiError(503, "The live view was interrupted, and reconnects.");
-      });
+      if (isStale) {
+        isStale = false;
+        if (!await refresh()) isStale = true;
+      }
+      await pause(500);
+    }
+  }
+
+  /** Keeps a watch open while the tab is visible. A browser has only six connections for all tabs of a node. */
+  async function followPrefix() {
+    while (!view.signal.aborted) {
+      const hidden = new AbortController();
+      document.addEventListener("visibilitychange", () => hidden.abort(), { signal: hidden.signal });
+      if (!document.hidden)
+        await view.load(() => follow(query, AbortSignal.any([view.signal, hidden.signal]), showChanges)
+          .catch(error => hidden.signal.aborted ? undefined : Promise.reject(error)));
+      hidden.abort();
       changes.ariaLive = null;
       await pause(1000);
     }
+  }
+
+  /** The first report of a watch also causes a refresh, which covers the time without a watch. @param {Change[]} reported */
+  function showChanges(reported) {
+    if (reported.length > 0 || !changes.ariaLive) isStale = true;
+    changes.ariaLive = "polite";
+    for (const change of reported.slice(-changesShown))
+      changes.prepend(h("li", {},
+        h("span", `chip ${change.isDelete ? "critical" : "good"}`, change.isDelete ? "delete" : "put"),
+        ` ${readable(atob(change.key))} `, h("span", "muted", `revision ${change.revision}`)));
+    while (changes.children.length > changesShown) changes.lastChild?.remove();
   }
 
   const chooser = h("select", { ariaLabel: "Keyspace" },
@@ -89,7 +103,7 @@ export function keysPage(view) {
     ...folders.map((name, index) => h("a", { href: folderLink(folders.slice(0, index + 1).join("")) }, readable(name))));
 
   refresh();
-  if (isLive) followPrefix();
+  if (isLive) Promise.all([followPrefix(), refreshWhileStale()]);
   return h("div", "stack",
     h("div", "toolbar", chooser, path,
       h("label", {}, h("input", {

@@ -22,19 +22,24 @@ const failure = h("div", { role: "alert" }), content = h("main");
 let leaving = new AbortController();
 /** @type {number | null} */
 let loadedAt = null;
+/** The user whose page is shown. @type {string | null} */
+let user = null;
+/** Pending while the sign-in form is open. @type {Promise<void> | null} */
+let signingIn = null;
 
 async function openPage() {
   leaving.abort();
   const { signal } = leaving = new AbortController();
-  let isOpen = false;
-  while (!signal.aborted && !isOpen) {
-    await load(signal, async () => {
-      const session = await call("session");
-      if (!signal.aborted) render(session, signal);
-      isOpen = true;
-    });
-    if (!isOpen) await pause(3000);
-  }
+  const open = async () => {
+    const session = await call("session");
+    if (!signal.aborted) render(session, signal);
+  };
+  while (!await load(signal, open) && !signal.aborted) await (signingIn ?? pause(3000));
+}
+
+async function signOut() {
+  await call("sign-out");
+  location.reload();
 }
 
 /** @param {Session} session @param {AbortSignal} signal */
@@ -42,11 +47,12 @@ function render(session, signal) {
   const [path, query] = location.hash.slice(2).split("?");
   const allowed = pages.filter(each => each.allowed(session));
   const page = allowed.find(each => each.path === path) ?? allowed[0];
+  user = session.user;
   document.title = `${page?.title} · KvStore`;
   show(navigation, ...allowed.map(each =>
     h("a", { href: `#/${each.path}`, ariaCurrent: each === page ? "page" : null }, each.title)));
   show(account, h("span", "muted", `${session.user ? `${session.user} on node` : "Node"} ${session.node}`),
-    session.maySignOut && button("Sign out", () => call("sign-out").then(openPage)));
+    session.maySignOut && button("Sign out", signOut));
   content.replaceChildren(page?.open({
     session, signal, parameters: new URLSearchParams(query), load: task => load(signal, task),
     async poll(milliseconds, task) {
@@ -60,36 +66,41 @@ function render(session, signal) {
 
 /** @param {AbortSignal} signal @param {() => Promise<void>} task */
 async function load(signal, task) {
+  await signingIn;
   try {
     await task();
-    if (signal.aborted) return;
-    loadedAt = Date.now();
-    show(failure);
   } catch (error) {
-    if (signal.aborted) return;
-    if (error instanceof ApiError && error.status === 401) askToSignIn(error.message);
+    if (signal.aborted) return false;
+    if (error instanceof ApiError && error.status === 401) signingIn ??= askToSignIn(error.message);
     else show(failure, h("p", "banner critical", messageOf(error)));
+    return false;
   }
+  if (signal.aborted) return true;
+  loadedAt = Date.now();
+  show(failure);
   showAge();
+  return true;
 }
 
-/** @param {string} reason */
-function askToSignIn(reason) {
-  leaving.abort();
-  loadedAt = null;
-  for (const part of [navigation, account, failure]) show(part);
+/** The form is a dialog, so that an expired session does not discard an open edit. @param {string} reason */
+async function askToSignIn(reason) {
   const name = h("input", { name: "name", autocomplete: "username", required: true });
   const password = h("input", { name: "password", type: "password", autocomplete: "current-password", required: true });
   const error = h("p", { className: "muted", role: "alert" }, reason);
-  const form = h("form", "card sign-in", h("h2", {}, "Sign in"), h("label", {}, "User name", name),
+  const form = h("form", "sign-in", h("h2", {}, "Sign in"), h("label", {}, "User name", name),
     h("label", {}, "Password", password), h("button", "primary", "Sign in"), error);
-  form.addEventListener("submit", event => {
+  const dialog = h("dialog", {}, form);
+  dialog.onclose = () => dialog.showModal();
+  document.body.append(dialog);
+  dialog.showModal();
+  await new Promise(resolve => form.addEventListener("submit", event => {
     event.preventDefault();
     call("sign-in", { name: name.value, password: password.value })
-      .then(openPage, refusal => show(error, messageOf(refusal)));
-  });
-  content.replaceChildren(form);
-  name.focus();
+      .then(resolve, refusal => show(error, messageOf(refusal)));
+  }));
+  dialog.remove();
+  signingIn = null;
+  if (user !== null && user !== name.value) location.reload();
 }
 
 function showAge() {

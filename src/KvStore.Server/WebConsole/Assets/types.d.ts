@@ -58,8 +58,8 @@ interface View {
   parameters: URLSearchParams;
   /** Aborted when the user leaves the page. */
   signal: AbortSignal;
-  /** Runs a task, and shows its error or the age of its data in the header. */
-  load(task: () => Promise<void>): Promise<void>;
+  /** Runs a task, and shows its error or the age of its data in the header. Returns whether it succeeded. */
+  load(task: () => Promise<void>): Promise<boolean>;
   /** Loads now, and then repeatedly while the page is visible. */
   poll(milliseconds: number, task: () => Promise<void>): void;
 }

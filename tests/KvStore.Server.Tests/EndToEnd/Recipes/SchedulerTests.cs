@@ -110,6 +110,18 @@ public sealed class SchedulerTests(SingleNode node) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_job_with_an_unknown_time_zone_does_not_block_later_jobs()
+    {
+        await _scheduler.ScheduleAsync("foreign", KvSchedule.Cron("0 * * * *", TimeZoneInfo.Utc));
+        var key = $"scheduler/{_scheduler.Name}/jobs/foreign";
+        await _client.PutAsync(key, (await _client.GetStringAsync(key))!.Replace("\"UTC\"", "\"Mars/Olympus\""));
+        await _scheduler.ScheduleAsync("later", KvSchedule.Once(Midnight.AddHours(2)));
+        _clock.Now += TimeSpan.FromHours(3);
+        await using var run = await TryTakeAsync();
+        Assert.Equal("later", run?.Job);
+    }
+
+    [Fact]
     public async Task A_waiting_worker_is_woken_by_a_new_job()
     {
         var waiting = _scheduler.TakeAsync(RecipeNode.Long);

@@ -1,0 +1,18 @@
+using KvStore.Server.Hosting;
+using KvStore.Server.Metrics;
+
+namespace KvStore.Server.Tests.WebConsole;
+
+public sealed class LoadHistoryTests
+{
+    [Fact]
+    public void A_sample_is_recorded_although_the_disk_cannot_be_read()
+    {
+        var operations = new OperationCounts();
+        using var history = new LoadHistory(operations, () => throw new IOException(), new BootTimeSource());
+        operations.Of("put").Add(TimeSpan.FromMilliseconds(1), times: 99);
+        operations.Of("get").Add(TimeSpan.FromSeconds(1));
+        history.Record();
+        Assert.Contains(history.Read(), sample => sample is { P99Seconds: 0.001, DiskFreeBytes: 0 });
+    }
+}
