@@ -15,7 +15,7 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
     public Protocol.V1.Locking.Lock.LockClient Locks => new(invoker);
     public Users.UsersClient Users => new(invoker);
     public Cluster.ClusterClient Cluster => new(invoker);
-    public Ranges.RangesClient Ranges => new(invoker);
+    public Protocol.V1.Ranges.RangesClient Ranges => new(invoker);
     public Monitoring.MonitoringClient Monitoring => new(invoker);
 
     public static CallOptions Options => new(deadline: DateTime.UtcNow + Timeout);
