@@ -11,7 +11,7 @@ failed=0
 wait $one || failed=1
 wait $other || failed=1
 # Bank transfers by many clients give the most commits per CPU second. The runs with all workloads give the rest.
-tools/simulate --workload cross-bank --clients 96 --seconds 15 --from 101 --runs 60 --commits 88000 >"$log/4" 2>&1 & one=$!
+tools/simulate --workload cross-bank --clients 96 --seconds 15 --from 101 --runs 100 --commits 88000 >"$log/4" 2>&1 & one=$!
 # Replicas move all the time, and disks are lost and replaced meanwhile.
 tools/simulate --runs 30 --spare-nodes --workload counter --clients 2 >"$log/3" 2>&1 || failed=1
 tools/simulate --workload cross --seconds 15 --runs 20 --commits 10000 >"$log/5" 2>&1 || failed=1
