@@ -22,6 +22,9 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
     public Task<KvClusterMap> MapAsync(CancellationToken cancellationToken) =>
         _client.Cluster.MapAsync(cancellationToken);
 
+    public Task<KvVersionSurvey> SurveyVersionAsync(KvClusterMap map, CancellationToken cancellationToken) =>
+        KvVersionSurvey.TakeAsync(_client, map, cancellationToken);
+
     public IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision, KvBytes start,
         CancellationToken cancellationToken) =>
         _client.Cluster.ReadRangeAsync(range, revision, start, cancellationToken);

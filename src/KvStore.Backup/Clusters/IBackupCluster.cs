@@ -11,6 +11,8 @@ internal interface IBackupCluster
 
     Task<KvClusterMap> MapAsync(CancellationToken cancellationToken);
 
+    Task<KvVersionSurvey> SurveyVersionAsync(KvClusterMap map, CancellationToken cancellationToken);
+
     /// <inheritdoc cref="KvCluster.ReadRangeAsync"/>
     IAsyncEnumerable<KvRangePart> ReadRangeAsync(KvRangePlace range, ulong revision, KvBytes start,
         CancellationToken cancellationToken);

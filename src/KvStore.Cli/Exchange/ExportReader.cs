@@ -12,6 +12,10 @@ internal sealed class ExportReader(IKvClient client, TextWriter warnings)
     /// <summary>The time for which the cluster retains history for an export that was killed.</summary>
     private static readonly TimeSpan HoldTimeToLive = TimeSpan.FromMinutes(1);
 
+    /// <summary>Asks the nodes of a map for the cluster version.</summary>
+    public Func<KvClusterMap, CancellationToken, Task<KvVersionSurvey>> SurveyVersion { get; init; } =
+        (map, cancellationToken) => KvVersionSurvey.TakeAsync(client, map, cancellationToken);
+
     /// <param name="scope">The keys to read.</param>
     /// <param name="map">The cluster map.</param>
     /// <param name="write">Receives each key with the name of its keyspace.</param>
@@ -19,7 +23,8 @@ internal sealed class ExportReader(IKvClient client, TextWriter warnings)
     public async Task ReadAsync(KvSnapshotScope scope, KvClusterMap map, Action<string, KvEntry> write,
         CancellationToken cancellationToken)
     {
-        if (map.ClusterVersion >= SnapshotsClusterVersion)
+        if (map.ClusterVersion >= SnapshotsClusterVersion
+            || (await SurveyVersion(map, cancellationToken).ConfigureAwait(false)).HasSnapshots)
         {
             await ReadSnapshotAsync(scope, write, cancellationToken).ConfigureAwait(false);
             return;
@@ -29,6 +34,15 @@ internal sealed class ExportReader(IKvClient client, TextWriter warnings)
             var entries = client.Keyspace(name).ScanAsync(scope.Keys, cancellationToken);
             await foreach (var entry in entries.ConfigureAwait(false)) write(name, entry);
         }
+        var after = await SurveyVersion(map, cancellationToken).ConfigureAwait(false);
+        if (after.HasSnapshots)
+            throw new KvPreconditionFailedException(
+                $"the cluster was upgraded to version {after.Version} during the export, which may therefore contain "
+                + "parts of transactions. Run it again.");
+        if (!after.IsComplete)
+            await warnings.WriteLineAsync(
+                $"kvctl: not every node has confirmed cluster version {after.Version}. If the cluster has just been "
+                + "upgraded, the export may contain parts of transactions.").ConfigureAwait(false);
     }
 
     private async Task ReadSnapshotAsync(KvSnapshotScope scope, Action<string, KvEntry> write,

@@ -14,25 +14,30 @@ public sealed class KvSnapshotHold : IAsyncDisposable
 
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly Func<TimeSpan, CancellationToken, Task> _hold;
+    /// <summary>Null if the cluster has refused the hold.</summary>
+    private readonly Func<TimeSpan, CancellationToken, Task>? _hold;
     private readonly Action<string> _warn;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _renewals;
 
-    private KvSnapshotHold(Func<TimeSpan, CancellationToken, Task> hold, TimeSpan timeToLive, TimeProvider time,
+    private KvSnapshotHold(Func<TimeSpan, CancellationToken, Task>? hold, TimeSpan timeToLive, TimeProvider time,
         Action<string> warn)
     {
         (_hold, _warn) = (hold, warn);
-        _renewals = RenewAsync(timeToLive, time);
+        _renewals = hold is null ? Task.CompletedTask : RenewAsync(hold, timeToLive, time);
     }
 
     /// <summary>Places a hold, or takes over the hold with this id. Take the snapshot afterwards.</summary>
+    /// <remarks>
+    /// If a disk is nearly full or a range has too many holds, the result retains nothing. The snapshot is then
+    /// readable only until it is compacted.
+    /// </remarks>
     /// <param name="history">The history of the cluster.</param>
     /// <param name="scope">The keys of the snapshot.</param>
     /// <param name="id">A random number that identifies the hold.</param>
     /// <param name="timeToLive">How long the hold lasts after its last renewal, at most one hour.</param>
     /// <param name="time">The clock that schedules the renewals.</param>
-    /// <param name="warn">Receives a message when a renewal or the release fails.</param>
+    /// <param name="warn">Receives a message when the hold is refused, or a renewal or the release fails.</param>
     /// <param name="cancellationToken">Cancels the call, which may still place the hold.</param>
     public static async Task<KvSnapshotHold> PlaceAsync(IKvHistory history, KvSnapshotScope scope, ulong id,
         TimeSpan timeToLive, TimeProvider time, Action<string> warn, CancellationToken cancellationToken = default)
@@ -41,7 +46,15 @@ public sealed class KvSnapshotHold : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(time);
         ArgumentNullException.ThrowIfNull(warn);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
-        await history.HoldSnapshotAsync(scope, id, timeToLive, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await history.HoldSnapshotAsync(scope, id, timeToLive, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvResourceExhaustedException e)
+        {
+            warn($"continuing without a retention hold, so heavy writes may compact the snapshot ({e.Message})");
+            return new KvSnapshotHold(hold: null, timeToLive, time, warn);
+        }
         return new KvSnapshotHold((duration, token) => history.HoldSnapshotAsync(scope, id, duration, token),
             timeToLive, time, warn);
     }
@@ -50,6 +63,7 @@ public sealed class KvSnapshotHold : IAsyncDisposable
     public async Task ReleaseAsync()
     {
         await DisposeAsync().ConfigureAwait(false);
+        if (_hold is null) return;
         using var timeout = new CancellationTokenSource(ReleaseTimeout);
         try
         {
@@ -70,7 +84,7 @@ public sealed class KvSnapshotHold : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task RenewAsync(TimeSpan timeToLive, TimeProvider time)
+    private async Task RenewAsync(Func<TimeSpan, CancellationToken, Task> hold, TimeSpan timeToLive, TimeProvider time)
     {
         using var timer = new PeriodicTimer(timeToLive / RenewalsPerTimeToLive, time);
         using var registration = _stop.Token.Register(timer.Dispose);
@@ -78,7 +92,7 @@ public sealed class KvSnapshotHold : IAsyncDisposable
         {
             try
             {
-                await _hold(timeToLive, _stop.Token).ConfigureAwait(false);
+                await hold(timeToLive, _stop.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
             {

@@ -129,6 +129,8 @@ public sealed class NodeKeyLocks
         ];
     }
 
+    internal MonotonicTime Now => _time.Now;
+
     internal void Release(ByteString token, IEnumerable<GroupId> except)
     {
         var command = new GroupCommand { ReleaseReservation = new() { Token = token } };

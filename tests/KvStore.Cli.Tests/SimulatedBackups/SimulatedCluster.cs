@@ -39,6 +39,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     /// <summary>The version that kvctl is told.</summary>
     public int ClusterVersion { get; set; } = (int)world.Map.ClusterVersion;
 
+    /// <summary>The version that other nodes report, if they are ahead.</summary>
+    public int NewerClusterVersion { get; set; }
+
     /// <summary>A range whose holds get no answer.</summary>
     public ulong Unreachable { get; set; }
 
@@ -55,6 +58,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
 
     public Task<KvClusterMap> MapAsync(CancellationToken cancellationToken) => Task.FromResult(
         new KvClusterMap(Convert.ToHexString(world.Map.ClusterId.Span), 0, ClusterVersion, [], [], Ranges));
+
+    public Task<KvVersionSurvey> SurveyVersionAsync(KvClusterMap map, CancellationToken cancellationToken) =>
+        Task.FromResult(new KvVersionSurvey(Math.Max(ClusterVersion, NewerClusterVersion), IsComplete: true));
 
     public List<KvEntry> Entries(string keyspace) =>
         [.. Ranges.Where(range => range.Keyspace == keyspace).SelectMany(range => Read(range, 0, default).Entries)];

@@ -61,6 +61,22 @@ public class SnapshotReadTests
     }
 
     [Fact]
+    public void After_a_slow_attempt_the_next_locks_last_long_enough()
+    {
+        using var cluster = VirtualCluster.Started(3);
+        foreach (var from in cluster.Nodes)
+            foreach (var to in cluster.Nodes) cluster.Network.Slow(from.Id, to.Id, TimeSpan.FromMilliseconds(60));
+        var lifetimes = new SortedSet<ulong>();
+        cluster.Network.Sent = (_, _, frame) => lifetimes.UnionWith(
+            frame.Calls.Select(call => call.Command?.PreparePart).OfType<PreparePart>().Select(part => part.LifetimeUs));
+        for (var i = 0; i < 4; i++) _ = WriteInOrderAsync(cluster, $"z{i}", $"a{i}");
+        cluster.RunFor(TimeSpan.FromMilliseconds(300));
+        Take(cluster, cluster.Nodes[0]);
+        Assert.Equal(2, lifetimes.Count);
+        Assert.InRange(lifetimes.Max, 1_000_000UL, 2_000_000UL);
+    }
+
+    [Fact]
     public void It_waits_for_a_transaction_that_is_finished_in_only_one_group()
     {
         using var cluster = VirtualCluster.Started(4);

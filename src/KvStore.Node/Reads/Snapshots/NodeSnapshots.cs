@@ -143,16 +143,21 @@ internal sealed class NodeSnapshots(KvNode node)
 
     /// <summary>
     /// Pauses the writers of the keys. If the locks expire before the last one is taken, as they do on slow disks or
-    /// between distant nodes, the next attempt takes them for longer.
+    /// between distant nodes, the next attempt takes them for twice as long as the failed one ran. A client
+    /// waits only a few seconds for one call, which leaves no time to find that lifetime in steps.
     /// </summary>
     private async Task<IReadOnlyList<RangeRevision>> TakeUnderLocksAsync(SnapshotScope scope, MonotonicTime deadline)
     {
         var keys = scope.Bounds.Select(bounds => new KeySpan(bounds.Start, bounds.End)).ToList();
-        for (var lifetime = KeyLockTimes.SnapshotLifetime; ; lifetime *= lifetime < LockLifetimeMax ? 2 : 1)
+        for (var lifetime = KeyLockTimes.SnapshotLifetime; ;)
         {
+            var started = node.KeyLocks.Now;
             // The call fails once the deadline has passed.
             if (await node.KeyLocks.ReadRevisionsAsync(scope.Keyspaces, keys, lifetime, deadline) is { } locked)
                 return [.. locked.Select(each => new RangeRevision(each.Range, each.Revision))];
+            var elapsed = node.KeyLocks.Now - started;
+            lifetime = 2 * (elapsed > lifetime ? elapsed : lifetime);
+            if (lifetime > LockLifetimeMax) lifetime = LockLifetimeMax;
         }
     }
 

@@ -1,0 +1,53 @@
+using System.ComponentModel;
+using Grpc.Core;
+using KvStore.Client.Internal;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.History;
+
+/// <summary>
+/// The cluster version according to all nodes. The map of a single node may lag behind an upgrade while other nodes
+/// already commit transactions across ranges.
+/// </summary>
+/// <param name="Version">The highest version that a node has reported.</param>
+/// <param name="IsComplete">Whether every node has answered, so that none can know a higher version.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record KvVersionSurvey(int Version, bool IsComplete)
+{
+    private static readonly TimeSpan AnswerTimeMax = TimeSpan.FromSeconds(3);
+
+    /// <summary>Whether the cluster has snapshots and transactions across ranges.</summary>
+    public bool HasSnapshots => Version >= ClusterVersionCheck.Required;
+
+    /// <summary>Asks each node of the map for its own map, and waits up to 3 s for the answers.</summary>
+    /// <param name="client">The client. Other implementations than <see cref="KvClient"/> ask no node.</param>
+    /// <param name="map">Lists the nodes.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    public static async Task<KvVersionSurvey> TakeAsync(IKvClient client, KvClusterMap map,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        if (client is not KvClient connected) return new(map.ClusterVersion, IsComplete: false);
+        var answers = await Task.WhenAll(map.Nodes
+            .Where(node => node.State is not (KvNodeState.Expected or KvNodeState.Lost))
+            .Select(node => AskAsync(connected.Dispatcher, node.Id, cancellationToken))).ConfigureAwait(false);
+        return new(Math.Max(map.ClusterVersion, answers.Max() ?? 0), !answers.Contains(null));
+    }
+
+    /// <summary>Returns null if the node has not answered.</summary>
+    private static async Task<int?> AskAsync(Dispatcher dispatcher, ulong node, CancellationToken cancellationToken)
+    {
+        if (dispatcher.Topology.AddressOf(node) is not { } address) return null;
+        try
+        {
+            var map = await dispatcher.Connections.To(address).Cluster.GetMapAsync(new GetMapRequest(),
+                new CallOptions(null, DateTime.UtcNow + AnswerTimeMax, cancellationToken)).ConfigureAwait(false);
+            return dispatcher.Topology.Learn(map, address) is null ? (int)map.ClusterVersion : null;
+        }
+        catch (RpcException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return null;
+        }
+    }
+}
