@@ -1,4 +1,5 @@
 using KvStore.Backup;
+using KvStore.Cli.Exchange;
 using KvStore.Client;
 using KvStore.Client.History;
 using KvStore.Server.Tests.EndToEnd;
@@ -109,6 +110,32 @@ public sealed class MovingRangeBackupTests(MovingRangeNode node) : IClassFixture
         Assert.NotEqual(expected, await ReadAsync(_client, "u"));
         await store.RestoreAsync(_client, new() { Prefix = new("u") { TargetKeyspace = "etcd" } });
         Assert.Equal(expected, await ReadAsync(_client.Keyspace("etcd"), "u"));
+    }
+
+    [Fact]
+    public async Task An_export_is_complete_if_ranges_are_split_after_its_map_was_read_and_move_while_it_runs()
+    {
+        await WriteAsync("j", round: 0);
+        var (expected, exported) = (await ReadAsync(_client, "j"), new List<string>());
+        await using var exportClient = node.Cluster.CreateClient();
+        var map = await exportClient.Cluster.MapAsync();
+        await node.SplitAsync("j2");
+
+        await new ExportReader(exportClient, TextWriter.Null).ReadAsync(new(["default"], KvRange.Prefix("j")), map,
+            (_, entry) =>
+            {
+                if (exported.Count == 0) Task.Run(SplitAndMoveAsync).GetAwaiter().GetResult();
+                exported.Add($"{entry.KeyText}={entry.ValueText}");
+            }, default);
+
+        Assert.Equal(expected, exported);
+
+        async Task SplitAndMoveAsync()
+        {
+            await node.SplitAsync("j4");
+            await node.MoveAsync("j2");
+            await WriteAsync("j", round: 1);
+        }
     }
 
     [Fact]

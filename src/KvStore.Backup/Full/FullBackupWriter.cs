@@ -68,9 +68,11 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         if (backup.Manifest.Files.Count > 0) notices.Inform($"resuming {backup.Folder.Path}");
         try
         {
-            var isOneSnapshot = map.ClusterVersion >= SnapshotsClusterVersion;
+            var isOneSnapshot = map.ClusterVersion >= SnapshotsClusterVersion
+                || (await cluster.SurveyVersionAsync(map, cancellationToken).ConfigureAwait(false)).HasSnapshots;
             await (isOneSnapshot ? WriteSnapshotAsync(backup, ranges, survey, cancellationToken)
                 : WriteRangesAsync(backup, ranges, survey, cancellationToken)).ConfigureAwait(false);
+            if (!isOneSnapshot) await ConfirmNoUpgradeAsync(map, cancellationToken).ConfigureAwait(false);
             BackupFile?[] files =
             [
                 isOneSnapshot ? backup.Manifest.LeasesFile
@@ -87,6 +89,19 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
             notices.Inform($"{backup.Folder.Path} is unfinished. Run the same backup within an hour to resume it.");
             throw;
         }
+    }
+
+    /// <summary>Ranges that were read at different times are usable only if no transaction spanned them.</summary>
+    private async Task ConfirmNoUpgradeAsync(KvClusterMap map, CancellationToken cancellationToken)
+    {
+        var after = await cluster.SurveyVersionAsync(map, cancellationToken).ConfigureAwait(false);
+        if (after.HasSnapshots)
+            throw new KvBackupException(KvBackupError.Failed,
+                $"the cluster was upgraded to version {after.Version} during the backup, which may therefore contain "
+                + "parts of transactions. Run it again to read all keys from one snapshot.");
+        if (!after.IsComplete)
+            notices.Warn($"not every node has confirmed cluster version {after.Version}. If the cluster has just been "
+                + "upgraded, the backup may contain parts of transactions.");
     }
 
     /// <summary>

@@ -10,6 +10,9 @@ namespace KvStore.Client.Internal;
 /// <summary>Takes, holds and reads the snapshots of exports and full backups.</summary>
 internal sealed class HeldSnapshotCalls(KvClient client)
 {
+    /// <summary>One retry outlasts a rate limit. A full disk would refuse the hold until the call times out.</summary>
+    private const int HoldRefusalsMax = 2;
+
     private readonly RepeatedCalls _calls = new(client);
 
     public async Task<IReadOnlyList<KvRangeRevision>> TakeAsync(KvSnapshotScope scope,
@@ -30,9 +33,23 @@ internal sealed class HeldSnapshotCalls(KvClient client)
             Snapshot = RequestOf(scope), Id = id,
             TimeToLiveMs = (uint)Math.Min(Math.Ceiling(timeToLive.TotalMilliseconds), uint.MaxValue),
         };
-        return CallAsync("hold_snapshot", "hold snapshot", group: 0,
-            (node, options) => scope.IsBackup ? new Backup.BackupClient(node).HoldSnapshotAsync(request, options)
-                : new Kv.KvClient(node).HoldSnapshotAsync(request, options), cancellationToken);
+        var refusals = 0;
+        return _calls.CallAsync("history.hold_snapshot", "hold snapshot", group: 0, client.Options.Timeout, SendAsync,
+            cancellationToken);
+
+        async Task<HoldSnapshotResponse> SendAsync(CallInvoker node, CallOptions options)
+        {
+            try
+            {
+                return await (scope.IsBackup ? new Backup.BackupClient(node).HoldSnapshotAsync(request, options)
+                    : new Kv.KvClient(node).HoldSnapshotAsync(request, options)).ConfigureAwait(false);
+            }
+            catch (RpcException e) when (e.StatusCode == StatusCode.ResourceExhausted && ++refusals >= HoldRefusalsMax)
+            {
+                // Other ranges may have accepted the hold.
+                throw new KvResourceExhaustedException($"hold snapshot: {e.Status.Detail}", KvOutcome.Unknown, e);
+            }
+        }
     }
 
     /// <summary>Reads by key, so the range may be split or moved meanwhile.</summary>

@@ -64,6 +64,23 @@ public sealed class SnapshotBackupTests
     }
 
     [Fact]
+    public void An_upgrade_during_the_backup_fails_it_and_the_next_run_reads_one_snapshot_despite_a_stale_map()
+    {
+        using var scene = NewScene();
+        scene.Cluster.ClusterVersion = 2;
+        var upgrade = new Once(() =>
+        {
+            scene.Cluster.NewerClusterVersion = 3;
+            Overwrite(scene, "second");
+        });
+        scene.Options = scene.Options with { FullBackup = scene.Options.FullBackup with { Progress = upgrade } };
+        var error = Assert.Throws<KvBackupException>(() => Done(scene.CreateAsync(scene.Cluster)));
+        Assert.Contains("upgraded to version 3", error.Message, StringComparison.Ordinal);
+        Assert.NotNull(Done(scene.CreateAsync(scene.Cluster)).Manifest.Snapshot);
+        Assert.Equal(["second", "second"], Restore(scene));
+    }
+
+    [Fact]
     public void A_backup_that_loses_every_snapshot_fails_with_the_remedy()
     {
         using var scene = NewScene(heldBytesMax: 1);
