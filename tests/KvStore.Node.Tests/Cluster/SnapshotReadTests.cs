@@ -68,7 +68,7 @@ public class SnapshotReadTests
             foreach (var to in cluster.Nodes) cluster.Network.Slow(from.Id, to.Id, TimeSpan.FromMilliseconds(60));
         var lifetimes = new SortedSet<ulong>();
         cluster.Network.Sent = (_, _, frame) => lifetimes.UnionWith(
-            frame.Calls.Select(call => call.Command?.PreparePart).OfType<PreparePart>().Select(part => part.LifetimeUs));
+            frame.Calls.Select(call => call.Command?.PreparePart?.LifetimeUs).OfType<ulong>());
         for (var i = 0; i < 4; i++) _ = WriteInOrderAsync(cluster, $"z{i}", $"a{i}");
         cluster.RunFor(TimeSpan.FromMilliseconds(300));
         Take(cluster, cluster.Nodes[0]);
