@@ -241,10 +241,21 @@ internal sealed class KeyLockQueue
         Unblock(write);
         _propose(new RepeatedBatch(
             (batch, results) => _calls.Post(() => Applied(write, batch, results)),
-            error => _calls.Post(() => Fail(write, error)))
+            error => _calls.Post(() => Fail(write, error)),
+            () => _calls.Post(() => Withdraw(write)))
         {
             Commands = write.Pending(), Deadline = write.Deadline,
         });
+    }
+
+    /// <summary>
+    /// A hand-off has spread a parked transaction over several groups. It starts again outside the queue, because its
+    /// own Prepare would otherwise wait behind it. It is the only command of its batch, so nothing has been applied.
+    /// </summary>
+    private void Withdraw(ParkedWrite write)
+    {
+        Leave(write);
+        _propose(write.Batch);
     }
 
     private void Applied(ParkedWrite write, WriteBatch batch, CommandResult[] results)

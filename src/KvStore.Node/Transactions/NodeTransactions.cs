@@ -82,7 +82,12 @@ internal sealed class NodeTransactions : ICallInterceptor
         if (request.Transaction.Reservation is { IsEmpty: false } token && batch is not RepeatedBatch)
             KeyLocks.Release(token, except: request.Plan.Parts.Select(part => part.Group));
         if (request.Plan.Parts.Count == 1) return false;
-        _calls.Post(() => _coordinator.Begin(request));
+        if (batch is RepeatedBatch repeated)
+        {
+            replica.Unqueue(batch);
+            repeated.Withdraw();
+        }
+        else _calls.Post(() => _coordinator.Begin(request));
         return true;
     }
 

@@ -38,6 +38,9 @@ internal sealed class ParkedWrite : LockWaiter
         GivesUpAt = now + Patience;
     }
 
+    /// <summary>The caller's batch.</summary>
+    public WriteBatch Batch => _batch;
+
     public TimeSpan Patience { get; }
 
     /// <summary>From this time on, commands whose keys are still locked are given up.</summary>

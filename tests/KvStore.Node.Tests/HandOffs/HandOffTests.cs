@@ -132,6 +132,29 @@ public sealed class HandOffTests
     }
 
     [Fact]
+    public void A_parked_transaction_that_a_move_spreads_over_two_groups_does_not_wait_for_itself()
+    {
+        using var cluster = new MovingCluster(seed: 11);
+        var (world, home) = (cluster.World, cluster.World.RangeOf("a"));
+        var other = "gnt".Select(key => $"{key}").First(key => world.RangeOf(key).Group != home.Group);
+        cluster.End(cluster.Begin(other, target: home.Group));
+        var leader = world.WaitForLeaderOf(home.Group);
+        var reservation = world.Run(leader.Node.KeyLocks.ReserveAsync(
+            KeyspaceId.Default, [new("a"u8.ToArray())], world.SoonEnough));
+        var transaction = Txn.Of(Txn.Put("a", "x"), Txn.Put(other, "x"));
+        transaction.AcrossRanges = true;
+
+        var commit = world.Propose(leader, home, Txn.Command(transaction));
+        Assert.Equal(HandOffPhase.Committed, cluster.End(cluster.Begin(other)));
+        Assert.False(commit.IsCompleted);
+        leader.Node.KeyLocks.Release(reservation);
+        world.RunUntil(() => commit.IsCompleted, TimeSpan.FromMilliseconds(500));
+
+        Assert.Equal(CommandStatus.Ok, world.Run(commit)[0].Status);
+        Assert.Equal(("x", "x"), (world.Get("a"), world.Get(other)));
+    }
+
+    [Fact]
     public void An_unchanged_since_interval_that_a_split_has_cut_is_a_conflict()
     {
         using var cluster = new MovingCluster(seed: 7);
