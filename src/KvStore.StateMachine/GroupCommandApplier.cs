@@ -102,7 +102,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
                 if (command.Reconcile.Begin is not null) Volatile.Write(ref _users, UserGap.After(_users));
                 return Reconciler.Apply(command.Reconcile, _index);
             case GroupCommand.CommandOneofCase.HandOffStep:
-                return HandOffs.Apply(command.HandOffStep, SessionBase + _index.Value);
+                return HandOffs.Apply(command.HandOffStep, SessionBase + _index.Value, new Revision(SessionBase));
             case GroupCommand.CommandOneofCase.CompareHash:
                 _hashComparison = true;
                 return Unchanged;

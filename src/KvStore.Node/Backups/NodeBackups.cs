@@ -45,14 +45,22 @@ internal sealed class NodeBackups(KvNode node)
         var command = new GroupCommand { ReleaseHistory = new ReleaseHistory { Name = name } };
         var map = MapOf(ClusterVersions.HoldingHistory, "continuous backup");
         var results = await ProposeToAllAsync(map, command, deadline);
+        var isRefused = results.Exists(IsRefused);
         // A range that was closed before the command reached it takes the hold to its new group.
         if (node.Map is { } now && (now.HandOffs.Count > 0 || HasRangeMoved(map)))
         {
             var until = deadline + SecondReleaseTime.Negate();
             foreach (var handOff in now.HandOffs) await node.HandOffs.WaitAsync(handOff.Id, until);
-            results.AddRange(await ProposeToAllAsync(now, command, deadline));
+            // Until its hand-off has ended, a closed range can arrive in a group that the command has passed.
+            isRefused &= now.HandOffs.Any(handOff => node.Map?.HandOffs.Any(other => other.Id == handOff.Id) == true);
+            var repeated = await ProposeToAllAsync(now, command, deadline);
+            isRefused |= repeated.Exists(IsRefused);
+            results.AddRange(repeated);
         }
+        if (isRefused) throw Error(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
         return results.Any(result => result.Flag);
+
+        static bool IsRefused(CommandResult result) => result.Status == CommandStatus.EpochNotMatch;
     }
 
     /// <inheritdoc cref="ChangePage.Read"/>

@@ -23,9 +23,34 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
     public static bool MayHaveLostOutcome(ClusterMap map, HandOff handOff) =>
         map.Recoveries.Count > 0 && map.Revision >= handOff.Id + NodeChanges.LostChangesMax;
 
-    public static async Task<bool> WasCommittedAsync(HandOff handOff, StepCalls steps, ClusterMap map) =>
-        (await steps.ReadOwnedRangesAsync(map))
-        .Any(range => range.Epoch >= handOff.Moved.Epoch && RangeAdoption.Overlap(range, handOff.Moved));
+    /// <summary>
+    /// Asks the source and the target first. The keys can move on only after both have ended the hand-off, so the other
+    /// groups must answer only if one of them has. Otherwise a group without a quorum would keep the range closed.
+    /// </summary>
+    public static async Task<bool> WasCommittedAsync(HandOff handOff, StepCalls steps, ClusterMap map)
+    {
+        var hasEnded = false;
+        foreach (var group in map.Groups.Select(group => group.Id).OrderByDescending(TakesPart))
+        {
+            RangeList owned;
+            try
+            {
+                owned = await steps.ReadRangeListAsync(group);
+            }
+            catch (StepFailedException e) when (e.Failure == StepFailure.Unanswered && !TakesPart(group) && !hasEnded)
+            {
+                continue;
+            }
+            if (owned.Ranges.Select(RangeRecords.FromRecord).Any(ProvesCommit)) return true;
+            hasEnded |= TakesPart(group) && owned.LastEndedHandOff >= handOff.Id;
+        }
+        return false;
+
+        bool TakesPart(GroupId group) => group == handOff.SourceGroup || group == handOff.TargetGroup;
+
+        bool ProvesCommit(RangeDescriptor range) =>
+            range.Epoch >= handOff.Moved.Epoch && RangeAdoption.Overlap(range, handOff.Moved);
+    }
 
     public static GroupCommand ForcedFinish(HandOff decided)
     {

@@ -56,11 +56,14 @@ internal sealed class StepCalls(GroupReplica leader, HandOffWorker worker, Group
         return ranges;
     }
 
-    public async Task<IEnumerable<RangeDescriptor>> ReadOwnedRangesAsync(GroupId group)
+    public async Task<IEnumerable<RangeDescriptor>> ReadOwnedRangesAsync(GroupId group) =>
+        (await ReadRangeListAsync(group)).Ranges.Select(RangeRecords.FromRecord);
+
+    public async Task<RangeList> ReadRangeListAsync(GroupId group)
     {
         var result = await AskAsync(group, worker.Now + CallTimeout, (deadline, completed) =>
             calls.Check(group, new RangeCheck { RangesOfGroup = group.Value }, deadline, completed));
-        return RangeList.Parser.ParseFrom(result.Response ?? []).Ranges.Select(RangeRecords.FromRecord);
+        return RangeList.Parser.ParseFrom(result.Response ?? []);
     }
 
     private async Task<CommandResult> AskAsync(GroupId group, MonotonicTime until,

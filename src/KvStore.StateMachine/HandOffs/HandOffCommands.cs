@@ -6,6 +6,7 @@ using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
 using Step = KvStore.StateMachine.Protos.Commands.HandOffStep.StepOneofCase;
 
 namespace KvStore.StateMachine.HandOffs;
@@ -20,6 +21,11 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
     private ulong _lastEnded;
     /// <summary>No client session with a greater index has left this group with a range.</summary>
     private ulong _lastDeparture;
+    /// <summary>
+    /// The incoming hand-off whose Finish and later writes a recovery may have lost, or zero. Its range must not reuse
+    /// the revisions of those writes.
+    /// </summary>
+    private ulong _recoveredArrival;
 
     /// <summary>Safe to read from any thread.</summary>
     public HandOffStatus Status => Volatile.Read(ref _status);
@@ -28,12 +34,13 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
 
     /// <param name="step">The step.</param>
     /// <param name="sessionIndex">The index that a client session has if this entry opens it.</param>
-    public CommandResult Apply(HandOffStep step, ulong sessionIndex)
+    /// <param name="floor">The number above which the newest recovery or restore has started the group.</param>
+    public CommandResult Apply(HandOffStep step, ulong sessionIndex, Revision floor)
     {
         if (step.HandOff is not { Sources.Count: 1 or 2, Moved: not null }) return StepResults.Invalid;
         var handOff = HandOff.FromRecord(step.HandOff);
         if (handOff.SourceGroup != group && handOff.TargetGroup != group) return StepResults.Invalid;
-        var result = Run(step, handOff, sessionIndex);
+        var result = Run(step, handOff, sessionIndex, floor);
         hash.Change(EffectKind.HandOffStep, handOff.Id, (ulong)step.StepCase, _lastEnded);
         Publish();
         return result;
@@ -42,6 +49,7 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
     /// <summary>A recovery or a restore has raised the revisions of all ranges and compacted their history.</summary>
     public void Interrupt()
     {
+        if (target.Current is { } incoming) _recoveredArrival = incoming.Id;
         if (source.Current is null) return;
         source.Interrupt();
         Publish();
@@ -51,20 +59,21 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
     public HandOffsState? Capture() => !ranges.HasHandOffs ? null : new HandOffsState
     {
         LastEnded = _lastEnded, LastDeparture = _lastDeparture, Outgoing = source.Capture(),
-        Incoming = target.Capture(),
+        Incoming = target.Capture(), RecoveredArrival = _recoveredArrival,
     };
 
     public void Restore(HandOffsState? state)
     {
         if (state is null) return;
         (_lastEnded, _lastDeparture) = (state.LastEnded, state.LastDeparture);
+        _recoveredArrival = state.RecoveredArrival;
         if (state.Outgoing is { } outgoing) source.Restore(outgoing);
         if (state.Incoming is { } incoming) target.Restore(incoming);
         Publish();
         expiries.Publish();
     }
 
-    private CommandResult Run(HandOffStep step, HandOff handOff, ulong sessionIndex)
+    private CommandResult Run(HandOffStep step, HandOff handOff, ulong sessionIndex, Revision floor)
     {
         var isCurrent = Current?.Id == handOff.Id;
         if (!isCurrent && handOff.Id <= _lastEnded)
@@ -84,7 +93,8 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
             Step.Stage when !isSource => target.Stage(handOff, step.Stage),
             Step.AdmitLeases when !isSource => target.AdmitLeases(handOff, step.AdmitLeases),
             Step.Seal when !isSource => target.Seal(handOff, step.Seal),
-            Step.Finish when handOff.Phase == HandOffPhase.Committed => Commit(handOff, step.Finish, sessionIndex),
+            Step.Finish when handOff.Phase == HandOffPhase.Committed =>
+                Commit(handOff, step.Finish, sessionIndex, floor),
             Step.None => throw new InvariantViolationException(
                 "a log entry contains a hand-off step that this release does not support: upgrade the node"),
             _ => StepResults.Invalid,
@@ -98,11 +108,14 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
         return End(handOff);
     }
 
-    private CommandResult Commit(HandOff handOff, FinishHandOff finish, ulong sessionIndex)
+    private CommandResult Commit(HandOff handOff, FinishHandOff finish, ulong sessionIndex, Revision floor)
     {
         var isSource = handOff.SourceGroup == group;
         var result = isSource ? source.Release(handOff)
-            : finish.Force ? target.OpenRemains(handOff, sessionIndex) : target.Open(handOff, _lastDeparture);
+            : finish.Force ? target.OpenRemains(handOff, sessionIndex)
+            : target.Open(handOff, _lastDeparture, _recoveredArrival == handOff.Id ? floor : Revision.Zero);
+        // Only a recovery leaves the target of a committed hand-off without a complete copy.
+        if (!isSource && result.Status != CommandStatus.Ok) _recoveredArrival = handOff.Id;
         if (result.Status != CommandStatus.Ok) return result;
         if (isSource && !handOff.IsMerge) _lastDeparture = sessionIndex;
         return End(handOff);
@@ -111,13 +124,14 @@ internal sealed class HandOffCommands(GroupId group, RangeTable ranges, LeaseTab
     private CommandResult End(HandOff handOff)
     {
         _lastEnded = Math.Max(_lastEnded, handOff.Id);
+        if (_recoveredArrival <= _lastEnded) _recoveredArrival = 0;
         leases.ResumeCollection();
         return StepResults.Changed;
     }
 
     private void Publish()
     {
-        ranges.HasHandOffs = _lastEnded != 0 || Current is not null;
+        ranges.HasHandOffs = _lastEnded != 0 || _recoveredArrival != 0 || Current is not null;
         expiries.RangesChanged();
         Volatile.Write(ref _status, new HandOffStatus(_lastEnded, source.Current, target.Current));
     }

@@ -97,7 +97,8 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
     /// <summary>Applies a commit.</summary>
     /// <param name="handOff">The committed hand-off.</param>
     /// <param name="sessionFloor">See <see cref="HostedRange.SessionFloor"/>.</param>
-    public CommandResult Open(HandOff handOff, ulong sessionFloor)
+    /// <param name="revisionFloor">No revision that the range may have had in this group is greater.</param>
+    public CommandResult Open(HandOff handOff, ulong sessionFloor, Revision revisionFloor)
     {
         if (_staging is not { IsSealed: true, Closed: { } closed } staging)
         {
@@ -105,7 +106,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
             Discard();
             return StepResults.Failed($"group {group} has lost records of hand-off {handOff.Id} in a recovery");
         }
-        return Open(staging, closed, sessionFloor);
+        return Open(staging, closed, sessionFloor, revisionFloor);
     }
 
     /// <summary>
@@ -117,18 +118,18 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
     public CommandResult OpenRemains(HandOff handOff, ulong sessionIndex)
     {
         if (Begin(handOff) is { } refused) return refused;
-        var range = _staging!.Records.Range;
-        range.StartAbove(new Revision(sessionIndex - entry.Index.Value));
-        var held = HeldHistory.From(_staging.Closed?.Held).CompactedTo(range.Store.CompactRevision);
-        return Open(_staging, new ClosedRangeState { Held = held.Capture() }, sessionIndex);
+        var remains = new ClosedRangeState { Held = _staging!.Closed?.Held };
+        return Open(_staging, remains, sessionIndex, new Revision(sessionIndex - entry.Index.Value));
     }
 
-    private CommandResult Open(Staging staging, ClosedRangeState closed, ulong sessionFloor)
+    private CommandResult Open(Staging staging, ClosedRangeState closed, ulong sessionFloor, Revision revisionFloor)
     {
         var range = staging.Records.Range;
         range.Store.Compact(new Revision(closed.CompactRevision));
-        range.Held = HeldHistory.From(closed.Held).Dated(HeldHistory.Undated, range.Revision);
-        range.SnapshotHolds = SnapshotHolds.From(closed.SnapshotHolds);
+        range.StartAbove(revisionFloor);
+        var compacted = range.Store.CompactRevision;
+        range.Held = HeldHistory.From(closed.Held).CompactedTo(compacted).Dated(HeldHistory.Undated, range.Revision);
+        range.SnapshotHolds = SnapshotHolds.From(closed.SnapshotHolds).CompactedTo(compacted);
         range.SessionFloor = sessionFloor;
         sessions.Import(closed.Sessions, range.Descriptor.Id);
         AttachOrDelete(range, staging.Leases);
@@ -138,19 +139,26 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         return StepResults.Changed;
     }
 
-    public IncomingState? Capture() => _staging is not { } staging ? null : new IncomingState
+    public IncomingState? Capture()
     {
-        HandOff = staging.HandOff.ToRecord(), Position = staging.Records.Position,
-        PendingRecords = { staging.Records.Pending }, StatePieces = { staging.Pieces }, ClosedState = staging.Closed,
-        SettledLeases = { staging.Leases.Settled.Select(lease => lease.Value) },
-        HasLeases = staging.Leases.Keys.Count > 0,
-    };
+        if (_staging is not { } staging) return null;
+        var state = new IncomingState
+        {
+            HandOff = staging.HandOff.ToRecord(), Position = staging.Records.Position, ClosedState = staging.Closed,
+            PendingRecords = { staging.Records.Pending }, StatePieces = { staging.Pieces },
+            SettledLeases = { staging.Leases.Settled.Select(lease => lease.Value) },
+            HasLeases = staging.Leases.Keys.Count > 0,
+        };
+        if (staging.Records.SourceCompactRevision is { } compacted) state.SourceCompactRevision = compacted;
+        return state;
+    }
 
     public void Restore(IncomingState state)
     {
         var range = ranges.Staged ?? throw new InvariantViolationException("an incoming hand-off has a staged range");
         _staging = NewStaging(HandOff.FromRecord(state.HandOff), range);
-        _staging.Records.Restore(state.Position, state.PendingRecords);
+        _staging.Records.Restore(state.Position, state.PendingRecords,
+            state.HasSourceCompactRevision ? state.SourceCompactRevision : null);
         _staging.Pieces.AddRange(state.StatePieces);
         _staging.Closed = state.ClosedState;
         foreach (var lease in state.SettledLeases) _staging.Leases.Settle(new LeaseId(lease));

@@ -25,9 +25,15 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
 
     public IReadOnlyList<ByteString> Pending => _pending;
 
-    public void Restore(RecordPosition position, IEnumerable<ByteString> pending)
+    /// <summary>
+    /// The compaction revision of the first chunk, or null before it. If the source compacts later, the copy can miss
+    /// the tombstones of keys that it has staged.
+    /// </summary>
+    public ulong? SourceCompactRevision { get; private set; }
+
+    public void Restore(RecordPosition position, IEnumerable<ByteString> pending, ulong? sourceCompactRevision)
     {
-        Position = position;
+        (Position, SourceCompactRevision) = (position, sourceCompactRevision);
         _pending.AddRange(pending);
         _pendingBytes = _pending.Sum(record => (long)record.Length);
     }
@@ -35,6 +41,8 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
     /// <summary>Why a chunk that starts at <see cref="Position"/> cannot be added, or null.</summary>
     public string? Refusal(StageRecords chunk)
     {
+        if (SourceCompactRevision is { } first && first != chunk.CompactRevision)
+            return "a recovery or a restore has interrupted the copy";
         if (_pendingBytes > PendingBytesMax)
             return $"revision {Position.Revision} has more than {PendingBytesMax} bytes of records; try again when "
                 + "the range's history has been compacted";
@@ -61,7 +69,7 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
     public void Add(StageRecords chunk, TimeShift shift)
     {
         var convert = shift.Deadline;
-        Position = chunk.To;
+        (Position, SourceCompactRevision) = (chunk.To, chunk.CompactRevision);
         if (_pending.Count > 0 && IsComplete(_pending[0].Span))
         {
             foreach (var record in _pending) Store(record.Span);

@@ -51,11 +51,17 @@ internal static class HoldCommands
     public static ulong CoveredSecond(in CommandResult held) =>
         held.Response is { } oldestPart ? BinaryPrimitives.ReadUInt64LittleEndian(oldestPart) : (ulong)held.Number;
 
+    /// <summary>
+    /// A closed range keeps the hold, because Close has captured it for the target. The result is then
+    /// <see cref="CommandStatus.EpochNotMatch"/>, and the command must be repeated after the hand-off.
+    /// </summary>
     public static CommandResult Release(RangeTable ranges, ReleaseHistory command)
     {
         var held = ranges.All.Where(range => range.Held.Find(command.Name) is not null).ToList();
-        foreach (var range in held) ranges.Hold(range, range.Held.Without(command.Name));
-        return new CommandResult(CommandStatus.Ok, default, Flag: held.Count > 0);
+        foreach (var range in held.Where(range => !range.IsClosed))
+            ranges.Hold(range, range.Held.Without(command.Name));
+        var status = held.Exists(range => range.IsClosed) ? CommandStatus.EpochNotMatch : CommandStatus.Ok;
+        return new CommandResult(status, default, Flag: held.Count > 0);
     }
 
     private static byte[]? EncodeOldestPart(PartTable parts, HostedRange range, ulong present)

@@ -1,3 +1,4 @@
+using KvStore.Node.Backups;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
@@ -90,6 +91,50 @@ public sealed class HandOffFailureTests
         world.PutUntilAcknowledged("e", "after");
         world.PutUntilAcknowledged("a", "after");
         Assert.Equal(loser == "target" ? null : "before", world.Get("d"));
+    }
+
+    [Fact]
+    public void An_unrelated_group_without_a_quorum_does_not_keep_a_range_closed_after_a_recovery()
+    {
+        using var cluster = new MovingCluster(seed: 21);
+        var (world, survivor) = (cluster.World, cluster.World.Nodes[2]);
+        var handOff = cluster.BeginAndClose("d");
+        world.RunUntil(IsClosed, MovingCluster.Enough);
+
+        foreach (var node in world.Nodes.Take(2)) node.Crash();
+        world.RunUntil(() => survivor.Node.Status().Replicas.All(replica => replica.Leader == NodeId.None),
+            MovingCluster.Enough);
+        var mark = new RecoveryMark([new(1), new(2)], UnixTimeMilliseconds: 1_800_000_000_000);
+        foreach (var group in (GroupId[])[GroupId.Meta, handOff.TargetGroup, handOff.SourceGroup])
+            Assert.Null(world.Run(survivor.Node.TakeOverAsync(group, mark)));
+
+        Assert.Equal(HandOffPhase.Aborted, cluster.End(handOff));
+        Assert.False(IsClosed());
+
+        bool IsClosed() => survivor.Node.Applied(handOff.SourceGroup).Find(handOff.Source.Id)!.IsClosed;
+    }
+
+    [Fact]
+    public void The_release_of_a_hold_fails_while_a_closed_range_has_it()
+    {
+        using var cluster = new MovingCluster(seed: 22);
+        var (world, range) = (cluster.World, cluster.World.RangeOf("d"));
+        var backups = new NodeBackups(world.Nodes[0].Node);
+        var hold = new HoldHistory
+        {
+            Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, Name = "nightly", Begin = true,
+            FollowsMoves = true,
+        };
+        world.Run(backups.HoldAsync(range.Group, hold, world.SoonEnough));
+        var handOff = cluster.BeginAndClose("d");
+
+        var release = backups.ReleaseAsync("nightly", world.Clock.Now + TimeSpan.FromSeconds(1));
+        var refused = Assert.Throws<NodeException>(() => world.Run(release));
+        Assert.Contains("split, moved or merged", refused.Error.Message, StringComparison.Ordinal);
+
+        cluster.DropNothing();
+        cluster.End(handOff);
+        Assert.True(world.Run(backups.ReleaseAsync("nightly", world.SoonEnough)));
     }
 
     private static string? NameOf(GroupCommand? command) =>

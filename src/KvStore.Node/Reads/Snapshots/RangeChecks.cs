@@ -46,7 +46,11 @@ internal sealed class RangeChecks(KvNode node, ReadPath reads)
     private ValueTask<CommandResult> ListAsync(GroupId group) =>
         reads.InspectAsync(group, ReadConsistency.Linearizable, static (machine, _) =>
         {
-            var owned = new RangeList { Ranges = { machine.Owned.All.Select(range => range.Descriptor.ToRecord()) } };
+            var owned = new RangeList
+            {
+                Ranges = { machine.Owned.All.Select(range => range.Descriptor.ToRecord()) },
+                LastEndedHandOff = machine.HandOffs.LastEnded,
+            };
             return new CommandResult(CommandStatus.Ok, default) { Response = owned.ToByteArray() };
         }, CancellationToken.None);
 

@@ -246,6 +246,68 @@ public sealed class HandOffStateTests : IDisposable
     }
 
     [Fact]
+    public void ASplitDoesNotBringBackADeletedKeyWhenARecoveryLosesStart()
+    {
+        _cluster.Write("z", Put("z", "1"));
+        var handOff = _cluster.Begin("m", 2, HandOffPart.Upper);
+        StageAll(new OutgoingHandOff(handOff, SourcePhase.Copying, _cluster.OwnerOf("z").Store));
+        Restart(2);
+        _cluster.Write("z", new Command { Delete = new() { Key = Bytes("z") } });
+        Recover(1);
+        var outcome = _cluster.Run(handOff);
+        Assert.Null(_cluster.Get("z"));
+        Assert.Contains("interrupted", outcome.AbortReason, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void ARecoveredTargetOpensAboveTheRevisionsThatItMayHaveLost(bool losesCopy)
+    {
+        _cluster.Write("a", Put("a", "1"));
+        Hold("a", followsMoves: true);
+        var handOff = _cluster.Begin("a", 2) with { Phase = HandOffPhase.Committed };
+        _cluster.Apply(1, HandOffSteps.Start(handOff));
+        _cluster.Apply(1, HandOffSteps.Close(handOff));
+        _cluster.Apply(0, HandOffSteps.Commit(handOff));
+        if (losesCopy)
+        {
+            Recover(2);
+            Assert.Equal(CommandStatus.FailedPrecondition, _cluster.Apply(2, HandOffSteps.Finish(handOff)).Status);
+            Restart(2);
+        }
+        StageAll(_cluster[1].Machine.HandOffs.Outgoing!);
+        _cluster.Apply(2, HandOffSteps.Seal(_cluster[1].Machine.HandOffs.Outgoing!, 0, 0));
+        if (!losesCopy) Recover(2);
+        Restart(2);
+        _cluster.Run(handOff);
+        var written = _cluster.Write("a", Increment("a", 1));
+        Assert.Equal((2L, 1001UL), (written.Number, written.Revision.Value));
+        Assert.True(_cluster.OwnerOf("a").Held.Find("nightly")!.IsLost);
+    }
+
+    [Fact]
+    public void ARecoveryBeforeAHandOffLeavesTheRevisionsOfTheRangeAlone()
+    {
+        Recover(2);
+        _cluster.Move("a", 2);
+        Assert.Equal(1UL, _cluster.Write("a", Put("a", "1")).Revision.Value);
+    }
+
+    [Fact]
+    public void AHoldOnAClosedRangeIsReleasedOnlyAfterTheHandOff()
+    {
+        Hold("a", followsMoves: true);
+        var handOff = RunUntilClosed(_cluster.Begin("a", 2));
+        var release = new GroupCommand { ReleaseHistory = new() { Name = "nightly" } };
+        Assert.Equal(CommandStatus.EpochNotMatch, _cluster.Apply(1, release).Status);
+        Assert.Equal(CommandStatus.EpochNotMatch, _cluster.Apply(1, release).Status);
+        _cluster.Run(handOff);
+        Assert.Equal(CommandStatus.Ok, _cluster.Apply(2, release).Status);
+        Assert.Empty(_cluster.OwnerOf("a").Held.Holds);
+    }
+
+    [Fact]
     public void AGroupThatARestoreDidNotReachRaisesItsCountersAndKeepsItsHistory()
     {
         _cluster.Write("a", Put("a", "1"));
@@ -269,6 +331,22 @@ public sealed class HandOffStateTests : IDisposable
     {
         _cluster.RunUntil(handOff, _ => _cluster[1].Machine.HandOffs.Outgoing?.Phase == SourcePhase.Closed);
         return handOff;
+    }
+
+    private void StageAll(OutgoingHandOff source)
+    {
+        using var reader = new ChunkReader(source);
+        var chunk = reader.Read(new RecordPosition { Revision = 1 }, 0);
+        Assert.True(_cluster.Apply(2, HandOffSteps.Stage(source.HandOff, chunk)).Flag);
+    }
+
+    private void Recover(ulong group) =>
+        _cluster.Apply(group, new() { StartAbove = new() { Number = 1000, LeaseGap = 1 } });
+
+    private void Restart(ulong group)
+    {
+        _cluster[group].Checkpoint();
+        _cluster[group].CrashAndRecover();
     }
 
     private HandOff Merge(bool dropsHistory) =>
