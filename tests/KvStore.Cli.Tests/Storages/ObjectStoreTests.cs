@@ -165,7 +165,7 @@ public sealed class ObjectStoreTests : IAsyncLifetime
     {
         using var storage = new DirectoryStorage(_home);
         await using var backup = await PendingBackup.OpenAsync(storage, [], "cluster",
-            [new KvRangePlace(1, 1, 1, "default", KvRange.Prefix("a"))], null, _time,
+            [new KvRangePlace(1, 1, 1, "default", KvRange.All)], null, _time,
             new Notices(Assert.Fail, Assert.Fail), default);
         foreach (var (second, saved) in ((int, ulong)[])[(1, 1), (2, 1), (6, 6)])
         {
