@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
 # Installs the integration packages from a local feed into a project outside the checkout, with warnings as errors, and runs
-# the tests of tests/integrations there. KV_FEED and KV_FEED_VERSION name a feed that is already packed.
+# the tests of tests/integrations there.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 need_sdk
 installed=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: //')
 directory=$(mktemp -d)
-feed=${KV_FEED:-$directory/feed} version=${KV_FEED_VERSION:-0.0.1-integrations.$$}
+feed=$directory/feed version=0.0.1-integrations.$$
 cleanup() {
   rm -rf "$directory"
-  [ -n "${KV_FEED:-}" ] || rm -rf "$installed"/kvstore.*/"$version"
+  rm -rf "$installed"/kvstore.*/"$version"
 }
 trap cleanup EXIT
 
@@ -26,8 +26,7 @@ offline() {
   fi
 }
 
-[ -n "${KV_FEED:-}" ] ||
-  quietly dotnet pack "$root/src/Packages.slnf" -c $configuration -p:PackageVersion="$version" -p:RunAnalyzers=false -o "$feed" -v q -nologo
+quietly dotnet pack "$root/src/Packages.slnf" -c $configuration -p:PackageVersion="$version" -p:RunAnalyzers=false -o "$feed" -v q -nologo
 
 # The copy has the repository's package versions, analyzers and style rules, but none of its sources.
 tar c -C "$root" --exclude=bin --exclude=obj .editorconfig global.json Directory.Build.props Directory.Packages.props \
