@@ -19,6 +19,8 @@ public sealed record NodeOptions
     internal IReadOnlyList<Startup.Relocation> Relocations { get; init; } = [];
     public int DataGroups { get; init; } = 4;
     public int ReplicasPerGroup { get; init; } = 3;
+    /// <summary>Whether a cluster that this node bootstraps starts with automatic balancing on.</summary>
+    public bool BalanceNewCluster { get; init; }
     /// <summary>This node as its configuration has it; null when that does not say where it is.</summary>
     internal Founder? Own { get; init; }
 

@@ -65,6 +65,7 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
         _mapPatience = now + Patience;
         var first = FirstMap.Build(founding);
         first.ClusterVersion = version ?? services.FoundersVersion() ?? ClusterVersions.First;
+        first.Balancing = services.Options.BalanceNewCluster && first.ClusterVersion >= ClusterVersions.MovingRanges;
         Propose(proposals, new GroupCommand { InitializeCluster = first }, now);
     }
 

@@ -167,6 +167,12 @@ public sealed record KvStoreServerOptions
         + "bootstrapped.", Max = 5)]
     public int ReplicasPerGroup { get; init; } = 3;
 
+    /// <summary>Whether a new cluster starts with automatic balancing on. It is read only at bootstrap.</summary>
+    [Setting("Starts a new cluster with automatic balancing on, so that it adds groups and splits, moves and merges "
+        + "ranges by itself. Give every initial member the same value. After the bootstrap, only `kvctl cluster "
+        + "balance` changes the mode.")]
+    public bool BalanceNewCluster { get; init; } = true;
+
     /// <summary>The number of seconds after which an unresponsive node's replicas are rebuilt on other nodes.</summary>
     [Setting("How long a node may be unresponsive before its replicas are rebuilt on other nodes. They are not "
         + "rebuilt while a second node is also unresponsive.", Max = 10_000_000)]
@@ -368,6 +374,7 @@ public sealed record KvStoreServerOptions
             : [.. Founders.Select(f => new Founder(new Raft.NodeId(f.NodeId), f.ClientAddress, f.PeerAddress, f.Zone))],
         DataGroups = DataGroups,
         ReplicasPerGroup = ReplicasPerGroup,
+        BalanceNewCluster = BalanceNewCluster,
         ReplaceSilentAfter = TimeSpan.FromSeconds(SilentNodeSecondsMax),
         CopyBytesPerSecondMax = (long)CopyRateMebibytesMax << 20,
         Scrub = new(TimeSpan.FromSeconds(ScrubIntervalSeconds), (long)ScrubRateMebibytesMax << 20),

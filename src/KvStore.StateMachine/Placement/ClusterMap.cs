@@ -41,13 +41,15 @@ public sealed class ClusterMap
         uint? clusterVersion = null, IReadOnlyList<NodeDescriptor>? nodes = null, NodeId? lastNode = null,
         IReadOnlyList<GroupDescriptor>? groups = null, ReplicaId? lastReplica = null, int? replicasPerGroup = null,
         IReadOnlyList<RangeDescriptor>? ranges = null, RangeId? lastRange = null,
-        IReadOnlyList<HandOff>? handOffs = null, IReadOnlyList<HandOff>? endedHandOffs = null) =>
+        IReadOnlyList<HandOff>? handOffs = null, IReadOnlyList<HandOff>? endedHandOffs = null,
+        BalancingMode? balancing = null) =>
         new(ClusterId, Revision + 1, clusterVersion ?? ClusterVersion, nodes ?? Nodes, groups ?? Groups,
             ranges ?? Ranges, Keyspaces, lastNode ?? LastNode, lastReplica ?? LastReplica)
         {
             ReplicasPerGroup = replicasPerGroup ?? ReplicasPerGroup, Recoveries = Recoveries,
             HandOffs = handOffs ?? HandOffs, EndedHandOffs = endedHandOffs ?? EndedHandOffs, Floors = Floors,
             StoredLastRange = lastRange ?? (ranges is null ? StoredLastRange : LastRange),
+            Balancing = balancing ?? Balancing,
         };
 
     /// <summary>The first map of the next epoch. It skips revisions, which lost nodes may have shown clients.</summary>
@@ -56,7 +58,7 @@ public sealed class ClusterMap
             LastReplica)
         {
             ReplicasPerGroup = ReplicasPerGroup, Recoveries = [.. Recoveries, recovery],
-            HandOffs = HandOffs, EndedHandOffs = EndedHandOffs, Floors = Floors,
+            HandOffs = HandOffs, EndedHandOffs = EndedHandOffs, Floors = Floors, Balancing = Balancing,
             StoredLastRange = ClusterVersion < ClusterVersions.MovingRanges
                 ? StoredLastRange : new RangeId(LastRange.Value + RangeIdsSkipped),
         };
@@ -72,6 +74,8 @@ public sealed class ClusterMap
     /// What groups with data are to have, however many nodes there are; 0 in a cluster whose members never changed.
     /// </summary>
     public int ReplicasPerGroup { get; init; }
+    /// <summary>Whether the cluster adds groups and moves ranges by itself.</summary>
+    public BalancingMode Balancing { get; init; }
     /// <summary>Each time that a quorum was lost for good, oldest first. Their number is the cluster's epoch.</summary>
     public IReadOnlyList<RecoveryMark> Recoveries { get; init; } = [];
     /// <summary>The hand-offs that have not ended, in order of id. A group takes part in at most one.</summary>

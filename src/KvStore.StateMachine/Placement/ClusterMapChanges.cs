@@ -36,6 +36,8 @@ internal static class ClusterMapChanges
             >= ChangeClusterMap.ChangeOneofCase.BeginHandOff and <= ChangeClusterMap.ChangeOneofCase.EndHandOff =>
                 HandOffChanges.Apply(map, command),
             ChangeClusterMap.ChangeOneofCase.AdoptRanges => RangeAdoption.Apply(map, command.AdoptRanges),
+            ChangeClusterMap.ChangeOneofCase.SetBalancing when map.ClusterVersion >= ClusterVersions.MovingRanges =>
+                SetBalancing(map, (BalancingMode)command.SetBalancing),
             _ => MapChange.Refused("the change is not known"),
         };
     }
@@ -45,6 +47,12 @@ internal static class ClusterMapChanges
             ? MapChange.Refused($"{replicas} replicas a group: expected 1 to {ReplicasMax}")
             : replicas == map.ReplicasPerGroup ? MapChange.None()
             : MapChange.To(map.Next(replicasPerGroup: (int)replicas));
+
+    private static MapChange SetBalancing(ClusterMap map, BalancingMode mode) =>
+        mode is not (BalancingMode.On or BalancingMode.Paused) ? MapChange.Refused("the balancing mode is not known")
+            // Pausing must not turn a cluster that was never balanced into one that can be resumed.
+            : mode == map.Balancing || (mode, map.Balancing) is (BalancingMode.Paused, BalancingMode.Off)
+                ? MapChange.None() : MapChange.To(map.Next(balancing: mode));
 
     /// <summary>It never goes back: what newer commands have made stays.</summary>
     /// <exception cref="InvariantViolationException">This node does not know the version that all others are at from

@@ -22,7 +22,11 @@ internal static class ClusterMapRecords
         if (ClusterMapRules.FirstProblem(command.ClusterId.Span, nodes, groups, ranges, keyspaces) is not null)
             return null;
         return new ClusterMap(command.ClusterId.Memory, FirstRevision, command.ClusterVersion, nodes, groups, ranges,
-            keyspaces);
+            keyspaces)
+        {
+            Balancing = command is { Balancing: true, ClusterVersion: >= ClusterVersions.MovingRanges }
+                ? BalancingMode.On : BalancingMode.Off,
+        };
     }
 
     public static ClusterMap FromRecord(ClusterMapRecord record) =>
@@ -36,6 +40,7 @@ internal static class ClusterMapRecords
             EndedHandOffs = [.. record.EndedHandOffs.Select(HandOff.FromRecord)],
             StoredLastRange = new RangeId(record.LastRangeId),
             Floors = new CounterFloors(record.FloorNumber, record.FloorLeaseNumber),
+            Balancing = (BalancingMode)record.Balancing,
         };
 
     /// <summary>The next revision of the map, whose floors are at least those of a restore.</summary>
@@ -70,6 +75,7 @@ internal static class ClusterMapRecords
         EndedHandOffs = { map.EndedHandOffs.Select(handOff => handOff.ToRecord()) },
         LastRangeId = map.StoredLastRange.Value,
         FloorNumber = map.Floors.Number, FloorLeaseNumber = map.Floors.LeaseNumber,
+        Balancing = (uint)map.Balancing,
     };
 
     public static NodeRecord ToRecord(NodeDescriptor node) =>
