@@ -38,6 +38,8 @@ internal static class ClusterMapChanges
             ChangeClusterMap.ChangeOneofCase.AdoptRanges => RangeAdoption.Apply(map, command.AdoptRanges),
             ChangeClusterMap.ChangeOneofCase.SetBalancing when map.ClusterVersion >= ClusterVersions.MovingRanges =>
                 SetBalancing(map, (BalancingMode)command.SetBalancing),
+            ChangeClusterMap.ChangeOneofCase.AddGroup when map.ClusterVersion >= ClusterVersions.MovingRanges =>
+                GroupChanges.Add(map, command.AddGroup),
             _ => MapChange.Refused("the change is not known"),
         };
     }

@@ -1,0 +1,60 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Placement;
+
+/// <summary>
+/// Adds data groups to the cluster map. A group is never removed, because lease ids and commit records name it.
+/// </summary>
+internal static class GroupChanges
+{
+    /// <summary>No group is added to a cluster that has this many data groups. Frozen.</summary>
+    public const int DataGroupsMax = 64;
+
+    /// <summary>
+    /// Each recovery from quorum loss starts a new block of group ids, so the id of a group whose creation the meta
+    /// group has lost is not used again. Frozen, and greater than <see cref="DataGroupsMax"/>.
+    /// </summary>
+    private const ulong IdsPerRecovery = 100;
+
+    public static GroupId NextId(ClusterMap map) =>
+        new(Math.Max(map.Groups[^1].Id.Value, (ulong)map.Recoveries.Count * IdsPerRecovery) + 1);
+
+    /// <summary>
+    /// Adds the group with replica ids that were never used. <see cref="MapChange.Number"/> is the id of the group.
+    /// The caller has checked that the cluster version is at least <see cref="ClusterVersions.MovingRanges"/>.
+    /// </summary>
+    public static MapChange Add(ClusterMap map, AddGroup command)
+    {
+        var id = new GroupId(command.GroupId);
+        if (id != GroupId.Meta && map.Find(id) is not null) return MapChange.None(id.Value);
+        if (Problem(map, command) is { } problem) return MapChange.Refused(problem);
+        List<ReplicaDescriptor> replicas =
+        [
+            .. command.Nodes.Select((node, i) => new ReplicaDescriptor(
+                new ReplicaId(map.LastReplica.Value + 1 + (ulong)i), new NodeId(node), ReplicaKind.Voter)),
+        ];
+        return MapChange.To(
+            map.Next(groups: [.. map.Groups, new GroupDescriptor(id, replicas)], lastReplica: replicas[^1].Id),
+            id.Value);
+    }
+
+    /// <summary>Whether the node has a data directory and accepts new replicas.</summary>
+    public static bool CanHost(NodeDescriptor node) =>
+        node is { State: NodeState.Active, IsExpected: false, IsGivenUp: false };
+
+    private static string? Problem(ClusterMap map, AddGroup command)
+    {
+        if (map.Groups.Count(group => group.Id != GroupId.Meta) >= DataGroupsMax)
+            return $"the cluster already has the maximum of {DataGroupsMax} data groups";
+        if (command.GroupId != NextId(map).Value)
+            return $"the next group id is {NextId(map)}, not {command.GroupId}";
+        if (command.Nodes.Count == 0) return "no node can hold a replica of the new group";
+        if (command.Nodes.Distinct().Count() < command.Nodes.Count)
+            return "a node can hold only one replica of the new group";
+        foreach (var node in command.Nodes)
+            if (map.Find(new NodeId(node)) is not { } found || !CanHost(found))
+                return $"node {node} is not an active member of the cluster";
+        return null;
+    }
+}
