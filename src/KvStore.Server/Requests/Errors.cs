@@ -27,7 +27,15 @@ internal static class Errors
     };
 
     public static Protocol.V1.RangeDescriptor ToProto(StateMachine.Placement.RangeDescriptor range,
-        StateMachine.Placement.ClusterMap map) => ToProto(range, map.Find(range.Keyspace)?.Name);
+        StateMachine.Placement.ClusterMap map)
+    {
+        var keyspace = map.Find(range.Keyspace);
+        var descriptor = ToProto(range, keyspace?.Name);
+        if (keyspace is { SpreadPrefixes.Count: > 0 })
+            descriptor.SpreadPrefixes.Add(
+                keyspace.Sharding.SpreadPrefixesIn(range).Select(UnsafeByteOperations.UnsafeWrap));
+        return descriptor;
+    }
 
     private static Protocol.V1.RangeDescriptor ToProto(StateMachine.Placement.RangeDescriptor range,
         string? keyspace) => new()
@@ -39,6 +47,7 @@ internal static class Errors
         Keyspace = keyspace ?? "",
         Start = ByteString.CopyFrom(range.Start.Span),
         End = ByteString.CopyFrom(range.End.Span),
+        Sharding = ShardingModes.ToProto(range.Colocation),
     };
 
     public static RpcException ToRpc(NodeError error) =>

@@ -42,9 +42,10 @@ public sealed class ClusterMap
         IReadOnlyList<GroupDescriptor>? groups = null, ReplicaId? lastReplica = null, int? replicasPerGroup = null,
         IReadOnlyList<RangeDescriptor>? ranges = null, RangeId? lastRange = null,
         IReadOnlyList<HandOff>? handOffs = null, IReadOnlyList<HandOff>? endedHandOffs = null,
-        BalancingMode? balancing = null) =>
+        BalancingMode? balancing = null,
+        IReadOnlyList<KeyspaceDescriptor>? keyspaces = null) =>
         new(ClusterId, Revision + 1, clusterVersion ?? ClusterVersion, nodes ?? Nodes, groups ?? Groups,
-            ranges ?? Ranges, Keyspaces, lastNode ?? LastNode, lastReplica ?? LastReplica)
+            ranges ?? Ranges, keyspaces ?? Keyspaces, lastNode ?? LastNode, lastReplica ?? LastReplica)
         {
             ReplicasPerGroup = replicasPerGroup ?? ReplicasPerGroup, Recoveries = Recoveries,
             HandOffs = handOffs ?? HandOffs, EndedHandOffs = endedHandOffs ?? EndedHandOffs, Floors = Floors,
@@ -190,5 +191,3 @@ public sealed record ReplicaDescriptor(ReplicaId Id, NodeId Node, ReplicaKind Ki
 }
 
 public enum ReplicaKind { Voter, Learner }
-/// <summary><see cref="SplitNever"/>: the whole keyspace is one colocation unit.</summary>
-public sealed record KeyspaceDescriptor(KeyspaceId Id, string Name, bool SplitNever);

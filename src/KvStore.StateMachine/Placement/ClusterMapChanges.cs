@@ -40,6 +40,7 @@ internal static class ClusterMapChanges
                 SetBalancing(map, (BalancingMode)command.SetBalancing),
             ChangeClusterMap.ChangeOneofCase.AddGroup when map.ClusterVersion >= ClusterVersions.MovingRanges =>
                 GroupChanges.Add(map, command.AddGroup),
+            ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadChanges.Apply(map, command.SpreadPrefix),
             _ => MapChange.Refused("the change is not known"),
         };
     }

@@ -93,8 +93,12 @@ internal static class ClusterMapRecords
         new() { ReplicaId = replica.Id.Value, NodeId = replica.Node.Value,
             Learner = replica.Kind == ReplicaKind.Learner, Joins = replica.Joins };
 
-    public static KeyspaceRecord ToRecord(KeyspaceDescriptor keyspace) =>
-        new() { KeyspaceId = keyspace.Id.Value, Name = keyspace.Name, SplitNever = keyspace.SplitNever };
+    public static KeyspaceRecord ToRecord(KeyspaceDescriptor keyspace) => new()
+    {
+        KeyspaceId = keyspace.Id.Value, Name = keyspace.Name, SplitNever = keyspace.SplitNever,
+        SplitAnywhere = keyspace.Colocation == Colocation.Anywhere,
+        SpreadPrefixes = { keyspace.SpreadPrefixes.Select(UnsafeByteOperations.UnsafeWrap) },
+    };
 
     private static NodeDescriptor Node(NodeRecord record) =>
         new(new NodeId(record.NodeId), record.ClientAddress, record.PeerAddress, record.Zone)
@@ -115,5 +119,9 @@ internal static class ClusterMapRecords
             record.Learner ? ReplicaKind.Learner : ReplicaKind.Voter) { Joins = record.Joins };
 
     private static KeyspaceDescriptor Keyspace(KeyspaceRecord record) =>
-        new(new KeyspaceId(record.KeyspaceId), record.Name, record.SplitNever);
+        new(new KeyspaceId(record.KeyspaceId), record.Name,
+            RangeRecords.ColocationOf(record.SplitNever, record.SplitAnywhere))
+        {
+            SpreadPrefixes = [.. record.SpreadPrefixes.Select(prefix => prefix.Memory)],
+        };
 }

@@ -1,8 +1,8 @@
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Which keys of a keyspace form a colocation unit, the most that one transaction may take in
-/// (docs/internals/promises.md).
+/// The sharding mode of a keyspace: which keys form a colocation unit, which no split divides
+/// (<see cref="ShardingRule"/>).
 /// </summary>
 public enum Colocation
 {
@@ -12,4 +12,6 @@ public enum Colocation
     ByPrefix,
     /// <summary>All keys: the keyspace is never split.</summary>
     Keyspace,
+    /// <summary>Every key is its own unit, and every transaction may cross ranges.</summary>
+    Anywhere,
 }

@@ -15,9 +15,9 @@ public static class FirstMap
 
     private static readonly KeyspaceDescriptor[] Keyspaces =
     [
-        new(KeyspaceId.Default, "default", SplitNever: false),
-        new(KeyspaceId.Etcd, "etcd", SplitNever: true),
-        new(KeyspaceId.System, "system", SplitNever: false),
+        new(KeyspaceId.Default, "default", Colocation.ByPrefix),
+        new(KeyspaceId.Etcd, "etcd", Colocation.Keyspace),
+        new(KeyspaceId.System, "system", Colocation.ByPrefix),
     ];
 
     /// <summary>
@@ -97,8 +97,7 @@ public static class FirstMap
                 new Dictionary<RangeId, GroupId>(), added: []);
         return intervals.Select(i => new RangeDescriptor(i.Id, FirstEpoch, homes[i.Id], i.Keyspace, i.Start, i.End)
         {
-            Colocation = Keyspaces.Single(k => k.Id == i.Keyspace).SplitNever
-                ? Colocation.Keyspace : Colocation.ByPrefix,
+            Colocation = Keyspaces.Single(k => k.Id == i.Keyspace).Colocation,
         });
     }
 

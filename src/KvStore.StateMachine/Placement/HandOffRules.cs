@@ -18,11 +18,6 @@ internal static class HandOffRules
     public static bool IsPinned(ClusterMap map, RangeDescriptor range) =>
         range.Keyspace == KeyspaceId.System || range.Keyspace == KeyspaceId.Etcd || map.Find(range.Keyspace) is null;
 
-    /// <summary>Whether a cut before this key leaves every colocation unit whole.</summary>
-    public static bool IsUnitBoundary(RangeDescriptor range, ReadOnlySpan<byte> key) =>
-        range.Colocation != Colocation.Keyspace && (key.IndexOf((byte)'/') is var slash)
-        && (slash < 0 || slash == key.Length - 1);
-
     /// <summary>Why the hand-off cannot begin, or null if it can.</summary>
     public static string? Refusal(ClusterMap map, BeginHandOff command)
     {
@@ -77,7 +72,7 @@ internal static class HandOffRules
         if (!range.Contains(key)) return $"the split key is outside range {range.Id}";
         if (key.SequenceEqual(range.Start.Span))
             return $"the split key is the start of range {range.Id}, so the lower part would be empty";
-        if (!IsUnitBoundary(range, key))
+        if (!map.Find(range.Keyspace)!.Sharding.AllowsCutAt(key))
             return "the split key is inside a colocation unit; split at the unit's prefix, or allow cuts inside the "
                 + "prefix with kvctl range spread";
         var splits = map.HandOffs.Count(other => other is { Phase: HandOffPhase.Copying, Kept: not null });

@@ -12,12 +12,17 @@ internal static class RangeRecords
         RangeId = range.Id.Value, Epoch = range.Epoch, GroupId = range.Group.Value, KeyspaceId = range.Keyspace.Value,
         Start = ByteString.CopyFrom(range.Start.Span), End = ByteString.CopyFrom(range.End.Span),
         SplitNever = range.Colocation == Colocation.Keyspace,
+        SplitAnywhere = range.Colocation == Colocation.Anywhere,
     };
 
     public static RangeDescriptor FromRecord(RangeRecord record) =>
         new(new RangeId(record.RangeId), record.Epoch, new GroupId(record.GroupId), new KeyspaceId(record.KeyspaceId),
             record.Start.Memory, record.End.Memory)
         {
-            Colocation = record.SplitNever ? Colocation.Keyspace : Colocation.ByPrefix,
+            Colocation = ColocationOf(record.SplitNever, record.SplitAnywhere),
         };
+
+    /// <summary>Reads the two flags with which records of ranges and keyspaces store the sharding mode.</summary>
+    public static Colocation ColocationOf(bool splitNever, bool splitAnywhere) =>
+        splitNever ? Colocation.Keyspace : splitAnywhere ? Colocation.Anywhere : Colocation.ByPrefix;
 }

@@ -1,0 +1,64 @@
+namespace KvStore.StateMachine.Placement;
+
+/// <summary>Says where a keyspace may be cut into ranges (docs/internals/ranges.md).</summary>
+/// <param name="colocation">The sharding mode of the keyspace.</param>
+/// <param name="spreadPrefixes">As in <see cref="KeyspaceDescriptor.SpreadPrefixes"/>.</param>
+public readonly struct ShardingRule(Colocation colocation, IReadOnlyList<ReadOnlyMemory<byte>> spreadPrefixes)
+{
+    public const byte Separator = (byte)'/';
+
+    /// <summary>
+    /// Returns the first key of the key's colocation unit, which is a prefix of the key. Two keys are in the same unit
+    /// if their results are equal. The result is also the nearest permitted cut at or before the key.
+    /// </summary>
+    public ReadOnlySpan<byte> UnitOf(ReadOnlySpan<byte> key)
+    {
+        if (colocation == Colocation.Keyspace) return [];
+        if (colocation == Colocation.Anywhere) return key;
+        var length = 0;
+        while (key[length..].IndexOf(Separator) is >= 0 and var separator)
+        {
+            length += separator + 1;
+            if (!IsSpread(key[..length])) return key[..length];
+        }
+        return key;
+    }
+
+    /// <summary>Whether a cut before this key leaves every colocation unit whole.</summary>
+    public bool AllowsCutAt(ReadOnlySpan<byte> key) => !key.IsEmpty && UnitOf(key).Length == key.Length;
+
+    /// <summary>
+    /// Returns the shortest permitted cut that is above <paramref name="lower"/> and not above
+    /// <paramref name="upper"/>. Every user can read the cluster map, so a cut should show little of any key.
+    /// </summary>
+    /// <returns>Null if the keys are in one unit, or if <paramref name="lower"/> is not the smaller key.</returns>
+    public byte[]? CutBetween(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> upper)
+    {
+        if (lower.SequenceCompareTo(upper) >= 0) return null;
+        // If this cut lies inside a unit, then both keys start with that unit's prefix.
+        var cut = upper[..(lower.CommonPrefixLength(upper) + 1)];
+        return AllowsCutAt(cut) ? cut.ToArray() : null;
+    }
+
+    /// <summary>Whether spreading this unit (a result of <see cref="UnitOf"/>) would allow cuts inside it.</summary>
+    public bool CanSpread(ReadOnlySpan<byte> unit) =>
+        colocation == Colocation.ByPrefix && unit.EndsWith(Separator) && !IsSpread(unit) && AllowsCutAt(unit);
+
+    public bool IsSpread(ReadOnlySpan<byte> prefix)
+    {
+        var (low, high) = (0, spreadPrefixes.Count);
+        while (low < high)
+        {
+            var middle = (low + high) >>> 1;
+            var order = spreadPrefixes[middle].Span.SequenceCompareTo(prefix);
+            if (order == 0) return true;
+            if (order < 0) low = middle + 1;
+            else high = middle;
+        }
+        return false;
+    }
+
+    /// <summary>Returns the spread prefixes under which the range can have keys.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> SpreadPrefixesIn(RangeDescriptor range) =>
+        spreadPrefixes.Where(prefix => range.Contains(prefix.Span) || range.Start.Span.StartsWith(prefix.Span));
+}
