@@ -31,6 +31,10 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
     /// <summary>Its own lock. Segments that were written or read since the start and not removed.</summary>
     private readonly Dictionary<int, LogSegment> _segments = [];
 
+    /// <summary>Guards <see cref="_isClosed"/>, and is held while a segment's file is deleted.</summary>
+    private readonly Lock _removal = new();
+    private bool _isClosed;
+
     /// <summary>Why a write was not made durable: FASTER waits for it for ever. Null while all were; final.</summary>
     public Exception? Failure => _failure;
 
@@ -77,7 +81,11 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
                 if (_segments.Remove(segment, out var log)) log.Dispose();
             }
 
-            if (fileSystem.FileExists(PathOf(segment))) fileSystem.DeleteFile(PathOf(segment));
+            // FASTER does not wait for this call when it closes. By then, another store may own the directory.
+            lock (_removal)
+            {
+                if (!_isClosed && fileSystem.FileExists(PathOf(segment))) fileSystem.DeleteFile(PathOf(segment));
+            }
         }
         catch (IOException)
         {
@@ -89,6 +97,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
 
     public override void Dispose()
     {
+        lock (_removal) _isClosed = true;
         lock (_segments)
         {
             foreach (var log in _segments.Values) log.Dispose();
