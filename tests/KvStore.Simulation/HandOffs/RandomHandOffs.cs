@@ -34,6 +34,7 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
 
     private readonly VirtualRandom _random = VirtualRandom.Stream(run.Seed, "hand-offs");
     private readonly HashSet<ulong> _counted = [];
+    private readonly LateSteps _lateSteps = new(run);
 
     /// <summary>Call this when the faults begin.</summary>
     public void Start()
@@ -70,6 +71,7 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
         foreach (var ended in run.NewestMap()!.EndedHandOffs.Where(ended => _counted.Add(ended.Id)))
         {
             run.Count(ended.Phase == HandOffPhase.Committed ? Committed : "hand-offs aborted");
+            _lateSteps.Follow(ended);
             if (ended.Phase != HandOffPhase.Committed) continue;
             run.Count(ended.IsMerge ? "hand-offs that merged ranges"
                 : ended.Kept is null ? "hand-offs that moved a range" : "hand-offs that split a range");

@@ -1,0 +1,146 @@
+using System.Globalization;
+using System.Text;
+using Google.Protobuf;
+using KvStore.Node;
+using KvStore.Node.Calls;
+using KvStore.Simulation.Checks;
+using KvStore.Simulation.Clients;
+using KvStore.Simulation.Running;
+using KvStore.Simulation.World;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Sessions;
+
+namespace KvStore.Simulation.Workloads;
+
+/// <summary>
+/// Requests that take so long that their range moves meanwhile. Increments are repeated seconds after their first
+/// attempt, under sessions that expire in one group while they are renewed in another. Reads stall between the
+/// ownership check and the lookup, as they do on a slow disk.
+/// </summary>
+internal sealed class LateRequests(SimulationRun run) : IWorkload
+{
+    private const int RequestsPerSession = 150;
+    private static readonly string[] Keys = ["a-late", "e-late", "j-late", "o-late", "r-late", "y-late"];
+    private static readonly TimeSpan SessionTimeToLive = TimeSpan.FromSeconds(1), AnswerTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StallMax = TimeSpan.FromMilliseconds(300);
+
+    private readonly CounterCheck[] _counters = [.. Keys.Select(key => new CounterCheck(key, run.Findings))];
+    private readonly long?[] _final = new long?[Keys.Length];
+
+    public string Name => "late-requests";
+
+    public async Task RunAsync(SimulatedClient client)
+    {
+        while (!client.IsOver)
+        {
+            var favourite = client.Random.Pick(_counters);
+            if (await OpenSessionAsync(client, favourite.Key) is { } session)
+                await UseSessionAsync(client, session, favourite);
+            await client.ThinkAsync();
+        }
+    }
+
+    public async Task ReadAllAsync(SimulatedClient client)
+    {
+        for (var i = 0; i < Keys.Length; i++)
+            if (await client.ReadAsync(Keys[i], ReadConsistency.Quorum) is { } answer)
+                _final[i] = NumberOf(answer.Value);
+    }
+
+    public void Finish()
+    {
+        for (var i = 0; i < Keys.Length; i++) _counters[i].Finish(_final[i]);
+    }
+
+    /// <summary>The favourite counter keeps the session alive in one group. The others get rare writes.</summary>
+    private async Task UseSessionAsync(SimulatedClient client, SessionId session, CounterCheck favourite)
+    {
+        List<CounterCheck> written = [];
+        for (var left = RequestsPerSession; left > 0 && !client.IsOver; left--)
+        {
+            var counter = client.Random.Chance(80) ? favourite : client.Random.Pick(_counters);
+            var choice = client.Random.Next(100);
+            if (choice < 10) await ReadSlowlyAsync(client, counter);
+            else if (choice < 40 && written.Count > 0)
+            {
+                var earlier = client.Random.Next(written.Count);
+                await SendAsync(client, session, earlier + 1, written[earlier].Key);
+            }
+            else
+            {
+                written.Add(counter);
+                var call = client.Time;
+                if (await SendAsync(client, session, written.Count, counter.Key) is { } number)
+                    counter.Incremented(call, client.Time, number);
+                else counter.Unknown();
+            }
+            await run.Cluster.DelayAsync(client.Random.Between(TimeSpan.Zero, SessionTimeToLive / 20));
+        }
+    }
+
+    private async Task<SessionId?> OpenSessionAsync(SimulatedClient client, string key)
+    {
+        if (run.RangeOf(key) is not { Group: var group }) return null;
+        var open = new GroupCommand
+        {
+            OpenSession = new OpenSession { TimeToLiveUs = (ulong)SessionTimeToLive.TotalMicroseconds },
+        };
+        var reply = await run.ClientNetwork.CallAsync<CommandResult>(client.Random.Pick(run.Cluster.Nodes), AnswerTime,
+            (node, answer) => node.Node.Propose(group, open, ClientBatch.DeadlineOf(node, AnswerTime),
+                CallRetry.UntilAnswered, (_, result, error) =>
+                    answer(error is null ? Reply<CommandResult>.Of(result) : Reply<CommandResult>.Refused(error))));
+        return reply.IsAnswered ? new SessionId(group, (ulong)reply.Answer.Number) : null;
+    }
+
+    /// <summary>Makes one attempt. It acknowledges no result, so that every sequence number may be repeated.</summary>
+    private async Task<long?> SendAsync(SimulatedClient client, SessionId session, int sequence, string key)
+    {
+        var range = run.RangeOf(key)!;
+        var commands = ClientBatch.Validated(new RangeCommands
+        {
+            Route = new Route { RangeId = range.Id.Value, Epoch = range.Epoch },
+            SessionGroup = session.Group.Value, SessionIndex = session.Index, LowestAwaited = 1,
+            Commands =
+            {
+                new Command
+                {
+                    Sequence = (ulong)sequence, Increment = new() { Key = ByteString.CopyFromUtf8(key), Delta = 1 },
+                },
+            },
+        });
+        var leader = run.Cluster.LeaderOf(range.Group) ?? client.Random.Pick(run.Cluster.Nodes);
+        var reply = await run.ClientNetwork.CallAsync<CommandResult>(leader, AnswerTime, (node, answer) =>
+            node.Node.Propose(new ClientBatch(answer, what => run.Findings.Report("answers", what))
+            {
+                Commands = commands, Deadline = ClientBatch.DeadlineOf(node, AnswerTime),
+            }));
+        if (!reply.IsAnswered) return null;
+        run.OperationAnswered();
+        run.SessionAnswers.Answered(session, (ulong)sequence, reply.Answer);
+        return reply.Answer.Status == CommandStatus.Ok ? reply.Answer.Number : null;
+    }
+
+    private async Task ReadSlowlyAsync(SimulatedClient client, CounterCheck counter)
+    {
+        var call = client.Time;
+        var reply = await client.CallAsync(leaderOf: null, ReadAtAsync);
+        if (reply.IsAnswered) counter.Read(call, client.Time, reply.Answer);
+
+        async Task<long> ReadAtAsync(VirtualNode node)
+        {
+            var range = run.RangeOf(counter.Key)!;
+            return await node.Node.ReadAsync(new RangeRoute(range.Id, range.Epoch), ReadConsistency.Follower,
+                TimeSpan.Zero, (node.Life, Key: Encoding.UTF8.GetBytes(counter.Key)), async (owned, query) =>
+                {
+                    await run.Cluster.DelayAsync(client.Random.Between(TimeSpan.Zero, StallMax));
+                    if (query.Life.HasEnded) throw new LifeEndedException();
+                    return NumberOf(owned.Store.TryGet(query.Key, null, out var found)
+                        ? Encoding.UTF8.GetString(found.Value.Span) : null);
+                }, CancellationToken.None);
+        }
+    }
+
+    private static long NumberOf(string? value) => value is null ? 0 : long.Parse(value, CultureInfo.InvariantCulture);
+}
