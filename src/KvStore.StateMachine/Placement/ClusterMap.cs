@@ -13,6 +13,7 @@ public sealed class ClusterMap
     private readonly Dictionary<RangeId, RangeDescriptor> _rangesById;
     private readonly Dictionary<GroupId, GroupDescriptor> _groupsById;
     private readonly Dictionary<NodeId, NodeDescriptor> _nodesById;
+    private readonly HashSet<GroupId> _dedicatedGroups;
 
     public ClusterMap(ReadOnlyMemory<byte> clusterId, ulong revision, uint clusterVersion,
         IReadOnlyList<NodeDescriptor> nodes, IReadOnlyList<GroupDescriptor> groups,
@@ -31,6 +32,7 @@ public sealed class ClusterMap
         _rangesById = ranges.ToDictionary(r => r.Id);
         _groupsById = groups.ToDictionary(g => g.Id);
         _nodesById = nodes.ToDictionary(n => n.Id);
+        _dedicatedGroups = [.. ranges.Where(r => r.HasOwnGroup).Select(r => r.Group)];
         LastNode = lastNode > NodeId.None ? lastNode : nodes.Select(n => n.Id).DefaultIfEmpty().Max();
         LastReplica = lastReplica > ReplicaId.None ? lastReplica
             : groups.SelectMany(g => g.Replicas).Select(r => r.Id).DefaultIfEmpty().Max();
@@ -125,6 +127,9 @@ public sealed class ClusterMap
     public NodeDescriptor? Find(NodeId node) => _nodesById.GetValueOrDefault(node);
     public KeyspaceDescriptor? FindKeyspace(string name) => Keyspaces.FirstOrDefault(k => k.Name == name);
     public KeyspaceDescriptor? Find(KeyspaceId keyspace) => Keyspaces.FirstOrDefault(k => k.Id == keyspace);
+
+    /// <summary>Whether the group is reserved for one etcd keyspace, so that it takes no other ranges.</summary>
+    public bool IsDedicated(GroupId group) => _dedicatedGroups.Contains(group);
 
     /// <summary>Its node has lost the disk that it was on: it never speaks again.</summary>
     internal bool IsLost(ReplicaDescriptor replica) => Find(replica.Node) is not { } node

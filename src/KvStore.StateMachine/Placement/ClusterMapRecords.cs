@@ -96,7 +96,7 @@ internal static class ClusterMapRecords
     public static KeyspaceRecord ToRecord(KeyspaceDescriptor keyspace) => new()
     {
         KeyspaceId = keyspace.Id.Value, Name = keyspace.Name, SplitNever = keyspace.SplitNever,
-        SplitAnywhere = keyspace.Colocation == Colocation.Anywhere,
+        SplitAnywhere = keyspace.Colocation == Colocation.Anywhere, Etcd = keyspace.HasOwnGroup,
         SpreadPrefixes = { keyspace.SpreadPrefixes.Select(UnsafeByteOperations.UnsafeWrap) },
     };
 
@@ -122,6 +122,6 @@ internal static class ClusterMapRecords
         new(new KeyspaceId(record.KeyspaceId), record.Name,
             RangeRecords.ColocationOf(record.SplitNever, record.SplitAnywhere))
         {
-            SpreadPrefixes = [.. record.SpreadPrefixes.Select(prefix => prefix.Memory)],
+            SpreadPrefixes = [.. record.SpreadPrefixes.Select(prefix => prefix.Memory)], HasOwnGroup = record.Etcd,
         };
 }

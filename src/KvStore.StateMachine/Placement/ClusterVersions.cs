@@ -39,6 +39,9 @@ public static class ClusterVersions
     /// <summary>Ranges split, move between groups and merge.</summary>
     public const uint MovingRanges = 3;
 
+    /// <summary>The features of the etcd API: explicit compaction, sorted and filtered reads, keyspace leases.</summary>
+    public const uint Etcd = 3;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 3;
 
@@ -51,6 +54,10 @@ public static class ClusterVersions
     internal static string TooOld(uint version) =>
         $"the cluster version is {version}; nodes and replicas change from version {ChangingMap} on: "
         + "kvctl cluster upgrade";
+
+    /// <summary>The error for a request that needs <see cref="Etcd"/>.</summary>
+    internal static string EtcdRequired(uint version, string feature) =>
+        $"the cluster version is {version}, but {feature} requires version {Etcd}: run kvctl cluster upgrade";
 
     /// <summary>The error for a request that needs <see cref="CrossRange"/>.</summary>
     internal static string CrossRangeRequired(uint version) =>

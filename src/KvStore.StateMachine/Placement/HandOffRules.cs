@@ -16,7 +16,7 @@ internal static class HandOffRules
 
     /// <summary>Locks need leases of their own group, and lease ids that etcd clients choose name no owner.</summary>
     public static bool IsPinned(ClusterMap map, RangeDescriptor range) =>
-        range.Keyspace == KeyspaceId.System || range.Keyspace == KeyspaceId.Etcd || map.Find(range.Keyspace) is null;
+        range.Keyspace == KeyspaceId.System || range.IsEtcd || map.Find(range.Keyspace) is null;
 
     /// <summary>Why the hand-off cannot begin, or null if it can.</summary>
     public static string? Refusal(ClusterMap map, BeginHandOff command)
@@ -26,6 +26,7 @@ internal static class HandOffRules
         if (map.Find(target) is null) return $"group {target} does not exist";
         if (target == GroupId.Meta) return $"group {target} is the meta group, which takes no ranges";
         if (target == range.Group) return $"range {range.Id} is already in group {target}; choose another group";
+        if (map.IsDedicated(target)) return $"group {target} is reserved for an etcd keyspace; choose another group";
         return CutRefusal(map, range, command) ?? BusyRefusal(map, range.Group) ?? BusyRefusal(map, target);
     }
 

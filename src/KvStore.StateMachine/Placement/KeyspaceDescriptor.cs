@@ -12,6 +12,12 @@ public sealed record KeyspaceDescriptor(KeyspaceId Id, string Name, Colocation C
     /// <summary>Whether the whole keyspace is one colocation unit.</summary>
     public bool SplitNever => Colocation == Colocation.Keyspace;
 
+    /// <summary>Whether this is an etcd keyspace that has its group to itself, as all but the first have.</summary>
+    public bool HasOwnGroup { get; init; }
+
+    /// <summary>Whether the etcd API can serve the keyspace, which is then a single range that never moves.</summary>
+    public bool IsEtcd => HasOwnGroup || Id == KeyspaceId.Etcd;
+
     /// <summary>Where the keyspace may be cut.</summary>
     public ShardingRule Sharding => new(Colocation, SpreadPrefixes);
 }

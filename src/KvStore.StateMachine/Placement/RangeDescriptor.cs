@@ -11,6 +11,12 @@ public sealed record RangeDescriptor(RangeId Id, ulong Epoch, GroupId Group, Key
     /// <summary>What a transaction in this range may take in; the same for all ranges of a keyspace.</summary>
     public Colocation Colocation { get; init; }
 
+    /// <summary>Whether the range is an etcd keyspace that has its group to itself.</summary>
+    public bool HasOwnGroup { get; init; }
+
+    /// <inheritdoc cref="KeyspaceDescriptor.IsEtcd"/>
+    public bool IsEtcd => HasOwnGroup || Keyspace == KeyspaceId.Etcd;
+
     public bool Contains(ReadOnlySpan<byte> key) =>
         key.SequenceCompareTo(Start.Span) >= 0 && (End.IsEmpty || key.SequenceCompareTo(End.Span) < 0);
 }

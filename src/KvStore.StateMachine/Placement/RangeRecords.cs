@@ -12,14 +12,14 @@ internal static class RangeRecords
         RangeId = range.Id.Value, Epoch = range.Epoch, GroupId = range.Group.Value, KeyspaceId = range.Keyspace.Value,
         Start = ByteString.CopyFrom(range.Start.Span), End = ByteString.CopyFrom(range.End.Span),
         SplitNever = range.Colocation == Colocation.Keyspace,
-        SplitAnywhere = range.Colocation == Colocation.Anywhere,
+        SplitAnywhere = range.Colocation == Colocation.Anywhere, Etcd = range.HasOwnGroup,
     };
 
     public static RangeDescriptor FromRecord(RangeRecord record) =>
         new(new RangeId(record.RangeId), record.Epoch, new GroupId(record.GroupId), new KeyspaceId(record.KeyspaceId),
             record.Start.Memory, record.End.Memory)
         {
-            Colocation = ColocationOf(record.SplitNever, record.SplitAnywhere),
+            Colocation = ColocationOf(record.SplitNever, record.SplitAnywhere), HasOwnGroup = record.Etcd,
         };
 
     /// <summary>Reads the two flags with which records of ranges and keyspaces store the sharding mode.</summary>
