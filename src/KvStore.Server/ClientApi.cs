@@ -4,6 +4,7 @@ using KvStore.Node.Time;
 using KvStore.Server.Access;
 using KvStore.Server.Backups;
 using KvStore.Server.Configuration;
+using KvStore.Server.Etcd;
 using KvStore.Server.Grpc;
 using KvStore.Server.Keys;
 using KvStore.Server.Leases;
@@ -36,13 +37,16 @@ internal sealed class ClientApi(
 
     public void MapTo(WebApplication web, MonitoringService monitoring)
     {
+        var counted = new LocalServices();
         foreach (var service in Services(monitoring))
         {
-            var traced = TracedCalls.Wrap(Local.Add(Guarded(service)), _keyspaces, operations);
+            var traced = counted.Add(TracedCalls.Wrap(Local.Add(Guarded(service)), _keyspaces, operations));
             web.MapGrpcService(_streams.Count(StreamsEndWithServer.Wrap(traced, web.Lifetime.ApplicationStopping)));
         }
         // The watch service and the health service close their streams themselves.
         web.MapGrpcService(_streams.Count(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches)))));
+        var etcd = new EtcdApi(options, node, ranges, router, access, counted, web.Lifetime.ApplicationStopping);
+        foreach (var service in etcd.Services) web.MapGrpcService(_streams.Count(service));
         web.MapGrpcHealthChecksService();
     }
 

@@ -41,6 +41,9 @@ public sealed class Watch
     /// </summary>
     internal Action? Woken { get; set; }
 
+    /// <summary>Passes a call of <see cref="RequestBookmark"/> to the worker.</summary>
+    internal Action<Revision>? BookmarkRequested { private get; set; }
+
     internal bool IsClosed
     {
         get
@@ -76,6 +79,9 @@ public sealed class Watch
         if (hasRoom) Woken?.Invoke();
         return true;
     }
+
+    /// <summary>Asks for a bookmark as soon as the watch has reached a revision that this node has applied.</summary>
+    public void RequestBookmark(Revision revision) => BookmarkRequested?.Invoke(revision);
 
     /// <summary>The consumer wants no more. Nothing is told after this but what is being taken at the moment.</summary>
     public void Cancel()

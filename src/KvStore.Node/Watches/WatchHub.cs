@@ -72,6 +72,7 @@ internal sealed class WatchHub : NodeWorker
             var watcher = new Watcher(watch, Interlocked.Increment(ref _lastNumber), cursor, expires);
             watch.Watcher = watcher;
             watch.Woken = () => _inbox.Post(new Work(WorkKind.Wake, watcher));
+            watch.BookmarkRequested = revision => WantProgress(watch, revision);
             _inbox.Post(new Work(WorkKind.Add, watcher, replica));
             return watch;
         }

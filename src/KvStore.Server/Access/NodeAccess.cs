@@ -22,6 +22,7 @@ internal sealed class NodeAccess : IDisposable
         (_ranges, _running) = (ranges, new RunningCalls(node.Users));
         var (tokens, passwords) = (new Tokens(wallClock), new Passwords());
         var (callers, signIns) = (new Callers(Gate, tokens), new SignIns(Gate, node.Users, passwords));
+        Callers = callers;
         Calls = new GuardedCalls(Gate, callers, new RequestDemands(ranges), _running);
         Leases = new LeaseAccess(node, router, Gate);
         Claims = new ClaimAccess(node, router, Gate, Leases);
@@ -31,6 +32,7 @@ internal sealed class NodeAccess : IDisposable
     }
 
     public AccessGate Gate { get; }
+    public Callers Callers { get; }
     public GuardedCalls Calls { get; }
     public LeaseAccess Leases { get; }
     public ClaimAccess Claims { get; }

@@ -31,7 +31,7 @@ internal static class Rules
             ("Users", "WhoAmI") => new(Scope.User),
             ("Users", _) => new(Scope.Users),
             ("grpc.reflection.v1.ServerReflection" or "grpc.reflection.v1alpha.ServerReflection", _) => new(Scope.User),
-            _ => new(Scope.Nobody),
+            _ => EtcdRules.Of(service, method),
         };
 }
 

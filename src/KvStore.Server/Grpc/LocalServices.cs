@@ -20,6 +20,17 @@ internal sealed class LocalServices : ServiceBinderBase
     /// <param name="token">The bearer token of a signed-in user, or null.</param>
     public CallInvoker For(HttpContext request, string? token) => new LocalCallInvoker(_handlers, request, token);
 
+    /// <summary>Returns a handler that runs in the context of another gRPC call, and so for the same caller.</summary>
+    /// <param name="service">The full name of the service, such as <c>kvstore.v1.Kv</c>.</param>
+    public UnaryServerMethod<TRequest, TResponse> Unary<TRequest, TResponse>(string service, string method)
+        where TRequest : class
+        where TResponse : class => (UnaryServerMethod<TRequest, TResponse>)_handlers[$"/{service}/{method}"];
+
+    /// <inheritdoc cref="Unary"/>
+    public DuplexStreamingServerMethod<TRequest, TResponse> Duplex<TRequest, TResponse>(string service, string method)
+        where TRequest : class
+        where TResponse : class => (DuplexStreamingServerMethod<TRequest, TResponse>)_handlers[$"/{service}/{method}"];
+
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
         UnaryServerMethod<TRequest, TResponse>? handler) => _handlers[method.FullName] = handler!;
 

@@ -1,0 +1,17 @@
+namespace KvStore.Server.Access;
+
+/// <summary>
+/// Who may make the calls of the etcd API that have a guard of their own. The other calls are authorized by the native
+/// handlers that serve them.
+/// </summary>
+internal static class EtcdRules
+{
+    /// <summary>Returns <see cref="Scope.Nobody"/> for a call that is not named here.</summary>
+    public static Rule Of(string service, string method) => (service, method) switch
+    {
+        // Each watch of the stream is authorized separately.
+        ("etcdserverpb.Watch", "Watch") => new(Scope.User),
+        ("etcdserverpb.Maintenance", "Status") => new(Scope.User, WhenCutOff.ByLastUsers),
+        _ => new(Scope.Nobody),
+    };
+}

@@ -1,0 +1,114 @@
+using Grpc.Core;
+using Grpc.Net.Client;
+using KvStore.Etcd;
+using KvStore.Node;
+using KvStore.Server.Grpc;
+using KvStore.Server.Routes;
+
+namespace KvStore.Server.Etcd;
+
+/// <summary>
+/// Relays whole calls from a node that has no replica of the keyspace, because replicas move and the endpoint lists of
+/// etcd clients do not. The handlers behind the relay can therefore read this node's replica.
+/// </summary>
+internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspaces, CancellationToken stopping)
+{
+    public ServerServiceDefinition Wrap(ServerServiceDefinition service)
+    {
+        var builder = ServerServiceDefinition.CreateBuilder();
+        service.BindService(new Binder(builder, this));
+        return builder.Build();
+    }
+
+    /// <summary>Relays to the leader, because a relayed write is not forwarded a second time.</summary>
+    public Task<TResponse> ServeAsync<TRequest, TResponse>(TRequest request, ServerCallContext context,
+        CallEffect effect, Func<TRequest, ServerCallContext, Task<TResponse>> here,
+        Func<GrpcChannel, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there)
+    {
+        var keyspace = keyspaces.Of(context);
+        return node.Hears(keyspace.Group)
+            ? here(request, context) : RelayAsync(keyspace, request, context, effect, here, there);
+    }
+
+    private Task<TResponse> RelayAsync<TRequest, TResponse>(EtcdKeyspace keyspace, TRequest request,
+        ServerCallContext context, CallEffect effect, Func<TRequest, ServerCallContext, Task<TResponse>> here,
+        Func<GrpcChannel, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there) =>
+        router.ServeAsync(context, new Routing(ReplicaWanted.Leader, effect), () => keyspaces.Of(context),
+            static found => found.Group, _ => here(request, context),
+            (channel, options) => there(channel, request, With(options, keyspace)).ResponseAsync);
+
+    private async Task ServeAsync<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses, ServerCallContext context,
+        DuplexStreamingServerMethod<TRequest, TResponse> here)
+        where TRequest : class
+        where TResponse : class
+    {
+        var keyspace = keyspaces.Of(context);
+        if (router.ChannelToReplica(keyspace.Group, context) is not { } channel)
+        {
+            await here(requests, responses, context).ConfigureAwait(false);
+            return;
+        }
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
+        using var call = channel.CreateCallInvoker().AsyncDuplexStreamingCall(method, null,
+            With(Router.Options(context), keyspace).WithCancellationToken(ended.Token));
+        var sending = SendAsync(requests, call.RequestStream, ended.Token);
+        try
+        {
+            while (await call.ResponseStream.MoveNext(ended.Token).ConfigureAwait(false))
+                await responses.WriteAsync(call.ResponseStream.Current).ConfigureAwait(false);
+        }
+        catch (Exception e) when (stopping.IsCancellationRequested && e is RpcException or OperationCanceledException)
+        {
+            throw EtcdError.Stopped.ToException();
+        }
+        catch (RpcException e) when (EtcdErrors.NativeOf(e) is null
+            && !context.CancellationToken.IsCancellationRequested)
+        {
+            // The connection to the replica has failed. The client's next stream is relayed to another replica.
+            throw EtcdError.LeaderChanged.ToException();
+        }
+        finally
+        {
+            await ended.CancelAsync().ConfigureAwait(false);
+            // When either direction breaks, the receiving side reports the cause.
+            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private static async Task SendAsync<TRequest>(IAsyncStreamReader<TRequest> requests,
+        IClientStreamWriter<TRequest> target, CancellationToken cancellationToken)
+    {
+        while (await requests.MoveNext(cancellationToken).ConfigureAwait(false))
+            await target.WriteAsync(requests.Current, cancellationToken).ConfigureAwait(false);
+        await target.CompleteAsync().ConfigureAwait(false);
+    }
+
+    private static CallOptions With(CallOptions options, EtcdKeyspace keyspace)
+    {
+        options.Headers!.Add(EtcdKeyspaces.RelayHeader, keyspace.Name);
+        return options;
+    }
+
+    private sealed class Binder(ServerServiceDefinition.Builder builder, EtcdRelay relay) : PassingBinder(builder)
+    {
+        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+            UnaryServerMethod<TRequest, TResponse>? handler)
+        {
+            var effect = method.Name is "Range" or "LeaseTimeToLive" or "LeaseLeases"
+                ? CallEffect.Reads : CallEffect.Writes;
+            Func<TRequest, ServerCallContext, Task<TResponse>> here = handler!.Invoke;
+            Func<GrpcChannel, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there =
+                (channel, request, options) =>
+                    channel.CreateCallInvoker().AsyncUnaryCall(method, null, options, request);
+            Builder.AddMethod(method, (TRequest request, ServerCallContext context) =>
+                relay.ServeAsync(request, context, effect, here, there));
+        }
+
+        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+            DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
+            Builder.AddMethod(method,
+                (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
+                    ServerCallContext context) => relay.ServeAsync(method, requests, responses, context, handler!));
+    }
+}

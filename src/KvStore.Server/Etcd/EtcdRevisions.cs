@@ -1,0 +1,31 @@
+using KvStore.Node;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Server.Etcd;
+
+/// <summary>Reads the revisions of a keyspace from this node's replica. It checks no permissions.</summary>
+internal sealed class EtcdRevisions(KvNode node)
+{
+    /// <summary>Returns a revision that includes every write that was acknowledged before the call.</summary>
+    /// <exception cref="NodeException">This node has no replica, or cannot reach the leader.</exception>
+    public ValueTask<long> ReadAsync(EtcdKeyspace keyspace, CancellationToken cancellationToken) =>
+        node.ReadAsync(keyspace.Route, ReadConsistency.Follower, TimeSpan.Zero, 0,
+            static (owned, _) => ValueTask.FromResult((long)owned.Store.Revision.Value), cancellationToken);
+
+    /// <summary>Returns the newest revision that this node has applied.</summary>
+    /// <exception cref="NodeException">This node has no replica.</exception>
+    public long Applied(EtcdKeyspace keyspace) => (long)StoreOf(keyspace).Revision.Value;
+
+    /// <summary>
+    /// Returns the compaction revision in etcd's terms: the oldest revision at which a read or a watch may start. An
+    /// etcd watch can start at that revision, so the engine keeps one more than etcd clients may read.
+    /// </summary>
+    /// <exception cref="NodeException">This node has no replica.</exception>
+    public long Oldest(EtcdKeyspace keyspace) => (long)StoreOf(keyspace).CompactRevision.Value + 1;
+
+    /// <exception cref="NodeException">This node has no replica.</exception>
+    public RangeReader StoreOf(EtcdKeyspace keyspace) =>
+        node.Applied(keyspace.Group).Find(keyspace.Range.Id)?.Store
+        ?? throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
+            $"this node does not hold the keyspace '{keyspace.Name}' at the moment"));
+}

@@ -1,0 +1,50 @@
+using Grpc.Core;
+using KvStore.Etcd.V3;
+using KvStore.Node;
+using KvStore.Server.Routes;
+
+namespace KvStore.Server.Etcd;
+
+/// <summary>Answers Maintenance.Status from the keyspace's replica, without a quorum round.</summary>
+internal sealed class EtcdStatus(KvNode node, EtcdKeyspaces keyspaces, EtcdRevisions revisions, EtcdHeaders headers,
+    EtcdRelay relay)
+{
+    /// <summary>The etcd version whose API is served. Kubernetes enables progress requests by this number.</summary>
+    public const string Version = "3.6.0";
+
+    public async Task<StatusResponse> ReadAsync(StatusRequest request, ServerCallContext context)
+    {
+        var status = await relay.ServeAsync(request, context, CallEffect.Reads,
+            (_, call) => Task.FromResult(Read(keyspaces.Of(call))),
+            static (channel, asked, options) => new Maintenance.MaintenanceClient(channel).StatusAsync(asked, options))
+            .ConfigureAwait(false);
+        // Clients find the leader's endpoint by comparing this id with the leader's.
+        status.Header.MemberId = node.Id.Value;
+        return status;
+    }
+
+    private StatusResponse Read(EtcdKeyspace keyspace)
+    {
+        var store = revisions.StoreOf(keyspace);
+        var replica = node.Status().Replicas.FirstOrDefault(replica => replica.Group == keyspace.Group)
+            ?? throw new NodeException(
+                new NodeError(NodeErrorCode.NotLeader, $"this node has no replica of group {keyspace.Group}"));
+        var status = new StatusResponse
+        {
+            Header = headers.Of(keyspace, (long)store.Revision.Value),
+            Version = Version,
+            StorageVersion = Version,
+            // Compaction frees space by itself, so there is nothing that a defragmentation could gain.
+            DbSize = store.RecordBytes,
+            DbSizeInUse = store.RecordBytes,
+            Leader = replica.Leader.Value,
+            RaftIndex = replica.Commit.Value,
+            RaftTerm = replica.Term.Value,
+            RaftAppliedIndex = replica.Applied.Value,
+            DowngradeInfo = new DowngradeInfo(),
+        };
+        if (status.Leader == 0) status.Errors.Add(KvStore.Etcd.EtcdError.NoLeader.Status.Detail);
+        if (replica.Alarm is { } alarm) status.Errors.Add(alarm);
+        return status;
+    }
+}
