@@ -31,6 +31,10 @@ public interface IKvClient : IKvOperations, IAsyncDisposable, IDisposable
     /// <inheritdoc cref="KvClient.Roles"/>
     IKvRoles Roles { get; }
 
+    /// <inheritdoc cref="KvClient.Keyspaces"/>
+    IKvKeyspaces Keyspaces =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(Keyspaces)}.");
+
     /// <inheritdoc cref="KvClient.Keyspace"/>
     IKvKeyspace Keyspace(string name);
 

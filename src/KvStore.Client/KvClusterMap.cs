@@ -1,3 +1,5 @@
+using System.ComponentModel;
+using KvStore.Client.History;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client;
@@ -20,6 +22,13 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
     /// <summary>The replication factor of data groups. It is 0 at cluster version 1.</summary>
     public int ReplicasPerGroup { get; init; }
 
+    /// <summary>The keyspaces, ordered by id. A node of release 0.2 lists none.</summary>
+    public IReadOnlyList<KvKeyspaceInfo> Keyspaces { get; init; } = [];
+
+    /// <summary>The last 64 keyspaces that were dropped, oldest first.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IReadOnlyList<KvDroppedKeyspace> DroppedKeyspaces { get; init; } = [];
+
     internal static KvClusterMap From(ClusterMap map) => new(
         map.ClusterId,
         map.Revision,
@@ -36,6 +45,8 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
                 StringComparer.Ordinal)])
     {
         ReplicasPerGroup = (int)map.ReplicasPerGroup,
+        Keyspaces = [.. map.Keyspaces.Select(KvKeyspaceInfo.From)],
+        DroppedKeyspaces = [.. map.DroppedKeyspaces.Select(KvDroppedKeyspace.From)],
         Recoveries = [.. map.Recoveries.Select(
             r => new KvRecovery(DateTimeOffset.FromUnixTimeMilliseconds(r.UnixTimeMs), [.. r.LostNodes]))],
     };

@@ -7,6 +7,6 @@ public enum NodeErrorCode
     SessionExpired = 7,
     Compacted = 8, FailedPrecondition = 9, FutureRevision = 10, NotFound = 11, Internal = 12, Fenced = 13,
     NotColocated = 14, LeaseNotFound = 15,
-    LockNotFound = 20, LeaseElsewhere = 21,
+    LockNotFound = 20, LeaseElsewhere = 21, QuotaExceeded = 30,
     PermissionDenied = 40, Unauthenticated = 41, TokenExpired = 42,
 }

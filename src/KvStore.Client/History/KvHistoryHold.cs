@@ -15,4 +15,10 @@ public sealed record KvHistoryHold(string Name, ulong Log, ulong Run)
     /// revisions. Otherwise the cluster does not split, move or merge a range while the hold exists.
     /// </summary>
     public bool FollowsMoves { get; init; }
+
+    /// <summary>
+    /// Whether the owner saves all keyspaces. If the keyspace <c>system</c> has such a hold, each new keyspace inherits
+    /// it, so that its history is retained from its first write.
+    /// </summary>
+    public bool FollowsKeyspaces { get; init; }
 }

@@ -73,7 +73,7 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
         ArgumentNullException.ThrowIfNull(hold);
         ArgumentNullException.ThrowIfNull(range);
         (request.Name, request.Log, request.Run) = (hold.Name, hold.Log, hold.Run);
-        request.FollowsMoves = hold.FollowsMoves;
+        (request.FollowsMoves, request.FollowsKeyspaces) = (hold.FollowsMoves, hold.FollowsKeyspaces);
         var answer = await CallAsync("hold", $"hold history of range {range.Id}", range.Group, (node, options) =>
         {
             request.Route = RouteOf(range);

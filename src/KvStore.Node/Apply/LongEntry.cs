@@ -6,7 +6,7 @@ namespace KvStore.Node.Apply;
 
 /// <summary>
 /// Identifies entries that may take seconds to apply: those with a transaction over key intervals, which may examine
-/// and delete a million keys, and the end of a hand-off, which may drop or rewrite a range.
+/// and delete a million keys, and the end of a hand-off or of a keyspace, which may drop or rewrite a range.
 /// </summary>
 internal static class LongEntry
 {
@@ -34,7 +34,7 @@ internal static class LongEntry
         if (entry.Kind != EntryKind.Normal) return false;
         var payload = EntryPayloadView.Read(entry.Payload.Span);
         foreach (var command in payload.GroupCommands)
-            if (IsLongStep(command) || FinishesHandOff(command)) return true;
+            if (IsLongStep(command) || FinishesHandOff(command) || DropsRanges(command)) return true;
         foreach (var batch in payload.RangeCommands)
         {
             foreach (var command in RangeCommandsView.CommandBytesOf(batch))
@@ -53,6 +53,9 @@ internal static class LongEntry
     private static bool FinishesHandOff(ReadOnlySpan<byte> command) =>
         Find(command, GroupCommand.HandOffStepFieldNumber << 3 | WireReader.LengthDelimited, out var step)
         && Find(step, HandOffStep.FinishFieldNumber << 3 | WireReader.LengthDelimited, out _);
+
+    private static bool DropsRanges(ReadOnlySpan<byte> command) =>
+        Find(command, GroupCommand.DropRangesFieldNumber << 3 | WireReader.LengthDelimited, out _);
 
     private static bool HasFlag(ReadOnlySpan<byte> command, uint stepField, uint flagField)
     {

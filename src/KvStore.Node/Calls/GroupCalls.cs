@@ -87,6 +87,17 @@ internal sealed class GroupCalls : NodeWorker
         _calls.Add(call.Id, call);
     });
 
+    /// <summary>Any thread. Asks one node a question that needs no leader, and does not repeat it.</summary>
+    public void CheckAt(NodeId node, RangeCheck check, MonotonicTime deadline,
+        Action<LogIndex, CommandResult, NodeError?> completed) => _inbox.Post(() =>
+    {
+        var call = new OutgoingCall(++_lastId, GroupId.Meta, command: null, deadline, CallRetry.WhenRefused, completed)
+        {
+            Check = check, PatientUntil = deadline, Hint = node,
+        };
+        _calls.Add(call.Id, call);
+    });
+
     /// <summary>Any thread: runs something on this worker, after what was posted before.</summary>
     public void Post(Action work) => _inbox.Post(work);
 

@@ -19,11 +19,13 @@ internal sealed record GroupProposal(GroupCommand Command, MonotonicTime Deadlin
 
     /// <summary>
     /// Whether the command ends a transaction's part or the pause of a hand-off. A full disk must not refuse it,
-    /// because reads wait for it.
+    /// because reads wait for it. The steps that drop a keyspace also count, because they free space.
     /// </summary>
     public bool ReleasesKeyLocks => Command.CommandCase is GroupCommand.CommandOneofCase.FinishPart
         or GroupCommand.CommandOneofCase.ResolvePart or GroupCommand.CommandOneofCase.ForgetCommits
         or GroupCommand.CommandOneofCase.ReleaseReservation
+        || Command.DropRanges is not null
+        || Command.ChangeClusterMap is { DropKeyspace: not null } or { ConfirmDrop: not null }
         || Command.HandOffStep?.Finish is not null
         || Command.ChangeClusterMap is { HasCommitHandOff: true } or { AbortHandOff: not null };
 }

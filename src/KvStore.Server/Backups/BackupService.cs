@@ -90,6 +90,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, Name = request.Name, Log = request.Log,
             Run = request.Run, Begin = request.Begin, SavedRevision = request.SavedRevision,
             SavedSecond = request.SavedSecond, FollowsMoves = canMove && request.FollowsMoves,
+            FollowsKeyspaces = canMove && request.FollowsKeyspaces,
         };
         var held = await _backups.HoldAsync(range.Group, hold, CallTime.Deadline(context, time)).ConfigureAwait(false);
         return new HoldHistoryResponse

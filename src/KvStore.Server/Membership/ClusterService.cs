@@ -6,6 +6,7 @@ using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
 using KvStore.Server.Configuration;
+using KvStore.Server.Keyspaces;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using V1 = KvStore.Protocol.V1;
@@ -62,6 +63,8 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             ClusterId = Convert.ToHexStringLower(node.ClusterId.Span), Revision = map.Revision,
             ClusterVersion = map.ClusterVersion, Recoveries = { map.Recoveries.Select(ToProto) },
             ReplicasPerGroup = (uint)map.ReplicasPerGroup,
+            Keyspaces = { map.Keyspaces.Select(KeyspaceMessages.ToProto) },
+            DroppedKeyspaces = { map.Dropped.Recent.Select(KeyspaceMessages.ToProto) },
         };
         var authority = ClientAddresses.AuthorityOf(context);
         foreach (var n in map.Nodes)

@@ -70,7 +70,7 @@ internal static class Errors
         NodeErrorCode.EpochNotMatch or NodeErrorCode.FailedPrecondition or NodeErrorCode.Fenced
             or NodeErrorCode.LeaseElsewhere => StatusCode.FailedPrecondition,
         NodeErrorCode.NotLeader or NodeErrorCode.Unavailable => StatusCode.Unavailable,
-        NodeErrorCode.ResourceExhausted => StatusCode.ResourceExhausted,
+        NodeErrorCode.ResourceExhausted or NodeErrorCode.QuotaExceeded => StatusCode.ResourceExhausted,
         NodeErrorCode.DeadlineExceeded => StatusCode.DeadlineExceeded,
         NodeErrorCode.SessionExpired => StatusCode.Aborted,
         NodeErrorCode.Compacted or NodeErrorCode.FutureRevision => StatusCode.OutOfRange,

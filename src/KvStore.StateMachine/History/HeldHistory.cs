@@ -128,6 +128,7 @@ internal sealed record HeldHistory
             {
                 Name = hold.Name, Log = hold.Log, Run = hold.Run, SavedRevision = hold.Saved.Value,
                 SavedSecond = hold.SavedSecond, Lost = hold.IsLost, FollowsMoves = hold.FollowsMoves,
+                FollowsKeyspaces = hold.FollowsKeyspaces,
             }),
         },
         Second = Second, TransactionSecond = TransactionSecond,
@@ -143,7 +144,7 @@ internal sealed record HeldHistory
             new HeldHistory { Second = state.Second, TransactionSecond = state.TransactionSecond, Marks = [.. marks] };
         return dates.With([.. state.Holds.Select(hold =>
             new HistoryHold(hold.Name, hold.Log, hold.Run, new Revision(hold.SavedRevision), hold.SavedSecond,
-                hold.Lost) { FollowsMoves = hold.FollowsMoves })]);
+                hold.Lost) { FollowsMoves = hold.FollowsMoves, FollowsKeyspaces = hold.FollowsKeyspaces })]);
     }
 
     private HeldHistory With(ImmutableList<HistoryHold> holds)

@@ -13,4 +13,7 @@ internal sealed record HistoryHold(string Name, ulong Log, ulong Run, Revision S
 {
     /// <summary>Whether the backup can continue after a hand-off. Any other live hold prevents hand-offs.</summary>
     public bool FollowsMoves { get; init; }
+
+    /// <summary>Whether the backup saves all keyspaces, so that a new keyspace inherits the hold.</summary>
+    public bool FollowsKeyspaces { get; init; }
 }

@@ -32,7 +32,7 @@ internal static class HoldCommands
         {
             Run = command.Run, Saved = new Revision(Math.Max(hold.Saved.Value, command.SavedRevision)),
             SavedSecond = command.Begin ? hold.SavedSecond : Math.Max(hold.SavedSecond, command.SavedSecond),
-            FollowsMoves = command.FollowsMoves,
+            FollowsMoves = command.FollowsMoves, FollowsKeyspaces = command.FollowsKeyspaces,
         };
         ranges.Hold(range, range.Held.With(hold));
         hash.Change(EffectKind.HistoryHeld, range.Store.Stay.Value, hold.Log, hold.Saved.Value);

@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
 
@@ -45,14 +46,14 @@ public sealed class ClusterMap
         IReadOnlyList<RangeDescriptor>? ranges = null, RangeId? lastRange = null,
         IReadOnlyList<HandOff>? handOffs = null, IReadOnlyList<HandOff>? endedHandOffs = null,
         BalancingMode? balancing = null,
-        IReadOnlyList<KeyspaceDescriptor>? keyspaces = null) =>
+        DroppedKeyspaces? dropped = null, IReadOnlyList<KeyspaceDescriptor>? keyspaces = null) =>
         new(ClusterId, Revision + 1, clusterVersion ?? ClusterVersion, nodes ?? Nodes, groups ?? Groups,
             ranges ?? Ranges, keyspaces ?? Keyspaces, lastNode ?? LastNode, lastReplica ?? LastReplica)
         {
             ReplicasPerGroup = replicasPerGroup ?? ReplicasPerGroup, Recoveries = Recoveries,
             HandOffs = handOffs ?? HandOffs, EndedHandOffs = endedHandOffs ?? EndedHandOffs, Floors = Floors,
             StoredLastRange = lastRange ?? (ranges is null ? StoredLastRange : LastRange),
-            Balancing = balancing ?? Balancing,
+            Balancing = balancing ?? Balancing, Dropped = dropped ?? Dropped,
         };
 
     /// <summary>The first map of the next epoch. It skips revisions, which lost nodes may have shown clients.</summary>
@@ -62,6 +63,7 @@ public sealed class ClusterMap
         {
             ReplicasPerGroup = ReplicasPerGroup, Recoveries = [.. Recoveries, recovery],
             HandOffs = HandOffs, EndedHandOffs = EndedHandOffs, Floors = Floors, Balancing = Balancing,
+            Dropped = Dropped,
             StoredLastRange = ClusterVersion < ClusterVersions.MovingRanges
                 ? StoredLastRange : new RangeId(LastRange.Value + RangeIdsSkipped),
         };
@@ -92,6 +94,8 @@ public sealed class ClusterMap
     internal RangeId StoredLastRange { get; init; }
     /// <summary>Zero unless a backup was restored into the cluster.</summary>
     internal CounterFloors Floors { get; init; }
+    /// <summary>The keyspaces that were dropped. The message must not be modified.</summary>
+    internal DroppedKeyspaces Dropped { get; init; } = new();
     /// <summary>By node id.</summary>
     public IReadOnlyList<NodeDescriptor> Nodes { get; }
     /// <summary>By group id.</summary>

@@ -41,6 +41,8 @@ internal static class ClusterMapChanges
             ChangeClusterMap.ChangeOneofCase.AddGroup when map.ClusterVersion >= ClusterVersions.MovingRanges =>
                 GroupChanges.Add(map, command.AddGroup),
             ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadChanges.Apply(map, command.SpreadPrefix),
+            >= ChangeClusterMap.ChangeOneofCase.CreateKeyspace and <= ChangeClusterMap.ChangeOneofCase.ConfirmDrop =>
+                KeyspaceChanges.Apply(map, command),
             _ => MapChange.Refused("the change is not known"),
         };
     }

@@ -40,7 +40,7 @@ internal static class ClusterMapRecords
             EndedHandOffs = [.. record.EndedHandOffs.Select(HandOff.FromRecord)],
             StoredLastRange = new RangeId(record.LastRangeId),
             Floors = new CounterFloors(record.FloorNumber, record.FloorLeaseNumber),
-            Balancing = (BalancingMode)record.Balancing,
+            Balancing = (BalancingMode)record.Balancing, Dropped = record.DroppedKeyspaces ?? new(),
         };
 
     /// <summary>The next revision of the map, whose floors are at least those of a restore.</summary>
@@ -75,7 +75,7 @@ internal static class ClusterMapRecords
         EndedHandOffs = { map.EndedHandOffs.Select(handOff => handOff.ToRecord()) },
         LastRangeId = map.StoredLastRange.Value,
         FloorNumber = map.Floors.Number, FloorLeaseNumber = map.Floors.LeaseNumber,
-        Balancing = (uint)map.Balancing,
+        Balancing = (uint)map.Balancing, DroppedKeyspaces = map.Dropped.Recent.Count > 0 ? map.Dropped : null,
     };
 
     public static NodeRecord ToRecord(NodeDescriptor node) =>
@@ -98,6 +98,7 @@ internal static class ClusterMapRecords
         KeyspaceId = keyspace.Id.Value, Name = keyspace.Name, SplitNever = keyspace.SplitNever,
         SplitAnywhere = keyspace.Colocation == Colocation.Anywhere, Etcd = keyspace.HasOwnGroup,
         SpreadPrefixes = { keyspace.SpreadPrefixes.Select(UnsafeByteOperations.UnsafeWrap) },
+        Origin = keyspace.Origin, Quota = keyspace.Quota, Drop = keyspace.Drop,
     };
 
     private static NodeDescriptor Node(NodeRecord record) =>
@@ -123,5 +124,6 @@ internal static class ClusterMapRecords
             RangeRecords.ColocationOf(record.SplitNever, record.SplitAnywhere))
         {
             SpreadPrefixes = [.. record.SpreadPrefixes.Select(prefix => prefix.Memory)], HasOwnGroup = record.Etcd,
+            Origin = record.Origin, Quota = record.Quota, Drop = record.Drop,
         };
 }

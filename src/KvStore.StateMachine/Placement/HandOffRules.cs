@@ -16,7 +16,7 @@ internal static class HandOffRules
 
     /// <summary>Locks need leases of their own group, and lease ids that etcd clients choose name no owner.</summary>
     public static bool IsPinned(ClusterMap map, RangeDescriptor range) =>
-        range.Keyspace == KeyspaceId.System || range.IsEtcd || map.Find(range.Keyspace) is null;
+        range.Keyspace == KeyspaceId.System || range.IsEtcd || map.Find(range.Keyspace) is not { Drop: null };
 
     /// <summary>Why the hand-off cannot begin, or null if it can.</summary>
     public static string? Refusal(ClusterMap map, BeginHandOff command)
@@ -53,6 +53,8 @@ internal static class HandOffRules
         if (map.Find(id) is not { } range) return $"range {id} does not exist";
         if (range.Epoch != route!.Epoch)
             return $"range {id} has moved: its epoch is {range.Epoch}, not {route.Epoch}";
+        if (map.Find(range.Keyspace) is { Drop: not null } dropped)
+            return $"range {id} belongs to the keyspace '{dropped.Name}', which is being dropped";
         if (IsPinned(map, range))
             return $"range {id} belongs to the keyspace '{map.Find(range.Keyspace)?.Name}', whose ranges never move";
         var running = map.HandOffs.FirstOrDefault(other =>

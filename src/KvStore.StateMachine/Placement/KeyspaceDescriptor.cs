@@ -1,3 +1,5 @@
+using KvStore.StateMachine.Protos.Commands;
+
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>A keyspace in the cluster map.</summary>
@@ -8,6 +10,15 @@ public sealed record KeyspaceDescriptor(KeyspaceId Id, string Name, Colocation C
     /// also contains every shorter prefix of it that ends with '/'. Only a keyspace that is sharded by prefix has any.
     /// </summary>
     public IReadOnlyList<ReadOnlyMemory<byte>> SpreadPrefixes { get; init; } = [];
+
+    /// <summary>How the keyspace was created, or null if it is built in. The message must not be modified.</summary>
+    public KeyspaceOrigin? Origin { get; init; }
+
+    /// <summary>The storage quota, or null if there has never been one. The message must not be modified.</summary>
+    public KeyspaceQuota? Quota { get; init; }
+
+    /// <summary>The drop that is in progress, or null. The message must not be modified.</summary>
+    public KeyspaceDrop? Drop { get; init; }
 
     /// <summary>Whether the whole keyspace is one colocation unit.</summary>
     public bool SplitNever => Colocation == Colocation.Keyspace;

@@ -1,0 +1,110 @@
+using System.Security.Cryptography;
+using Grpc.Core;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Internal;
+
+/// <summary>The calls of kvstore.v1.Keyspaces.</summary>
+internal sealed class KeyspaceCalls(KvClient client) : IKvKeyspaces
+{
+    private readonly RepeatedCalls _calls = new(client);
+
+    public async Task<KvKeyspaceInfo> CreateAsync(string name, KvKeyspaceOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        options ??= new KvKeyspaceOptions();
+        var request = new CreateKeyspaceRequest
+        {
+            Name = name, QuotaBytes = ToWire(options.QuotaBytes), IfNotExists = options.IfNotExists,
+            RequestId = NewRequestId(),
+            Sharding = options.Sharding switch
+            {
+                KvSharding.Anywhere => Sharding.Anywhere,
+                KvSharding.ByPrefix => Sharding.ByPrefix,
+                KvSharding.Never => Sharding.Never,
+                _ => throw new ArgumentOutOfRangeException(nameof(options), "The sharding mode is not defined."),
+            },
+        };
+        var created = await CallAsync("create", (node, call) => node.CreateAsync(request, call), cancellationToken)
+            .ConfigureAwait(false);
+        await LearnMapAsync(cancellationToken).ConfigureAwait(false);
+        return KvKeyspaceInfo.From(created);
+    }
+
+    public async Task<IReadOnlyList<KvKeyspaceStatus>> ListAsync(CancellationToken cancellationToken = default) =>
+    [
+        .. (await CallAsync("list", (node, call) => node.ListAsync(new ListKeyspacesRequest(), call), cancellationToken)
+            .ConfigureAwait(false)).Keyspaces.Select(KvKeyspaceStatus.From),
+    ];
+
+    public async Task<KvKeyspaceInfo> SetQuotaAsync(string name, long? quotaBytes,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        var request = new SetKeyspaceQuotaRequest { Name = name, QuotaBytes = ToWire(quotaBytes) };
+        return KvKeyspaceInfo.From(
+            await CallAsync("quota", (node, call) => node.SetQuotaAsync(request, call), cancellationToken)
+                .ConfigureAwait(false));
+    }
+
+    public Task DropAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        return DropAsync(new DropKeyspaceRequest { Name = name }, cancellationToken);
+    }
+
+    public Task DropAsync(KvKeyspaceInfo keyspace, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(keyspace);
+        return DropAsync(new DropKeyspaceRequest { Name = keyspace.Name, KeyspaceId = keyspace.Id }, cancellationToken);
+    }
+
+    /// <summary>Repeats the request until it is done. The node holds each call for a while.</summary>
+    private async Task DropAsync(DropKeyspaceRequest request, CancellationToken cancellationToken)
+    {
+        request.RequestId = NewRequestId();
+        var response = await SendAsync().ConfigureAwait(false);
+        request.KeyspaceId = response.KeyspaceId;
+        try
+        {
+            while (!response.Done) response = await SendAsync().ConfigureAwait(false);
+        }
+        catch (KvException e) when (e is KvUnavailableException or KvTimeoutException)
+        {
+            throw new KvUnavailableException($"{e.Message}. The drop has begun and continues without this client.",
+                KvOutcome.Unknown, e);
+        }
+        await LearnMapAsync(cancellationToken).ConfigureAwait(false);
+
+        Task<DropKeyspaceResponse> SendAsync() =>
+            CallAsync("drop", (node, call) => node.DropAsync(request, call), cancellationToken);
+    }
+
+    /// <summary>A failure does not matter here, because the next call with an outdated route asks again.</summary>
+    private Task<Failure?> LearnMapAsync(CancellationToken cancellationToken) =>
+        client.Dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken);
+
+    private static ulong ToWire(long? quotaBytes) => quotaBytes is null or > 0 ? (ulong)(quotaBytes ?? 0)
+        : throw new ArgumentOutOfRangeException(nameof(quotaBytes), "A quota must be positive, or null for none.");
+
+    private static ulong NewRequestId() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
+
+    private Task<T> CallAsync<T>(string operation, Func<Keyspaces.KeyspacesClient, CallOptions, AsyncUnaryCall<T>> send,
+        CancellationToken cancellationToken) =>
+        _calls.CallAsync($"keyspace.{operation}", $"keyspace {operation}", group: 0, client.Options.Timeout,
+            async (invoker, options) =>
+            {
+                try
+                {
+                    return await send(new Keyspaces.KeyspacesClient(invoker), options).ResponseAsync
+                        .ConfigureAwait(false);
+                }
+                catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+                {
+                    throw new KvPreconditionFailedException(
+                        $"keyspace {operation}: the node runs an earlier release, which does not support this call; "
+                        + "upgrade all nodes first", KvOutcome.NotApplied, e);
+                }
+            }, cancellationToken);
+}

@@ -1,0 +1,44 @@
+using System.ComponentModel;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client;
+
+/// <summary>The definition of a keyspace.</summary>
+/// <param name="Id">The keyspace's id, which is never reused, even if the name is.</param>
+/// <param name="Name">The keyspace's name.</param>
+/// <param name="Sharding">Where the keyspace may be cut into ranges.</param>
+public sealed record KvKeyspaceInfo(ulong Id, string Name, KvSharding Sharding)
+{
+    /// <summary>The limit on the size of all keys and values, or null if there is none.</summary>
+    public long? QuotaBytes { get; init; }
+
+    /// <summary>Whether the keyspace is being dropped.</summary>
+    public bool IsDropping { get; init; }
+
+    /// <summary>When the keyspace was created, or null for a built-in keyspace.</summary>
+    public DateTimeOffset? Created { get; init; }
+
+    /// <summary>The revision of the cluster map that created the keyspace, or 0 for a built-in keyspace.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ulong CreatedMapRevision { get; init; }
+
+    /// <summary>
+    /// The revision of the keyspace before its first write. It is above the revisions of any dropped keyspace with the
+    /// same name.
+    /// </summary>
+    public ulong FirstRevision { get; init; }
+
+    internal static KvKeyspaceInfo From(KeyspaceDescriptor keyspace) => new(keyspace.KeyspaceId, keyspace.Name,
+        keyspace.Sharding switch
+        {
+            Protocol.V1.Sharding.Anywhere => KvSharding.Anywhere,
+            Protocol.V1.Sharding.Never => KvSharding.Never,
+            _ => KvSharding.ByPrefix,
+        })
+    {
+        QuotaBytes = keyspace.QuotaBytes == 0 ? null : (long)keyspace.QuotaBytes, IsDropping = keyspace.Dropping,
+        Created = keyspace.CreatedMapRevision == 0
+            ? null : DateTimeOffset.FromUnixTimeMilliseconds(keyspace.CreatedUnixTimeMs),
+        CreatedMapRevision = keyspace.CreatedMapRevision, FirstRevision = keyspace.FirstRevision,
+    };
+}

@@ -1,0 +1,16 @@
+namespace KvStore.Client;
+
+/// <summary>The options of <see cref="IKvKeyspaces.CreateAsync"/>.</summary>
+public sealed record KvKeyspaceOptions
+{
+    /// <summary>Where the keyspace may be cut into ranges. It cannot be changed later.</summary>
+    public KvSharding Sharding { get; init; } = KvSharding.Anywhere;
+
+    /// <summary>The limit on the size of all keys and values, or null for no quota.</summary>
+    public long? QuotaBytes { get; init; }
+
+    /// <summary>
+    /// Whether to accept an existing keyspace with this name and sharding mode instead of failing. It keeps its quota.
+    /// </summary>
+    public bool IfNotExists { get; init; }
+}

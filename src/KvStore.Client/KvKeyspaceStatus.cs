@@ -1,0 +1,14 @@
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client;
+
+/// <summary>A keyspace with its size.</summary>
+/// <param name="Keyspace">The definition of the keyspace.</param>
+/// <param name="Ranges">The number of its ranges.</param>
+/// <param name="Keys">The number of keys, or null while some range has not reported it.</param>
+/// <param name="Bytes">The size of the keys and values in one replica, which the quota limits, or null likewise.</param>
+public sealed record KvKeyspaceStatus(KvKeyspaceInfo Keyspace, int Ranges, long? Keys, long? Bytes)
+{
+    internal static KvKeyspaceStatus From(KeyspaceStatus status) => new(KvKeyspaceInfo.From(status.Keyspace),
+        (int)status.Ranges, status.HasKeys ? (long)status.Keys : null, status.HasBytes ? (long)status.Bytes : null);
+}

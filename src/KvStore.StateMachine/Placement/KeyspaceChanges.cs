@@ -1,0 +1,147 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Placement;
+
+/// <summary>
+/// Creates and drops keyspaces in the cluster map, and records their quotas (docs/internals/keyspaces.md). The number
+/// of each result is the id of the keyspace.
+/// </summary>
+internal static class KeyspaceChanges
+{
+    /// <summary>How many completed drops the map keeps. Frozen.</summary>
+    private const int DroppedMax = 64;
+
+    private const ulong FirstEpoch = 1;
+
+    public static MapChange Apply(ClusterMap map, ChangeClusterMap command)
+    {
+        if (map.ClusterVersion < ClusterVersions.MovingRanges) return MapChange.Refused("the change is not known");
+        return command.ChangeCase switch
+        {
+            ChangeClusterMap.ChangeOneofCase.CreateKeyspace => Create(map, command.CreateKeyspace),
+            ChangeClusterMap.ChangeOneofCase.SetKeyspaceQuota => SetQuota(map, command.SetKeyspaceQuota),
+            ChangeClusterMap.ChangeOneofCase.DropKeyspace => BeginDrop(map, command.DropKeyspace),
+            _ => ConfirmDrop(map, command.ConfirmDrop),
+        };
+    }
+
+    /// <summary>
+    /// The groups that have yet to delete their ranges of a keyspace that is being dropped. There are none while one of
+    /// its hand-offs is running, because the owners of its ranges are not final until then.
+    /// </summary>
+    public static List<GroupId> PendingGroups(ClusterMap map, KeyspaceDescriptor keyspace) =>
+        keyspace.Drop is not { } drop || map.HandOffs.Any(handOff => handOff.Source.Keyspace == keyspace.Id) ? []
+        : [.. map.Ranges.Where(range => range.Keyspace == keyspace.Id).Select(range => range.Group).Distinct()
+            .Where(group => !drop.DoneGroups.Contains(group.Value))];
+
+    private static MapChange Create(ClusterMap map, KeyspaceRecord wanted)
+    {
+        var origin = wanted.Origin?.Clone() ?? new KeyspaceOrigin();
+        if (origin.RequestId != 0
+            && map.Keyspaces.FirstOrDefault(other => other.Origin?.RequestId == origin.RequestId) is { } earlier)
+            return MapChange.None(earlier.Id.Value);
+        if (KeyspaceRules.CreationRefusal(map, wanted) is { } reason) return MapChange.Refused(reason);
+        var (id, rangeId) = (KeyspaceRules.IdAt(map.Revision + 1), new RangeId(map.LastRange.Value + 1));
+        if (ChooseGroup(map, rangeId) is not { } group)
+            return MapChange.Refused("the cluster has no data group that can take the keyspace");
+        origin.RevisionFloor = RevisionFloor(map, wanted.Name);
+        var keyspace =
+            new KeyspaceDescriptor(id, wanted.Name, RangeRecords.ColocationOf(wanted.SplitNever, wanted.SplitAnywhere))
+            {
+                Origin = origin,
+                Quota = wanted.Quota is { Bytes: > 0 and var bytes } ? NextQuota(map, id, bytes, false) : null,
+            };
+        var range = new RangeDescriptor(rangeId, FirstEpoch, group, id, default, default)
+        {
+            Colocation = keyspace.Colocation,
+        };
+        return MapChange.To(
+            map.Next(keyspaces: [.. map.Keyspaces, keyspace], ranges: [.. map.Ranges, range], lastRange: rangeId),
+            id.Value);
+    }
+
+    /// <summary>Of the groups with the fewest ranges, the first on the ring.</summary>
+    private static GroupId? ChooseGroup(ClusterMap map, RangeId range)
+    {
+        var groups = map.Groups.Select(group => group.Id).Where(id => id != GroupId.Meta && !map.IsDedicated(id))
+            .Select(id => id.Value).ToList();
+        return groups.Count == 0 ? null : new HashRing(groups).Preference(range.Value).Select(id => new GroupId(id))
+            .MinBy(group => map.Ranges.Count(other => other.Group == group));
+    }
+
+    /// <summary>
+    /// A revision above all that an earlier keyspace of this name has used, here or in the source of a restore. Resume
+    /// tokens, snapshots and conditions from that keyspace then match nothing in the new one.
+    /// </summary>
+    private static ulong RevisionFloor(ClusterMap map, string name) =>
+        map.Dropped.Recent.Where(drop => drop.Name == name).Select(drop => drop.LastRevision + 1)
+            .Append(map.Dropped.ForgottenFloor).Append(map.Floors.Number).Max();
+
+    private static MapChange SetQuota(ClusterMap map, KeyspaceQuota wanted)
+    {
+        if (map.Find(new KeyspaceId(wanted.KeyspaceId)) is not { Drop: null } keyspace)
+            return MapChange.Refused($"keyspace {wanted.KeyspaceId} has been dropped");
+        if (keyspace.Id == KeyspaceId.System)
+            return MapChange.Refused("the keyspace 'system' cannot have a quota, because locks depend on it");
+        var current = keyspace.Quota ?? new KeyspaceQuota();
+        if (wanted.Version != 0 && wanted.Version != current.Version) return MapChange.None(keyspace.Id.Value);
+        var (bytes, isExceeded) = wanted.Version != 0 ? (current.Bytes, wanted.Exceeded)
+            : (wanted.Bytes, current.Exceeded && wanted.Bytes != 0 && wanted.Bytes <= current.Bytes);
+        return (bytes, isExceeded) == (current.Bytes, current.Exceeded) ? MapChange.None(keyspace.Id.Value)
+            : MapChange.To(
+                map.Next(keyspaces: Replace(map, keyspace with { Quota = NextQuota(map, keyspace.Id, bytes, isExceeded) })),
+                keyspace.Id.Value);
+    }
+
+    private static KeyspaceQuota NextQuota(ClusterMap map, KeyspaceId id, ulong bytes, bool isExceeded) =>
+        new() { KeyspaceId = id.Value, Version = map.Revision + 1, Bytes = bytes, Exceeded = isExceeded };
+
+    private static MapChange BeginDrop(ClusterMap map, KeyspaceDrop wanted)
+    {
+        if (map.Find(new KeyspaceId(wanted.KeyspaceId)) is not { Drop: null } keyspace)
+            return MapChange.None(wanted.KeyspaceId);
+        if (KeyspaceRules.IsBuiltIn(keyspace.Id))
+            return MapChange.Refused($"the keyspace '{keyspace.Name}' is built in and cannot be dropped");
+        var drop = new KeyspaceDrop
+        {
+            KeyspaceId = keyspace.Id.Value, Name = keyspace.Name, RequestId = wanted.RequestId,
+            UnixTimeMs = wanted.UnixTimeMs,
+        };
+        var handOffs = map.HandOffs.Select(handOff =>
+            handOff.Phase == HandOffPhase.Copying && handOff.Source.Keyspace == keyspace.Id
+                ? handOff with { Phase = HandOffPhase.Aborted, AbortReason = "the keyspace is being dropped" }
+                : handOff);
+        return MapChange.To(map.Next(keyspaces: Replace(map, keyspace with { Drop = drop }), handOffs: [.. handOffs]),
+            keyspace.Id.Value);
+    }
+
+    private static MapChange ConfirmDrop(ClusterMap map, RangesDropped done)
+    {
+        if (map.Find(new KeyspaceId(done.KeyspaceId)) is not { Drop: not null } keyspace
+            || PendingGroups(map, keyspace) is var pending && !pending.Contains(new GroupId(done.Group)))
+            return MapChange.None(done.KeyspaceId);
+        var drop = keyspace.Drop.Clone();
+        drop.DoneGroups.Add(done.Group);
+        drop.LastRevision = Math.Max(drop.LastRevision, done.LastRevision);
+        drop.UnsavedHolds.Add([.. done.UnsavedHolds.Except(drop.UnsavedHolds, StringComparer.Ordinal)]);
+        if (pending.Count > 1)
+            return MapChange.To(map.Next(keyspaces: Replace(map, keyspace with { Drop = drop })), done.KeyspaceId);
+        drop.DoneGroups.Clear();
+        return MapChange.To(
+            map.Next(keyspaces: [.. map.Keyspaces.Where(other => other.Id != keyspace.Id)],
+                ranges: [.. map.Ranges.Where(range => range.Keyspace != keyspace.Id)],
+                dropped: Remember(map.Dropped, drop)),
+            done.KeyspaceId);
+    }
+
+    private static DroppedKeyspaces Remember(DroppedKeyspaces before, KeyspaceDrop drop) => new()
+    {
+        Recent = { before.Recent.TakeLast(DroppedMax - 1), drop },
+        ForgottenFloor = before.Recent.SkipLast(DroppedMax - 1).Select(old => old.LastRevision + 1)
+            .Append(before.ForgottenFloor).Max(),
+    };
+
+    private static List<KeyspaceDescriptor> Replace(ClusterMap map, KeyspaceDescriptor keyspace) =>
+        [.. map.Keyspaces.Select(other => other.Id == keyspace.Id ? keyspace : other)];
+}

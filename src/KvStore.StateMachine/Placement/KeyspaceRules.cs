@@ -1,0 +1,53 @@
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Placement;
+
+/// <summary>
+/// The rules for the names and ids of keyspaces. The reasons are part of the state hash, so their wording is frozen.
+/// </summary>
+internal static class KeyspaceRules
+{
+    public const int KeyspacesMax = 256;
+
+    private const int NameLengthMax = 63;
+
+    /// <summary>
+    /// The id follows from the map revision that creates the keyspace. A recovery from quorum loss skips revisions, so
+    /// no id is used twice even if the meta group has lost a creation.
+    /// </summary>
+    public static KeyspaceId IdAt(ulong mapRevision) => new(KeyspaceId.System.Value + mapRevision);
+
+    /// <summary>The map revision that created the keyspace, or 0 for a built-in keyspace.</summary>
+    public static ulong CreatedAt(KeyspaceId id) => IsBuiltIn(id) ? 0 : id.Value - KeyspaceId.System.Value;
+
+    public static bool IsBuiltIn(KeyspaceId id) => id.Value <= KeyspaceId.System.Value;
+
+    /// <summary>Whether the keyspace no longer exists, as opposed to being newer than the map.</summary>
+    public static bool IsGone(ClusterMap map, KeyspaceId id) =>
+        !IsBuiltIn(id) && CreatedAt(id) <= map.Revision && map.Find(id) is null;
+
+    /// <summary>Why the name is invalid, or null if it is valid.</summary>
+    public static string? NameRefusal(string name) =>
+        name.Length is > 0 and <= NameLengthMax && name[0] is not ('-' or '_')
+        && name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '-' or '_') ? null
+            : $"the keyspace name is invalid: it must have 1 to {NameLengthMax} lowercase letters, digits, '-' and "
+            + "'_', and start with a letter or a digit";
+
+    /// <summary>Why the keyspace cannot be created, or null if it can.</summary>
+    public static string? CreationRefusal(ClusterMap map, KeyspaceRecord wanted) => NameRefusal(wanted.Name)
+        ?? map.FindKeyspace(wanted.Name) switch
+        {
+            { Drop: null } => $"the keyspace '{wanted.Name}' already exists",
+            not null => $"the keyspace '{wanted.Name}' is being dropped; wait until kvctl keyspace drop has finished",
+            _ when map.Keyspaces.Count >= KeyspacesMax =>
+                $"the cluster has reached its limit of {KeyspacesMax} keyspaces; drop a keyspace first",
+            _ when map.Ranges.Count + map.HandOffs.Count(each => each is { Phase: HandOffPhase.Copying, Kept: not null })
+                >= HandOffRules.RangesMax =>
+                $"the cluster has reached its limit of {HandOffRules.RangesMax} ranges; merge ranges first",
+            _ => null,
+        };
+
+    public static string UpgradeRequired(uint version) =>
+        $"the cluster version is {version}, but creating and dropping keyspaces and setting quotas require version "
+        + $"{ClusterVersions.MovingRanges}: run kvctl cluster upgrade";
+}
