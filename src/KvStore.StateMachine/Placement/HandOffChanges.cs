@@ -11,6 +11,8 @@ internal static class HandOffChanges
     /// <summary>How many ended hand-offs the map keeps, and how many characters of a reason. Frozen.</summary>
     private const int EndedMax = 32, ReasonLengthMax = 400;
 
+    private static MapChange NotBalancing => MapChange.Refused("automatic balancing is paused or off");
+
     public static MapChange Apply(ClusterMap map, ChangeClusterMap command)
     {
         if (map.ClusterVersion < ClusterVersions.MovingRanges)
@@ -30,6 +32,7 @@ internal static class HandOffChanges
     private static MapChange Begin(ClusterMap map, BeginHandOff command)
     {
         if (FindRequest(map, command.RequestId) is { } earlier) return MapChange.None(earlier.Id);
+        if (command.Automatic && map.Balancing != BalancingMode.On) return NotBalancing;
         if (HandOffRules.Refusal(map, command) is { } reason) return MapChange.Refused(reason);
         var source = map.Find(new RangeId(command.Route.RangeId))!;
         var moved = source with { Epoch = source.Epoch + 1 };
@@ -51,6 +54,7 @@ internal static class HandOffChanges
     private static MapChange Begin(ClusterMap map, BeginMerge command)
     {
         if (FindRequest(map, command.RequestId) is { } earlier) return MapChange.None(earlier.Id);
+        if (command.Automatic && map.Balancing != BalancingMode.On) return NotBalancing;
         if (HandOffRules.Refusal(map, command) is { } reason) return MapChange.Refused(reason);
         var lower = map.Find(new RangeId(command.First.RangeId))!;
         var upper = map.Find(new RangeId(command.Second.RangeId))!;
