@@ -1,0 +1,96 @@
+using KvStore.Etcd.V3;
+using static KvStore.Etcd.V3.Compare.Types;
+using Native = KvStore.Protocol.V1;
+
+namespace KvStore.Etcd.Translation;
+
+/// <summary>Translates one of etcd's comparisons to one or two native conditions.</summary>
+internal static class CompareTranslation
+{
+    public static void Add(Compare compare, ICollection<Native.Compare> conditions)
+    {
+        var interval = new EtcdInterval(compare.Key, compare.RangeEnd);
+        if (interval.IsEmpty)
+        {
+            conditions.Add(Constant(On(interval), HoldsForMissingKey(compare)));
+            return;
+        }
+        // A native condition holds for an interval without keys, whereas etcd then compares a missing key.
+        if (interval.HasEnd && !HoldsForMissingKey(compare))
+        {
+            var exists = On(interval);
+            exists.Exists = true;
+            conditions.Add(exists);
+        }
+        conditions.Add(Translate(compare, On(interval)));
+    }
+
+    private static Native.Compare Translate(Compare compare, Native.Compare condition)
+    {
+        if (!Enum.IsDefined(compare.Result))
+        {
+            // etcd lets an unknown operator hold, except for the value of a missing key.
+            if (compare.Target != CompareTarget.Value) return Constant(condition, holds: true);
+            condition.Exists = true;
+            return condition;
+        }
+        var number = NumberOf(compare);
+        // Stored numbers are unsigned, so they all lie above a negative one. Only a lease id can equal it.
+        if (!Enum.IsDefined(compare.Target) || (number < 0 && !IsLeaseIdentity(compare)))
+            return Constant(condition, HoldsForMissingKey(compare));
+        condition.Relation = compare.Result switch
+        {
+            CompareResult.Equal => Native.CompareRelation.Equal,
+            CompareResult.Greater => Native.CompareRelation.Greater,
+            CompareResult.Less => Native.CompareRelation.Less,
+            _ => Native.CompareRelation.NotEqual,
+        };
+        switch (compare.Target)
+        {
+            case CompareTarget.Version: condition.Version = (ulong)number; break;
+            case CompareTarget.Create: condition.CreateRevision = (ulong)number; break;
+            case CompareTarget.Mod: condition.ModRevision = (ulong)number; break;
+            case CompareTarget.Lease: condition.Lease = (ulong)number; break;
+            default: condition.Value = compare.Value; break;
+        }
+        return condition;
+    }
+
+    private static bool IsLeaseIdentity(Compare compare) =>
+        compare is { Target: CompareTarget.Lease, Result: CompareResult.Equal or CompareResult.NotEqual };
+
+    private static bool HoldsForMissingKey(Compare compare) =>
+        compare.Target != CompareTarget.Value && compare.Result switch
+        {
+            CompareResult.Equal => NumberOf(compare) == 0,
+            CompareResult.NotEqual => NumberOf(compare) != 0,
+            CompareResult.Greater => NumberOf(compare) < 0,
+            CompareResult.Less => NumberOf(compare) > 0,
+            _ => true,
+        };
+
+    /// <summary>As in etcd, the operand is 0 if the request sets another field than its target names.</summary>
+    private static long NumberOf(Compare compare) => compare.Target switch
+    {
+        CompareTarget.Version => compare.Version,
+        CompareTarget.Create => compare.CreateRevision,
+        CompareTarget.Mod => compare.ModRevision,
+        CompareTarget.Lease => compare.Lease,
+        _ => 0,
+    };
+
+    private static Native.Compare On(EtcdInterval interval)
+    {
+        var condition = new Native.Compare { Key = interval.Key };
+        if (interval.HasEnd) condition.End = interval.End;
+        return condition;
+    }
+
+    /// <summary>A condition with a fixed result for every key. It still needs the permission to read.</summary>
+    private static Native.Compare Constant(Native.Compare condition, bool holds)
+    {
+        condition.Relation = holds ? Native.CompareRelation.GreaterOrEqual : Native.CompareRelation.Less;
+        condition.Version = 0;
+        return condition;
+    }
+}

@@ -1,0 +1,121 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Etcd;
+using KvStore.Etcd.Translation;
+using KvStore.Etcd.V3;
+using KvStore.Server.Grpc;
+using Native = KvStore.Protocol.V1;
+
+namespace KvStore.Server.Etcd.Keys;
+
+/// <summary>Implements etcdserverpb.KV. Each write is one call of a native handler, and so one log entry.</summary>
+/// <param name="requestBytesMax">The size limit of a request that may write.</param>
+internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspaces, EtcdHeaders headers,
+    int requestBytesMax) : KV.KVBase
+{
+    private const string Service = "kvstore.v1.Kv";
+
+    private readonly EtcdRanges _ranges = new(native, headers);
+    private readonly UnaryServerMethod<Native.PutRequest, Native.PutResponse> _put =
+        native.Unary<Native.PutRequest, Native.PutResponse>(Service, "Put");
+    private readonly UnaryServerMethod<Native.DeleteRequest, Native.DeleteResponse> _delete =
+        native.Unary<Native.DeleteRequest, Native.DeleteResponse>(Service, "Delete");
+    private readonly UnaryServerMethod<Native.TransactionRequest, Native.TransactionResponse> _transaction =
+        native.Unary<Native.TransactionRequest, Native.TransactionResponse>(Service, "Transaction");
+    private readonly UnaryServerMethod<Native.CompactRequest, Native.CompactResponse> _compact =
+        native.Unary<Native.CompactRequest, Native.CompactResponse>(Service, "Compact");
+    private readonly UnaryServerMethod<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse> _history =
+        native.Unary<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse>(Service, "DescribeHistory");
+
+    public override Task<RangeResponse> Range(RangeRequest request, ServerCallContext context)
+    {
+        RequestChecks.Check(request);
+        return _ranges.ReadAsync(keyspaces.Of(context), request, context);
+    }
+
+    public override async Task<PutResponse> Put(PutRequest request, ServerCallContext context)
+    {
+        RequestChecks.Check(request);
+        CheckSize(request);
+        var keyspace = keyspaces.Of(context);
+        if (request.PrevKv || request.IgnoreValue || request.IgnoreLease)
+        {
+            var transaction = await RunAsync(keyspace, Only(new RequestOp { RequestPut = request }), context)
+                .ConfigureAwait(false);
+            var response = transaction.Responses[0].ResponsePut;
+            response.Header = transaction.Header;
+            return response;
+        }
+        var put = new Native.PutRequest
+        {
+            Keyspace = keyspace.Name, Key = request.Key, Value = request.Value, Lease = (ulong)request.Lease,
+        };
+        var result = await _put(put, context).ConfigureAwait(false);
+        return new PutResponse { Header = headers.Of(keyspace, (long)result.Revision) };
+    }
+
+    public override async Task<DeleteRangeResponse> DeleteRange(DeleteRangeRequest request, ServerCallContext context)
+    {
+        RequestChecks.Check(request);
+        CheckSize(request);
+        var keyspace = keyspaces.Of(context);
+        if (request.PrevKv || !request.RangeEnd.IsEmpty)
+        {
+            var transaction = await RunAsync(keyspace, Only(new RequestOp { RequestDeleteRange = request }), context)
+                .ConfigureAwait(false);
+            var response = transaction.Responses[0].ResponseDeleteRange;
+            response.Header = transaction.Header;
+            return response;
+        }
+        var result = await _delete(new Native.DeleteRequest { Keyspace = keyspace.Name, Key = request.Key }, context)
+            .ConfigureAwait(false);
+        return new DeleteRangeResponse
+        {
+            Header = headers.Of(keyspace, (long)result.Revision), Deleted = result.Existed ? 1 : 0,
+        };
+    }
+
+    public override Task<TxnResponse> Txn(TxnRequest request, ServerCallContext context)
+    {
+        RequestChecks.Check(request);
+        CheckSize(request);
+        return RunAsync(keyspaces.Of(context), request, context);
+    }
+
+    public override async Task<CompactionResponse> Compact(CompactionRequest request, ServerCallContext context)
+    {
+        var keyspace = keyspaces.Of(context);
+        // The first revision is 1, so there is nothing below it.
+        if (request.Revision < 1) throw EtcdError.Compacted.ToException();
+        var compact = new Native.CompactRequest { Keyspace = keyspace.Name, Revision = (ulong)request.Revision };
+        var result = await _compact(compact, context).ConfigureAwait(false);
+        return new CompactionResponse { Header = headers.Of(keyspace, (long)result.Header.Revision) };
+    }
+
+    private async Task<TxnResponse> RunAsync(EtcdKeyspace keyspace, TxnRequest request, ServerCallContext context)
+    {
+        Native.TransactionResponse result;
+        if (TxnTranslation.NamesKey(request))
+        {
+            var transaction = TxnTranslation.ToNative(request);
+            transaction.Keyspace = keyspace.Name;
+            result = await _transaction(transaction, context).ConfigureAwait(false);
+        }
+        else
+        {
+            var history = await _history(new() { Keyspace = keyspace.Name, Consistency = Native.Consistency.Follower },
+                context).ConfigureAwait(false);
+            result = TxnTranslation.ResultWithoutKeys(request, history.Header.Revision);
+        }
+        var response = TxnTranslation.ToResponse(request, result);
+        response.Header = headers.Of(keyspace, (long)result.Revision);
+        return response;
+    }
+
+    private void CheckSize(IMessage request)
+    {
+        if (request.CalculateSize() > requestBytesMax) throw EtcdError.RequestTooLarge.ToException();
+    }
+
+    private static TxnRequest Only(RequestOp operation) => new() { Success = { operation } };
+}

@@ -1,0 +1,117 @@
+using Grpc.Core;
+using KvStore.Etcd;
+using KvStore.Etcd.V3;
+using KvStore.Server.Grpc;
+using Native = KvStore.Protocol.V1;
+
+namespace KvStore.Server.Etcd.Leases;
+
+/// <summary>Implements etcdserverpb.Lease with native leases that belong to the call's keyspace.</summary>
+internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keyspaces, EtcdRevisions revisions,
+    EtcdHeaders headers) : Lease.LeaseBase
+{
+    private const string Service = "kvstore.v1.Lease";
+    /// <summary>etcd's minimum with its default election timeout.</summary>
+    private const long TtlSecondsMin = 2;
+    private const long TtlSecondsMax = 9_000_000_000;
+
+    private readonly UnaryServerMethod<Native.LeaseGrantRequest, Native.LeaseGrantResponse> _grant =
+        native.Unary<Native.LeaseGrantRequest, Native.LeaseGrantResponse>(Service, "Grant");
+    private readonly UnaryServerMethod<Native.LeaseRevokeRequest, Native.LeaseRevokeResponse> _revoke =
+        native.Unary<Native.LeaseRevokeRequest, Native.LeaseRevokeResponse>(Service, "Revoke");
+    private readonly UnaryServerMethod<Native.LeaseTimeToLiveRequest, Native.LeaseTimeToLiveResponse> _timeToLive =
+        native.Unary<Native.LeaseTimeToLiveRequest, Native.LeaseTimeToLiveResponse>(Service, "TimeToLive");
+    private readonly UnaryServerMethod<Native.LeaseListRequest, Native.LeaseListResponse> _list =
+        native.Unary<Native.LeaseListRequest, Native.LeaseListResponse>(Service, "List");
+    private readonly NativeRenewals _renewals = new(native);
+
+    public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
+    {
+        if (request.TTL > TtlSecondsMax) throw EtcdError.LeaseTtlTooLarge.ToException();
+        var keyspace = keyspaces.Of(context);
+        var seconds = Math.Max(request.TTL, TtlSecondsMin);
+        var granted = await _grant(new Native.LeaseGrantRequest
+        {
+            Keyspace = keyspace.Name, InKeyspace = true, Lease = (ulong)request.ID, TtlMs = (ulong)seconds * 1000,
+        }, context).ConfigureAwait(false);
+        return new LeaseGrantResponse
+        {
+            Header = await NewestAsync(keyspace, context).ConfigureAwait(false),
+            ID = (long)granted.Lease, TTL = seconds,
+        };
+    }
+
+    public override async Task<LeaseRevokeResponse> LeaseRevoke(LeaseRevokeRequest request, ServerCallContext context)
+    {
+        var keyspace = keyspaces.Of(context);
+        await _revoke(new() { Keyspace = keyspace.Name, Lease = (ulong)request.ID }, context).ConfigureAwait(false);
+        return new LeaseRevokeResponse { Header = await NewestAsync(keyspace, context).ConfigureAwait(false) };
+    }
+
+    public override async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(LeaseTimeToLiveRequest request,
+        ServerCallContext context)
+    {
+        var keyspace = keyspaces.Of(context);
+        var lease = await FindAsync(keyspace, request, context).ConfigureAwait(false);
+        var response = new LeaseTimeToLiveResponse { Header = headers.Of(keyspace), ID = request.ID, TTL = -1 };
+        if (lease is null) return response;
+        (response.TTL, response.GrantedTTL) = ((long)lease.RemainingMs / 1000, (long)lease.TtlMs / 1000);
+        response.Keys.AddRange(lease.Keys.Select(key => key.Key));
+        return response;
+    }
+
+    public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
+    {
+        var keyspace = keyspaces.Of(context);
+        var response = new LeaseLeasesResponse();
+        var list = new Native.LeaseListRequest { Keyspace = keyspace.Name };
+        do
+        {
+            var page = await _list(list, context).ConfigureAwait(false);
+            response.Leases.AddRange(page.Leases.Select(id => new LeaseStatus { ID = (long)id }));
+            list.Resume = page.Next;
+        }
+        while (!list.Resume.IsEmpty);
+        response.Header = headers.Of(keyspace);
+        return response;
+    }
+
+    /// <summary>The requests that arrive during one renewal share the next one. Responses keep their order.</summary>
+    public override async Task LeaseKeepAlive(IAsyncStreamReader<LeaseKeepAliveRequest> requestStream,
+        IServerStreamWriter<LeaseKeepAliveResponse> responseStream, ServerCallContext context)
+    {
+        var keyspace = keyspaces.Of(context);
+        await context.WriteResponseHeadersAsync([]).ConfigureAwait(false);
+        await foreach (var ids in KeepAliveBatches.ReadAsync(requestStream, context.CancellationToken)
+            .ConfigureAwait(false))
+        {
+            var renewed = await _renewals.RenewAsync(keyspace, ids, context).ConfigureAwait(false);
+            // A native renewal does not return the TTL, and an id may have been granted again with another one.
+            var leases = await Task.WhenAll(ids.Select(id => renewed.Contains(id)
+                ? FindAsync(keyspace, new LeaseTimeToLiveRequest { ID = id }, context)
+                : Task.FromResult<Native.LeaseTimeToLiveResponse?>(null))).ConfigureAwait(false);
+            foreach (var (id, lease) in ids.Zip(leases))
+                await responseStream.WriteAsync(new LeaseKeepAliveResponse
+                {
+                    Header = headers.Of(keyspace), ID = id, TTL = (long)(lease?.TtlMs ?? 0) / 1000,
+                }).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<Native.LeaseTimeToLiveResponse?> FindAsync(EtcdKeyspace keyspace, LeaseTimeToLiveRequest request,
+        ServerCallContext context)
+    {
+        try
+        {
+            return await _timeToLive(new() { Keyspace = keyspace.Name, Lease = (ulong)request.ID, Keys = request.Keys },
+                context).ConfigureAwait(false);
+        }
+        catch (RpcException e) when (EtcdErrors.NativeOf(e)?.Code == Native.ErrorCode.LeaseNotFound)
+        {
+            return null;
+        }
+    }
+
+    private async ValueTask<ResponseHeader> NewestAsync(EtcdKeyspace keyspace, ServerCallContext context) =>
+        headers.Of(keyspace, await revisions.ReadAsync(keyspace, context.CancellationToken).ConfigureAwait(false));
+}

@@ -1,0 +1,42 @@
+using KvStore.Etcd.V3;
+using KvStore.Node.Watches;
+using KvStore.Server.Access;
+using KvStore.Storage.Engine;
+using Watch = KvStore.Node.Watches.Watch;
+
+namespace KvStore.Server.Etcd.Watches;
+
+/// <summary>One watch of an etcd stream, which reads from a watch of the node.</summary>
+/// <param name="hasNews">Called on the node's watch worker when the watch has something to deliver.</param>
+internal sealed class EtcdWatch(WatchCreateRequest request, Action<EtcdWatch> hasNews) : IWatchSink
+{
+    private Watch? _source;
+
+    public WatchCreateRequest Request => request;
+
+    /// <summary>Assigned when the stream confirms the watch.</summary>
+    public long Id { get; set; }
+
+    /// <summary>What the caller was allowed to read, or null if authorization is off.</summary>
+    public AccessRequest? Admission { get; set; }
+
+    /// <summary>Null until the node has opened the watch.</summary>
+    public SequencedWatch? Sequenced { get; private set; }
+
+    /// <summary>The revision after which an open watch without a start revision begins, and otherwise null.</summary>
+    public long? BeginsAfter => request.StartRevision == 0 ? (long?)_source?.First.Value - 1 : null;
+
+    public void Attach(Watch source)
+    {
+        _source = source;
+        Sequenced = new SequencedWatch(source.First, () => source.TryTake(out var batch) ? batch : null,
+            source.RequestBookmark)
+        {
+            ChosenStart = new Revision((ulong)request.StartRevision), WantsBookmarks = request.ProgressNotify,
+        };
+    }
+
+    public void Cancel() => _source?.Cancel();
+
+    void IWatchSink.HasNews(Watch watch) => hasNews(this);
+}

@@ -1,0 +1,41 @@
+using Grpc.Core;
+using KvStore.Etcd;
+using KvStore.Etcd.V3;
+using KvStore.Node;
+using KvStore.Raft;
+using KvStore.Server.Access;
+using KvStore.Server.Requests;
+
+namespace KvStore.Server.Etcd.Watches;
+
+/// <summary>Implements etcdserverpb.Watch on the node's watches, with the authorization of native watches.</summary>
+/// <param name="stopping">Cancelled when the server stops.</param>
+internal sealed class EtcdWatchService(KvNode node, EtcdKeyspaces keyspaces, EtcdRevisions revisions,
+    EtcdHeaders headers, Func<ServerCallContext, WatchAccess?> accessOf, CancellationToken stopping) : Watch.WatchBase
+{
+    /// <summary>With this header a client asks to be told if the node has no leader.</summary>
+    public const string RequireLeaderHeader = "hasleader";
+
+    public override async Task Watch(IAsyncStreamReader<WatchRequest> requestStream,
+        IServerStreamWriter<WatchResponse> responseStream, ServerCallContext context)
+    {
+        var (keyspace, access) = (keyspaces.Of(context), accessOf(context));
+        var requests = new WatchRequests(node, keyspace, revisions, access, context);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
+        try
+        {
+            await new EtcdWatchStream(keyspace, requests, headers, access, responseStream)
+                .RunAsync(requestStream, ended.Token).ConfigureAwait(false);
+        }
+        catch (NodeException e) when (EtcdError.NoLeader.Matches(EtcdErrors.Translate(e.Error, context))
+            && !MustReportNoLeader(keyspace, context))
+        {
+            // Go's client closes its watches on "no leader", and resumes them on any other Unavailable.
+            throw new RpcException(EtcdError.LeaderChanged.Status, Errors.TrailersOf(e.Error));
+        }
+    }
+
+    private bool MustReportNoLeader(EtcdKeyspace keyspace, ServerCallContext context) =>
+        context.GetHttpContext().Request.Headers[RequireLeaderHeader] == "true"
+        && node.Hears(keyspace.Group) && node.LeaderOf(keyspace.Group) == NodeId.None;
+}

@@ -1,0 +1,85 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Etcd;
+using KvStore.Etcd.Translation;
+using KvStore.Etcd.V3;
+using KvStore.Node;
+using KvStore.Node.Watches;
+using KvStore.Server.Access;
+using KvStore.StateMachine.Commands;
+using KvStore.Storage.Engine;
+using static KvStore.Etcd.V3.WatchCreateRequest.Types;
+
+namespace KvStore.Server.Etcd.Watches;
+
+/// <summary>Does the part of a watch request that waits: authorization, the read index and opening the watch.</summary>
+/// <param name="access">Null if authorization is off.</param>
+internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevisions revisions, WatchAccess? access,
+    ServerCallContext context)
+{
+    private static readonly ByteString FirstKey = ByteString.CopyFrom(0);
+
+    /// <summary>Returns null for a request of an unknown kind, which etcd ignores.</summary>
+    /// <exception cref="NodeException">This node cannot serve the stream at the moment.</exception>
+    public async ValueTask<WatchStep?> PrepareAsync(WatchRequest request, Action<EtcdWatch> hasNews,
+        CancellationToken cancellationToken) => request.RequestUnionCase switch
+    {
+        WatchRequest.RequestUnionOneofCase.CreateRequest =>
+            await OpenAsync(new EtcdWatch(request.CreateRequest, hasNews), cancellationToken).ConfigureAwait(false),
+        WatchRequest.RequestUnionOneofCase.CancelRequest => new WatchStep.Cancel(request.CancelRequest.WatchId),
+        WatchRequest.RequestUnionOneofCase.ProgressRequest =>
+            new WatchStep.Progress(await revisions.ReadAsync(keyspace, cancellationToken).ConfigureAwait(false)),
+        _ => null,
+    };
+
+    /// <summary>
+    /// Returns the cancel reason for an error that is final for one watch, in the form that Go's client recognizes.
+    /// Returns null for an error after which the client should resume all its watches on a new stream.
+    /// </summary>
+    public string? ReasonOf(NodeError error)
+    {
+        if (error.Code is not (NodeErrorCode.PermissionDenied or NodeErrorCode.Unauthenticated
+            or NodeErrorCode.TokenExpired or NodeErrorCode.InvalidArgument or NodeErrorCode.ResourceExhausted))
+            return null;
+        return ReasonOf(EtcdErrors.Translate(error, context).Status);
+    }
+
+    public static string ReasonOf(Status status) => $"rpc error: code = {status.StatusCode} desc = {status.Detail}";
+
+    private async ValueTask<WatchStep> OpenAsync(EtcdWatch watch, CancellationToken cancellationToken)
+    {
+        var request = watch.Request;
+        if (request.StartRevision < 0) return new WatchStep.Refuse(EtcdError.Compacted.Status.Detail);
+        var interval = new EtcdInterval(request.Key.IsEmpty ? FirstKey : request.Key, request.RangeEnd);
+        if (interval.IsEmpty) return new WatchStep.Refuse("mvcc: watcher range is empty");
+        if (Math.Max(interval.Key.Length, interval.End.Length) > CommandLimits.KeyBytesMax + 1)
+            return new WatchStep.Refuse($"etcdserver: a key has at most {CommandLimits.KeyBytesMax} bytes");
+        var query = QueryOf(request, interval);
+        try
+        {
+            if (access is not null)
+                watch.Admission = await access.AdmitAsync(query, cancellationToken).ConfigureAwait(false);
+            var source = await node.WatchAsync(query, watch, cancellationToken).ConfigureAwait(false);
+            watch.Attach(source);
+            return new WatchStep.Create(watch);
+        }
+        catch (NodeException e) when (e.Error.Code == NodeErrorCode.Compacted)
+        {
+            return new WatchStep.Create(watch, e.Error);
+        }
+        catch (NodeException e) when (ReasonOf(e.Error) is { } reason)
+        {
+            return new WatchStep.Refuse(reason);
+        }
+    }
+
+    private WatchQuery QueryOf(WatchCreateRequest request, EtcdInterval interval)
+    {
+        var kinds = (request.Filters.Contains(FilterType.Noput) ? WatchKinds.None : WatchKinds.Puts)
+            | (request.Filters.Contains(FilterType.Nodelete) ? WatchKinds.None : WatchKinds.Deletes);
+        return new WatchQuery(keyspace.Route, interval.Key.Memory,
+            interval.IsSingleKey ? (byte[])[.. interval.Key.Span, 0] : interval.End.Memory,
+            request.StartRevision == 0 ? null : new Revision((ulong)request.StartRevision), kinds,
+            request.PrevKv ? WatchPrevious.Included : WatchPrevious.Omitted);
+    }
+}

@@ -1,0 +1,17 @@
+using KvStore.Node;
+
+namespace KvStore.Server.Etcd.Watches;
+
+/// <summary>A request of a watch stream after everything that it must wait for has been done.</summary>
+internal abstract record WatchStep
+{
+    /// <param name="Compacted">The error if the watch starts in compacted history, and so was not opened.</param>
+    public sealed record Create(EtcdWatch Watch, NodeError? Compacted = null) : WatchStep;
+
+    public sealed record Refuse(string Reason) : WatchStep;
+
+    public sealed record Cancel(long Id) : WatchStep;
+
+    /// <param name="Newest">A revision that includes all writes that were acknowledged before the request.</param>
+    public sealed record Progress(long Newest) : WatchStep;
+}
