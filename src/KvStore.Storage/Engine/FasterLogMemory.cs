@@ -1,6 +1,7 @@
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using FASTER.core;
+using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Engine;
@@ -23,6 +24,7 @@ internal sealed class FasterLogMemory
 
     private readonly int _pageBytes;
     private readonly int _stepBytes;
+    private readonly int _bufferPages;
     /// <summary>
     /// The apply thread's, as all below. Held until they are touched, so that the collector leaves them.
     /// </summary>
@@ -30,19 +32,28 @@ internal sealed class FasterLogMemory
     /// <summary>Up to this address of the log memory was asked for.</summary>
     private long _taken;
     private long _pageEnd;
+    /// <summary>The pages that the log may take. Only <see cref="Resize"/> changes it, on any thread.</summary>
+    private volatile int _pages;
 
-    private FasterLogMemory(int pageBytes, long end, int unwrittenMax)
+    private FasterLogMemory(FasterOptions options, long end)
     {
-        (_pageBytes, _stepBytes, _taken, UnwrittenMax) = (pageBytes, Math.Min(StepBytesMax, pageBytes), end,
-            unwrittenMax);
+        var pageBytes = options.PageBytes;
+        (_pageBytes, _stepBytes, _taken) = (pageBytes, Math.Min(StepBytesMax, pageBytes), end);
+        (_pages, _bufferPages) = (PagesOf(options), BufferPagesOf(options));
         _pageEnd = (end / pageBytes + 1) * pageBytes;
     }
 
     /// <summary>
     /// A page stays in memory until it is written: with more of them under way the log would take more memory than it
-    /// may.
+    /// may. A buffer that is used whole is FASTER's own limit.
     /// </summary>
-    public int UnwrittenMax { get; }
+    public int UnwrittenMax => _pages == _bufferPages ? int.MaxValue : Math.Max(FullPages - 1, 1);
+
+    /// <summary>
+    /// The filled pages that stay in memory. Beside the page that is being filled, the next one is already there, and
+    /// one more is on its way from the oldest place to the newest.
+    /// </summary>
+    private int FullPages => _pages == _bufferPages ? _bufferPages - 1 : Math.Max(_pages - 3, 1);
 
     /// <summary>
     /// Whole pages, as many as the setting has room for. With three FASTER would write the page before the newest one
@@ -61,13 +72,9 @@ internal sealed class FasterLogMemory
     /// </summary>
     public static FasterLogMemory Take(FasterKV<RecordId, SpanByte> store, FasterOptions options)
     {
-        var (pages, buffer) = (PagesOf(options), BufferPagesOf(options));
-        // Beside the page that is being filled the next one is there already, and one more is on its way from the
-        // oldest place to the newest.
-        var full = pages == buffer ? buffer - 1 : pages - 3;
         var end = store.Log.TailAddress;
-        // A buffer that is used whole is FASTER's own limit.
-        var memory = new FasterLogMemory(options.PageBytes, end, pages == buffer ? int.MaxValue : full - 1);
+        var memory = new FasterLogMemory(options, end);
+        var (pages, buffer, full) = (memory._pages, memory._bufferPages, memory.FullPages);
         var faster = new FasterPages(store);
         var (first, oldest) = (end / options.PageBytes, store.Log.HeadAddress / options.PageBytes);
         // A longer log has its memory already.
@@ -76,6 +83,21 @@ internal sealed class FasterLogMemory
         faster.KeepUnused(pages);
         memory.Reach(end);
         return memory;
+    }
+
+    /// <summary>
+    /// Changes the memory of an open store. FASTER's buffer cannot grow, so the store takes at most the next power of
+    /// two of its first share until it is opened again. Pages beyond a smaller share are evicted as soon as they are on
+    /// disk, and left to the garbage collector.
+    /// </summary>
+    public void Resize(FasterKV<RecordId, SpanByte> store, StorePages writes, FasterOptions options)
+    {
+        var pages = Math.Min(PagesOf(options), _bufferPages);
+        if (pages == _pages) return;
+        _pages = pages;
+        writes.HoldAtMost(FasterSizes.HeldPagesMax(options with { MemoryBytes = (long)pages * _pageBytes }));
+        new FasterPages(store).KeepUnused(PagesMin);
+        store.Log.SetEmptyPageCount(_bufferPages - 1 - FullPages, wait: false);
     }
 
     /// <summary>The log ends there: the memory behind it is made ready.</summary>

@@ -168,6 +168,13 @@ internal sealed class FasterRecordStore : IRecordStore
         if (_memory.IsOnNextPage(end)) _pages.WaitUntilUnderWay(_memory.UnwrittenMax);
     }
 
+    /// <summary>Changes the store's share of the record memory. Any thread may call it.</summary>
+    public void Resize(FasterOptions options)
+    {
+        lock (_closing)
+            if (!_disposed) _memory.Resize(_store, _pages, options);
+    }
+
     public bool TryRead(in RecordId id, out byte[] record)
     {
         var session = TakeReader();

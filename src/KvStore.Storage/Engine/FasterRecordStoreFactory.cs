@@ -7,8 +7,11 @@ namespace KvStore.Storage.Engine;
 public sealed class FasterRecordStoreFactory : IRecordStoreFactory
 {
     private readonly IFileSystem _fileSystem;
-    private FasterOptions _options;
     private readonly PageWrites _pages;
+    private readonly Lock _lock = new();
+    /// <summary>The references are weak, so that the memory of a disposed store can be collected.</summary>
+    private readonly List<WeakReference<FasterRecordStore>> _opened = [];
+    private volatile FasterOptions _options;
 
     public FasterRecordStoreFactory(IFileSystem fileSystem, FasterOptions options)
         : this(fileSystem, options, new PageWrites()) =>
@@ -20,7 +23,18 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
         ForFewRecords = this;
     }
 
-    public IRecordStore Open(string directory) => FasterRecordStore.Open(_fileSystem, directory, _options, _pages);
+    public IRecordStore Open(string directory)
+    {
+        var store = FasterRecordStore.Open(_fileSystem, directory, _options, _pages);
+        lock (_lock)
+        {
+            _opened.RemoveAll(static opened => !opened.TryGetTarget(out _));
+            _opened.Add(new WeakReference<FasterRecordStore>(store));
+            // The share may have changed while the store was loading.
+            store.Resize(_options);
+        }
+        return store;
+    }
 
     public IRecordStoreFactory ForFewRecords { get; }
 
@@ -46,6 +60,19 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
     {
         if (MemoryBytes is not { } bytes) return;
         var forFewRecords = FasterLogMemory.PagesMin * (long)_options.PageBytes;
-        _options = _options with { MemoryBytes = (bytes - forFewRecords) / stores };
+        var share = (bytes - forFewRecords) / stores;
+        if (share == _options.MemoryBytes) return;
+        _options = _options with { MemoryBytes = share };
+        DiskThreads.Queue(ResizeOpened);
+    }
+
+    /// <summary>Gives each open store the current share. Evicting pages can take tens of milliseconds.</summary>
+    internal void ResizeOpened()
+    {
+        lock (_lock)
+        {
+            foreach (var opened in _opened)
+                if (opened.TryGetTarget(out var store)) store.Resize(_options);
+        }
     }
 }

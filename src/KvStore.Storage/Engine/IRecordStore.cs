@@ -90,7 +90,10 @@ public interface IRecordStoreFactory
     /// <summary>For stores that hold little: they take the least memory.</summary>
     IRecordStoreFactory ForFewRecords => this;
 
-    /// <summary>Among how many stores that hold much the memory is divided. Before the first of them opens.</summary>
+    /// <summary>
+    /// Divides the record memory among this many stores, both those that are open and those that open later. It returns
+    /// at once, and does nothing if the number is unchanged.
+    /// </summary>
     void ShareAmong(int stores)
     {
     }

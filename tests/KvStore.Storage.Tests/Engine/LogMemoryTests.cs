@@ -27,6 +27,46 @@ public sealed class LogMemoryTests
         Assert.Equal(expected, most / PageBytes);
     }
 
+    [Fact]
+    public void An_open_store_follows_its_share_of_the_memory_and_keeps_its_records()
+    {
+        using var twins = new StoreTwins("faster");
+        var factory = new FasterRecordStoreFactory(twins.FileSystem, KilledWriter.Options with { ReserveBytes = 1 })
+        {
+            MemoryBytes = (60 + FasterLogMemory.PagesMin) * PageBytes,
+        };
+        factory.ShareAmong(2);
+        twins.FileSystem.CreateDirectory(twins.Directory);
+        using var store = (FasterRecordStore)factory.Open(twins.Directory);
+        var (record, count) = (new byte[RecordBytes], 0UL);
+
+        // A share never exceeds the buffer of 32 pages that the store opened with, and is at least four pages.
+        foreach (var (stores, pages) in new[] { (2, 30), (6, 10), (60, 4), (3, 20), (1, 32), (10, 6) })
+        {
+            factory.ShareAmong(stores);
+            factory.ResizeOpened();
+            Fill(pages: 40);
+            Assert.InRange(Fill(pages: 40), pages - 3, pages);
+        }
+        for (var revision = 1UL; revision <= count; revision += 97)
+        {
+            Assert.True(store.TryRead(new RecordId(new Stay(1), new Revision(revision), 0), out var found));
+            Assert.Equal(revision, BitConverter.ToUInt64(found));
+        }
+
+        long Fill(int pages)
+        {
+            var most = 0L;
+            for (var i = 0; i < pages * PageBytes / RecordBytes; i++)
+            {
+                BitConverter.TryWriteBytes(record, ++count);
+                store.Append(new RecordId(new Stay(1), new Revision(count), 0), record);
+                most = Math.Max(most, store.MemoryBytes);
+            }
+            return most / PageBytes;
+        }
+    }
+
     /// <summary>Pages that reclaim takes out of memory are used again.</summary>
     [Fact]
     public void Records_of_a_store_with_an_odd_number_of_pages_are_there_after_passes_and_restarts()

@@ -9,7 +9,6 @@ namespace KvStore.Storage.Engine.Pages;
 internal sealed class StorePages
 {
     private readonly PageWrites _node;
-    private readonly int _heldMax;
     private readonly object _lock = new();
     /// <summary>In order. Guarded by _lock, as all below.</summary>
     private readonly Queue<Action> _held = [];
@@ -17,6 +16,7 @@ internal sealed class StorePages
     /// Pages that were added and are not done with, held ones among them. _lock is pulsed when there are fewer.
     /// </summary>
     private int _underWay;
+    private int _heldMax;
     private bool _isHurrying;
     private bool _isStopped;
 
@@ -46,6 +46,12 @@ internal sealed class StorePages
                 if (value) Release(0);
             }
         }
+    }
+
+    /// <summary>Changes how many pages may wait, and starts writing those beyond that number.</summary>
+    public void HoldAtMost(int pages)
+    {
+        lock (_lock) Release(_heldMax = pages);
     }
 
     /// <summary>
@@ -78,11 +84,12 @@ internal sealed class StorePages
         }
     }
 
-    /// <summary>Returns when no more than so many are under way. Those that are held back must be fewer.</summary>
+    /// <summary>Returns when at most this many pages are under way, and holds back no more than that.</summary>
     public void WaitUntilUnderWay(int max)
     {
         lock (_lock)
         {
+            Release(max);
             while (_underWay > max) Monitor.Wait(_lock);
         }
     }
