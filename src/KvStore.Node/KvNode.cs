@@ -57,6 +57,7 @@ public sealed class KvNode : IDisposable
         Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, _reads);
         RangeReports = new RangeReports(() => _replicas.View, runtime.Calls, runtime.HandOffs);
         runtime.Calls.Checks = new RangeChecks(this, _reads);
+        runtime.LeaseAdmissions.Groups = Groups = new KnownGroups(_replicas, _reads);
         Users = new KnownUsers(_replicas, _reads, services.Time);
         Scrubber = Scrubbing.Scrubber.Of(options, services, wal.Integrity, runtime, failure);
         failure.Reported += _ => runtime.WakeAll();
@@ -193,6 +194,10 @@ public sealed class KvNode : IDisposable
     internal TransactionCounts TransactionCounts => _runtime.Transactions.Counts;
 
     internal KnownUsers Users { get; }
+
+    internal KnownGroups Groups { get; }
+
+    internal NodeBudgets Budgets => _runtime.Budgets;
 
     internal GroupCalls Calls => _runtime.Calls;
 

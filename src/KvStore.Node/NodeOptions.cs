@@ -72,11 +72,6 @@ public sealed record NodeOptions
     /// more often.
     /// </summary>
     public long WalTargetBytes { get; init; } = 1536L << 20;
-    /// <summary>
-    /// What a group writes between two checkpoints. Each keeps the log of two such times, and all of it has to fit into
-    /// half of the write-ahead log.
-    /// </summary>
-    internal long CheckpointBytes => Math.Min(CheckpointLogBytes, WalTargetBytes / (4L * DataGroups));
     public int WalSegmentBytes { get; init; } = 64 << 20;
     public long DiskReserveBytes { get; init; } = 256L << 20;
     public TimeSpan SessionTimeToLive { get; init; } = TimeSpan.FromMinutes(10);

@@ -30,7 +30,6 @@ internal sealed class NodeRuntime
 {
     private readonly NodeOptions _options;
     private readonly NodeServices _services;
-    private readonly NodeFailure _failure;
     private readonly BackgroundWorker _background;
     private readonly AddressPublisher _addressPublisher;
     private readonly FrameRouter _frames;
@@ -43,8 +42,9 @@ internal sealed class NodeRuntime
     public NodeRuntime(NodeOptions options, NodeServices services, DataDirectory directory, PeerIdentities peers,
         Wal wal, NodeFailure failure, SeededRandom random, ILogger logger)
     {
-        (_options, _services, _failure) = (options, services, failure);
+        (_options, _services) = (options, services);
         var (time, transport) = (services.Time, services.Transport);
+        Budgets = new NodeBudgets(options);
         _background = new BackgroundWorker(time, failure);
         var maintenance = new MaintenanceQueue(_background,
             () => View.Replicas.Select(replica => View.FindApplier(replica.Group)).OfType<ReplicaApplier>());
@@ -82,14 +82,15 @@ internal sealed class NodeRuntime
         Transactions = new NodeTransactions(options, services, () => View, Calls, LeaseAdmissions,
             batch => Writes!.Propose(batch), moving, HandOffWaits, logger);
         Calls.Interceptor = Transactions;
-        Writes = new WritePath(options, Registry, WalWriter, Calls, LeaseAdmissions, Transactions, moving, failure,
-            time, () => IsStopping);
+        Writes = new WritePath(options, Budgets, Registry, WalWriter, Calls, LeaseAdmissions, Transactions, moving,
+            failure, time, () => IsStopping);
         var damaged = new DamagedReplicas(directory, () => View, Calls, removal);
         _background.AddTimer(damaged.Look);
 
         Outdated = new OutdatedReplicas(services.FileSystem, directory.Path, () => View, logger);
         var led = new LedGroups(() => View);
         var leaders = new LeaderLog(options, logger);
+        var longApply = new LongApplyPool(services.Workers, failure);
         Workers = new ReplicaWorkers(
             [.. Enumerable.Range(0, options.ReplicaLoops).Select(NewLoop)],
             [.. Enumerable.Range(0, options.ApplyWorkers).Select(NewApplyWorker)]);
@@ -108,7 +109,7 @@ internal sealed class NodeRuntime
                 IndexToForget = wal.IndexToForget, Map = () => View.Map, Observer = services.Observer, Calls = Calls,
                 LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
                 WallClock = services.WallClock, FoundersVersion = () => Membership.InitialMembersVersion,
-                SweepTransactions = Transactions.Sweep, DriveHandOffs = _handOffLeaders.Look,
+                SweepTransactions = Transactions.Sweep, DriveHandOffs = _handOffLeaders.Look, Budgets = Budgets,
             });
 
         (ApplyWorker, ApplierServices) NewApplyWorker(int number) => (
@@ -117,12 +118,13 @@ internal sealed class NodeRuntime
             {
                 Time = time, Measures = services.Measures, MapApplied = MapApplied,
                 Checkpointed = checkpoints.Completed, Observer = services.Observer, LockWaits = LockWaits,
-                StartLongApplyWorker = StartLongApplyWorker, Park = Transactions.Park,
+                LongApply = longApply, Budgets = Budgets, Park = Transactions.Park,
                 TryRepeat = moving.TryRepeat, HandOffChanged = HandOffWaits.Wake,
             });
     }
 
     public ReplicaRegistry Registry { get; } = new();
+    public NodeBudgets Budgets { get; }
     public ReplicaFactory Factory { get; }
     public ReplicaWorkers Workers { get; }
     public NodeMembership Membership { get; }
@@ -180,16 +182,10 @@ internal sealed class NodeRuntime
         foreach (var replica in View.Replicas) View.FindApplier(replica.Group)?.Store.Dispose();
     }
 
-    private LongApplyWorker StartLongApplyWorker(GroupId group)
-    {
-        var worker = new LongApplyWorker(group, _failure);
-        worker.StartOn(_services.Workers);
-        return worker;
-    }
-
     private void MapApplied(ClusterMap map)
     {
         Registry.Publish(map);
+        Budgets.Divide(map, _services.RecordStores);
         _services.Transport.SetPeers(map.Nodes.Where(node => node.Id != _options.Id)
             .ToDictionary(node => node.Id, node => PeerAddressesOf(Relocation.Apply(_options.Relocations, node), map)));
         Factory.IdentifyCorrupt(map);

@@ -24,8 +24,9 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
     /// <summary>Called on the apply worker when the meta group has applied a new cluster map.</summary>
     public required Action<ClusterMap> MapApplied { get; init; }
 
-    /// <summary>Starts the worker that applies a group's long-running entries.</summary>
-    public required Func<GroupId, LongApplyWorker> StartLongApplyWorker { get; init; }
+    public required LongApplyPool LongApply { get; init; }
+
+    public required NodeBudgets Budgets { get; init; }
 
     /// <summary>Takes over the answer to a batch in which a command has met a key lock.</summary>
     public Action<GroupReplica, WriteBatch, CommandResult[]> Park { get; init; } =

@@ -4,25 +4,34 @@ using KvStore.Raft;
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// Applies the long-running entries of one group, so that the shared apply worker can continue with other groups. The
-/// group's later jobs wait until this worker has finished.
+/// Applies the long-running entries, so that the apply worker can continue with other groups. A group's later jobs wait
+/// until this worker has finished its entries.
 /// </summary>
 internal sealed class LongApplyWorker : NodeWorker
 {
     private readonly Inbox<(ReplicaApplier Applier, ApplyJob.Committed Entries)> _inbox;
+    private int _pending;
 
-    public LongApplyWorker(GroupId group, NodeFailure failure) : base($"apply-group-{group}", failure) =>
+    public LongApplyWorker(int number, NodeFailure failure) : base($"apply-long-{number}", failure) =>
         _inbox = new Inbox<(ReplicaApplier, ApplyJob.Committed)>(this);
 
     public override bool GivesWay => true;
 
-    public void Post(ReplicaApplier applier, ApplyJob.Committed entries) => _inbox.Post((applier, entries));
+    /// <summary>The number of posted jobs that have not finished.</summary>
+    public int Pending => Volatile.Read(ref _pending);
+
+    public void Post(ReplicaApplier applier, ApplyJob.Committed entries)
+    {
+        Interlocked.Increment(ref _pending);
+        _inbox.Post((applier, entries));
+    }
 
     protected override MonotonicTime? Turn()
     {
         foreach (var (applier, entries) in _inbox.Drain())
         {
             applier.ApplyAway(entries);
+            Interlocked.Decrement(ref _pending);
             applier.Replica.ApplyWorker.Post(ApplyJob.Return(applier));
         }
         return null;

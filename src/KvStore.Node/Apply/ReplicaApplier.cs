@@ -43,7 +43,6 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     /// and the apply worker only queues incoming jobs.
     /// </summary>
     private bool _isAway;
-    private LongApplyWorker? _longApplyWorker;
     private string? _stopsWith;
     private bool _configurationApplied;
     /// <summary>
@@ -76,8 +75,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         if (job.IsLong)
         {
             _isAway = true;
-            _longApplyWorker ??= services.StartLongApplyWorker(Replica.Group);
-            _longApplyWorker.Post(this, job.Entries);
+            services.LongApply.Post(this, job.Entries);
             return;
         }
         try
@@ -230,7 +228,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             _machine.Configuration = configuration;
             _configurationApplied = true;
         }
-        if (_bytesSinceCheckpoint >= services.Options.CheckpointBytes) WantCheckpoint();
+        if (_bytesSinceCheckpoint >= services.Budgets.CheckpointBytes) WantCheckpoint();
     }
 
     private void Apply(Entry entry, AppendedProposals? waiting)

@@ -12,6 +12,8 @@ namespace KvStore.Node.Consensus;
 internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, ReplicaAddresses Addresses,
     SnapshotSender Snapshots, EntryPayloadWriter PayloadWriter, SeededRandom Random, ILogger Logger)
 {
+    public required NodeBudgets Budgets { get; init; }
+
     /// <summary>
     /// Returns the index up to which a group should discard its log because the WAL is too large, or none if the WAL is
     /// within its target.

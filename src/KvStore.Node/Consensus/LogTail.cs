@@ -6,7 +6,7 @@ namespace KvStore.Node.Consensus;
 /// Decides how much log is retained before the newest checkpoint: the entries that slow followers need, up to a limit
 /// in bytes, and at least the entries since the previous checkpoint, so that a short outage needs no snapshot.
 /// </summary>
-internal sealed class LogTail(NodeOptions options, LogIndex start)
+internal sealed class LogTail(NodeOptions options, NodeBudgets budgets, LogIndex start)
 {
     /// <summary>
     /// The candidate truncation points in order, each with the number of bytes appended up to it. One is added for
@@ -19,7 +19,7 @@ internal sealed class LogTail(NodeOptions options, LogIndex start)
     private long _bytes;
     private long _markedBytes;
 
-    private long MarkBytes => Math.Max(1, options.CheckpointBytes / 8);
+    private long MarkBytes => Math.Max(1, budgets.CheckpointBytes / 8);
 
     public void Appended(IReadOnlyList<Entry> entries)
     {

@@ -54,7 +54,7 @@ internal sealed class ReplicaDriver
         _reads = new ReadRounds(replica, services.Random.Next(), services.Options);
         _leaderTasks = new LeaderTasks(replica, raft, clock, _proposals, _followers, services);
         _messages = new RaftMessageSender(replica.Group, raft, _times, services);
-        _tail = new LogTail(services.Options, raft.FirstIndex.Previous);
+        _tail = new LogTail(services.Options, services.Budgets, raft.FirstIndex.Previous);
     }
 
     public GroupReplica Replica { get; }

@@ -1,4 +1,5 @@
 using KvStore.Node.Calls;
+using KvStore.Node.Reads;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Leases;
@@ -16,6 +17,9 @@ internal sealed class LeaseAdmissions(GroupCalls calls, Func<ClusterMap?> map)
 {
     /// <summary>Only on the worker of the calls.</summary>
     private readonly SortedDictionary<(GroupId Group, LeaseId Lease), List<Action<NodeError?>>> _waiting = [];
+
+    /// <summary>Set before the node starts.</summary>
+    public KnownGroups? Groups { get; set; }
 
     /// <summary>
     /// Any thread. Calls back, on a worker, when as much is known as can be: with null also when a lease has ended or
@@ -45,8 +49,22 @@ internal sealed class LeaseAdmissions(GroupCalls calls, Func<ClusterMap?> map)
             return;
         }
         _waiting.Add((group, lease), [completed]);
-        if (map()?.Find(lease.Owner) is null) Finish(group, lease, null);
+        if (map()?.Find(lease.Owner) is null) _ = AnnounceIfOwnerExistsAsync(group, lease, deadline);
         else Announce(group, lease, deadline);
+    }
+
+    /// <summary>The owner may have been added in a map that has not reached this node yet.</summary>
+    private async Task AnnounceIfOwnerExistsAsync(GroupId group, LeaseId lease, MonotonicTime deadline)
+    {
+        try
+        {
+            if (await Groups!.ExistsAsync(lease.Owner, CancellationToken.None)) Announce(group, lease, deadline);
+            else calls.Post(() => Finish(group, lease, null));
+        }
+        catch (NodeException e)
+        {
+            calls.Post(() => Finish(group, lease, e.Error));
+        }
     }
 
     private void Announce(GroupId group, LeaseId lease, MonotonicTime deadline) =>

@@ -113,6 +113,9 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     /// </summary>
     public bool HasCaughtUp => FreshSince.Nanoseconds != long.MinValue;
 
+    /// <summary>Whether the replica had no term and no log when it started.</summary>
+    public bool StartedEmpty { get; init; }
+
     /// <summary>Until then it takes no snapshot: a start reads a state without a term as lost votes.</summary>
     public bool HasStoredTerm { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 

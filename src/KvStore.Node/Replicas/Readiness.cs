@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Node.Replicas;
 
@@ -15,7 +16,7 @@ internal static class Readiness
         if (view.Map is not { } map) return "there is no cluster map yet";
         foreach (var group in map.Groups)
         {
-            if (group.Replicas.All(replica => replica.Node != self)) continue;
+            if (group.Replicas.All(replica => replica.Node != self) || IsBeingAdded(group, self, view)) continue;
             if (view.Find(group.Id) is not { } local) return $"the replica of group {group.Id} is being created";
             if (local.StoppedReason is { } stopped) return $"the replica of group {group.Id} has stopped: {stopped}";
             if (local.View.Leader == NodeId.None) return $"group {group.Id} has no leader";
@@ -30,4 +31,14 @@ internal static class Readiness
         }
         return null;
     }
+
+    /// <summary>
+    /// A group that balancing has just added serves no keys. Waiting for its first election would take healthy nodes
+    /// out of their load balancers.
+    /// </summary>
+    private static bool IsBeingAdded(GroupDescriptor group, NodeId self, NodeView view) =>
+        view.Map!.Balancing != BalancingMode.Off && group.Id != GroupId.Meta
+        && view.Find(group.Id) is null or { StartedEmpty: true, HasCaughtUp: false, StoppedReason: null }
+        && group.Replicas.Any(replica => replica.Node == self && !replica.Joins)
+        && view.Map.Ranges.All(range => range.Group != group.Id);
 }

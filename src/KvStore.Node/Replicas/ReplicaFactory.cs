@@ -61,8 +61,26 @@ internal sealed class ReplicaFactory(
             if (registry.View.Find(group.Id) is { } old && old.Id < own.Id && old.Id != ReplicaId.None
                 && group.Replicas.Any(replica => replica.Id == own.Id))
                 removal.Begin(old);
-            if (registry.TryReserve(group.Id)) background.Post(() => room.WhenEmptyStoreFits(() => Create(group, own)));
+            if (!registry.TryReserve(group.Id)) continue;
+            if (MayHaveRunBeforeRollback(own)) background.Post(() => Abandon(group.Id, own.Id));
+            else background.Post(() => room.WhenEmptyStoreFits(() => Create(group, own)));
         }
+    }
+
+    /// <summary>
+    /// A directory that was rolled back to a time before a group was added has lost that group's votes without a trace.
+    /// Replica ids only increase, so every such replica is older than the rebuilt replica of the meta group.
+    /// </summary>
+    private bool MayHaveRunBeforeRollback(ReplicaDescriptor own) =>
+        !own.Joins && outdated.Last != ReplicaId.None && own.Id > outdated.Last
+        && own.Id < registry.View.Find(GroupId.Meta)?.Id;
+
+    /// <summary>The tombstone makes <see cref="DamagedReplicas"/> request a replica with a new id.</summary>
+    private void Abandon(GroupId group, ReplicaId id)
+    {
+        directory.Removed.Add(group, id);
+        NodeLog.ReplicaRemoved(logger, group, id);
+        registry.Remove(group);
     }
 
     private void AddCorrupt(GroupId group, ReplicaId id, string corruption) => registry.Publish(
@@ -121,7 +139,7 @@ internal sealed class ReplicaFactory(
         var replica = new GroupReplica(group, id, workers.LoopOf(group), workers.ApplyWorkerOf(group), view, machine)
         {
             Commit = raft.Commit, Applied = machine.Applied, Last = raft.LastIndex, First = raft.FirstIndex,
-            Durable = raft.LastIndex, HasStoredTerm = start.HardState.Term > Term.None,
+            Durable = raft.LastIndex, HasStoredTerm = start.HardState.Term > Term.None, StartedEmpty = isNew,
             Statistics = new ReplicaStatistics(machine.Applied, machine.Hash, machine.Sessions, null),
         };
         var clock = new GroupClock(machine.GroupTimeMicroseconds, now);

@@ -32,8 +32,7 @@ internal static class Recovery
         // First the meta group, whose map says among how many the others divide the memory for records.
         var recovered = RecoverAll(found.Where(log => log.Group == GroupId.Meta));
         var map = FirstStart.FindMap(recovered);
-        services.RecordStores.ShareAmong(
-            map?.Groups.Count(group => group.Id != GroupId.Meta) ?? options.DataGroups);
+        services.RecordStores.ShareAmong(map is null ? options.DataGroups : NodeBudgets.SharesOf(options.Id, map));
         recovered.AddRange(RecoverAll(found.Where(log => log.Group != GroupId.Meta)));
         foreach (var log in logs.Values.Where(log => log.IsUsed).OrderBy(log => log.Group))
             throw new NodeStartException(

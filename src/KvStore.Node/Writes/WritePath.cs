@@ -37,9 +37,9 @@ namespace KvStore.Node.Writes;
 /// </list>
 /// A transaction that spans groups goes to the <see cref="Coordinator"/> instead of the queue.
 /// </summary>
-internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, WalWriter wal, GroupCalls calls,
-    LeaseAdmissions leaseAdmissions, NodeTransactions transactions, MovingWrites moving, NodeFailure failure,
-    ITimeSource time, Func<bool> isStopping)
+internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, ReplicaRegistry replicas, WalWriter wal,
+    GroupCalls calls, LeaseAdmissions leaseAdmissions, NodeTransactions transactions, MovingWrites moving,
+    NodeFailure failure, ITimeSource time, Func<bool> isStopping)
 {
     private readonly FenceRegistrations _fences = new(() => replicas.View, calls, time);
 
@@ -63,7 +63,7 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
             OpenSession = new OpenSession
             {
                 TimeToLiveUs = (ulong)options.SessionTimeToLive.TotalMicroseconds,
-                TableBytesMax = (ulong)options.SessionBytesMax, User = user,
+                TableBytesMax = (ulong)budgets.LimitOf(group, options.SessionBytesMax), User = user,
             },
         };
         var proposal = new GroupProposal(command, deadline, (_, result, refusal) =>
@@ -152,11 +152,12 @@ internal sealed class WritePath(NodeOptions options, ReplicaRegistry replicas, W
             return Ownership.Refusal(replica, owned, route, map);
         if (batch.Deadline < time.Now)
             return new NodeError(NodeErrorCode.DeadlineExceeded, "the deadline passed before the write was proposed");
-        return replica.TryQueue(batch, options.QueueBytesMax)
+        var queueBytesMax = budgets.LimitOf(replica.Group, options.QueueBytesMax);
+        return replica.TryQueue(batch, queueBytesMax)
             ? null
             : new NodeError(NodeErrorCode.ResourceExhausted,
                 $"group {replica.Group} is overloaded: its write queue has reached the limit of "
-                + $"{options.QueueBytesMax} bytes; try again later")
+                + $"{queueBytesMax} bytes; try again later")
             {
                 RetryAfter = TimeSpan.FromMilliseconds(100),
             };

@@ -90,7 +90,7 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     private async Task<uint?> FindUserAsync(ServerCallContext context, LeaseId lease)
     {
         if (_users.TryGetValue(lease.Value, out var known)) return known;
-        if (node.Map?.Find(lease.Owner) is null) return null;
+        if (!await node.Groups.ExistsAsync(lease.Owner, context.CancellationToken).ConfigureAwait(false)) return null;
         var found = await router.ServeAsync(context,
             new Routing(ReplicaWanted.Leader, CallEffect.Reads, Forwarding.Again), () => lease.Owner,
             static group => group,

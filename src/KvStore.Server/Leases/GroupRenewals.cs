@@ -22,9 +22,10 @@ internal sealed class GroupRenewals(KvNode node, ClaimAccess claims, ITimeSource
     public async Task<LeaseKeepAliveResponse> RenewAsync(GroupId group, List<ulong> leases, ServerCallContext context)
     {
         var response = new LeaseKeepAliveResponse();
-        if (node.Map is { } map && map.Find(group) is null) return new LeaseKeepAliveResponse { Ended = { leases } };
         try
         {
+            if (!await node.Groups.ExistsAsync(group, context.CancellationToken).ConfigureAwait(false))
+                return new LeaseKeepAliveResponse { Ended = { leases } };
             if (claims.AppliesTo(group))
             {
                 if (claims.CheckerOf(group, context) is { } replica)

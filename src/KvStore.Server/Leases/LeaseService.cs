@@ -28,6 +28,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     private const int KeysPerGroupMax = 10_000;
     private const int LeasesPerPageMax = 10_000;
     private int _nextGroup;
+    private volatile GroupChoice? _choice;
 
     public override async Task<LeaseGrantResponse> Grant(LeaseGrantRequest request, ServerCallContext context)
     {
@@ -44,7 +45,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             {
                 GrantLease = new GrantLease
                 {
-                    TimeToLiveUs = request.TtlMs * 1000, TableBytesMax = (ulong)limits.LeaseBytesMax,
+                    TimeToLiveUs = request.TtlMs * 1000,
+                    TableBytesMax = (ulong)node.Budgets.LimitOf(group, limits.LeaseBytesMax),
                     Granter = access.UserOf(context),
                     EndsWithKeys = request.EndsWithKeys && ranges.Map.ClusterVersion >= ClusterVersions.KeyTtl,
                 },
@@ -67,7 +69,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
                 && await access.RefusalAsync(context, request.Lease, LeaseUse.Revoke)
                     .ConfigureAwait(false) is { } error)
                 throw new NodeException(error);
-            await CallAsync(OwnerOf(request.Lease),
+            await CallAsync(await OwnerOfAsync(request.Lease, context).ConfigureAwait(false),
                 new GroupCommand { RevokeLease = new RevokeLease { Lease = request.Lease } }, CallRetry.WhenRefused,
                 context).ConfigureAwait(false);
             return new LeaseRevokeResponse();
@@ -88,7 +90,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     {
         try
         {
-            var group = request.Group != 0 ? new GroupId(request.Group) : OwnerOf(request.Lease);
+            var group = request.Group != 0 ? new GroupId(request.Group)
+                : await OwnerOfAsync(request.Lease, context).ConfigureAwait(false);
             return await AtLeaderAsync(group, context, () => TimeToLiveHereAsync(group, request, context),
                 (client, options) => client.TimeToLiveAsync(request, options).ResponseAsync).ConfigureAwait(false);
         }
@@ -190,17 +193,23 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         return CommandResponses.ErrorOf(applied) is { } refused ? throw new NodeException(refused) : applied;
     }
 
-    /// <summary>Chooses a data group in round-robin order.</summary>
+    /// <summary>
+    /// Chooses among the groups that own ranges, in round-robin order. A group without ranges may have just been added,
+    /// and may have no leader yet or not have raised its lease numbers above those of a restored backup.
+    /// </summary>
     private GroupId AnyGroup()
     {
-        var groups = ranges.Map.Groups.Where(group => group.Id != GroupId.Meta).ToList();
-        return groups[(int)((uint)Interlocked.Increment(ref _nextGroup) % (uint)groups.Count)].Id;
+        var (map, choice) = (ranges.Map, _choice);
+        if (choice?.Map != map)
+            _choice = choice = new GroupChoice(map, [.. map.Ranges.Select(range => range.Group).Distinct().Order()]);
+        return choice.Groups[(uint)Interlocked.Increment(ref _nextGroup) % (uint)choice.Groups.Length];
     }
 
-    private GroupId OwnerOf(ulong lease)
+    private async ValueTask<GroupId> OwnerOfAsync(ulong lease, ServerCallContext context)
     {
         var owner = new LeaseId(lease).Owner;
-        return lease != 0 && ranges.Map.Find(owner) is not null ? owner : throw NotFound(lease);
+        return lease != 0 && await node.Groups.ExistsAsync(owner, context.CancellationToken).ConfigureAwait(false)
+            ? owner : throw NotFound(lease);
     }
 
     private string NameOf(KeyspaceId id) =>
@@ -215,4 +224,6 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
 
     private static RpcException Invalid(string message) =>
         Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument, message));
+
+    private sealed record GroupChoice(StateMachine.Placement.ClusterMap Map, GroupId[] Groups);
 }

@@ -20,6 +20,11 @@ internal static class GroupChanges
     public static GroupId NextId(ClusterMap map) =>
         new(Math.Max(map.Groups[^1].Id.Value, (ulong)map.Recoveries.Count * IdsPerRecovery) + 1);
 
+    /// <summary>Whether a newer map may have a group that this map lacks, also after one more recovery.</summary>
+    public static bool MayBeAddedLater(ClusterMap map, GroupId group) =>
+        map.ClusterVersion >= ClusterVersions.MovingRanges && group >= NextId(map)
+        && group.Value < NextId(map).Value + IdsPerRecovery + DataGroupsMax;
+
     /// <summary>
     /// Adds the group with replica ids that were never used. <see cref="MapChange.Number"/> is the id of the group.
     /// The caller has checked that the cluster version is at least <see cref="ClusterVersions.MovingRanges"/>.

@@ -10,7 +10,7 @@ internal static class NewGroups
     /// Fewer replicas per node leave too few ways to even out the load. Each further replica costs a record store and
     /// heartbeats, and makes the batches smaller.
     /// </summary>
-    private const int ReplicasPerNode = 4;
+    public const int ReplicasPerNode = 4;
 
     /// <summary>
     /// Returns the next group to add, or null if the cluster has enough groups or must repair a group first. The caller

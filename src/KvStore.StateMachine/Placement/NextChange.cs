@@ -19,6 +19,9 @@ internal static class NextChange
     {
         if (TakeBack(map, silence) is { } back) return new ChangeClusterMap { TakeMoveBack = back };
         if (MetaGroupChange.Of(map, silence) is { } change) return change;
+        // No group is added while another needs a repair. An empty group fills new nodes more cheaply than a move.
+        if (map.Balancing == BalancingMode.On && NewGroups.Next(map, silence.IsLive) is { } added)
+            return new ChangeClusterMap { AddGroup = added };
         var data = map.Groups.Where(group => group.Id != GroupId.Meta).ToList();
         if (data.Count(group => group.Wanted.Count > 0) < GroupsAtOnce && Move(map, data, silence) is { } move)
             return new ChangeClusterMap { MoveReplica = move };

@@ -102,7 +102,7 @@ public sealed class CopyTests
         return changed;
     }
 
-    private static void Copy(MemoryFileSystem from, MemoryFileSystem to, string directory)
+    internal static void Copy(MemoryFileSystem from, MemoryFileSystem to, string directory)
     {
         to.CreateDirectory(directory);
         foreach (var name in from.List(directory))

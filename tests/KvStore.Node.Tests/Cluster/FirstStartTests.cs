@@ -142,7 +142,7 @@ public class FirstStartTests
     }
 
     [Fact]
-    public void Memory_for_records_is_divided_by_the_groups_that_the_first_start_made()
+    public void Record_memory_is_divided_by_the_replicas_in_the_map_whatever_the_settings_say()
     {
         using var cluster = VirtualCluster.Started(8);
         var node = cluster.Nodes[0];
@@ -153,6 +153,10 @@ public class FirstStartTests
         node.Configure = options => options with { DataGroups = made + 5 };
         node.Start();
         Assert.Equal(made, stores!.SharedAmong);
+
+        cluster.WaitUntilReady();
+        NewGroupTests.AddGroup(cluster, 1, 2, 3);
+        cluster.RunUntil(() => stores.SharedAmong == made + 1, TimeSpan.FromSeconds(10));
     }
 
     private sealed class SharedStores(IRecordStoreFactory inner) : IRecordStoreFactory

@@ -13,7 +13,7 @@ public class LogTailTests
 
     private static LogTail Filled(int entries)
     {
-        var tail = new LogTail(Options, LogIndex.None);
+        var tail = new LogTail(Options, new NodeBudgets(Options), LogIndex.None);
         for (var i = 1; i <= entries;
              i++)
             tail.Appended([new Entry(new Term(1), new LogIndex((ulong)i), EntryKind.Normal, new byte[68])]);

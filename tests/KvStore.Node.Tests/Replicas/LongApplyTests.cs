@@ -10,7 +10,7 @@ namespace KvStore.Node.Tests.Replicas;
 /// <summary>What takes long in one group keeps no other group from applying.</summary>
 public sealed class LongApplyTests
 {
-    private const string LongWorkers = "apply-group";
+    private const string LongWorkers = "apply-long";
 
     [Fact]
     public void Other_groups_apply_while_one_deletes_an_interval()

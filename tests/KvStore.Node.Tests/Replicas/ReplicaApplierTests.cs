@@ -28,7 +28,7 @@ public sealed class ReplicaApplierTests : IDisposable
             new ApplierServices(options, null!, null!, null!, NullLogger.Instance)
             {
                 Time = null!, MapApplied = null!, Checkpointed = null!, LockWaits = new(),
-                StartLongApplyWorker = group => new LongApplyWorker(group, failure),
+                LongApply = null!, Budgets = new NodeBudgets(options),
             });
     }
 

@@ -1,0 +1,35 @@
+using KvStore.Node.Workers;
+using KvStore.Raft;
+
+namespace KvStore.Node.Apply;
+
+/// <summary>
+/// The few <see cref="LongApplyWorker"/>s that all groups of a node share. Each starts when it is first needed.
+/// Thread-safe.
+/// </summary>
+internal sealed class LongApplyPool(IWorkerHost host, NodeFailure failure)
+{
+    public const int WorkersMax = 4;
+
+    private readonly Lock _lock = new();
+    private readonly LongApplyWorker?[] _workers = new LongApplyWorker?[WorkersMax];
+
+    /// <summary>Gives the entries to the least busy worker. Among equals, a group keeps using the same one.</summary>
+    public void Post(ReplicaApplier applier, ApplyJob.Committed entries)
+    {
+        lock (_lock) WorkerFor(applier.Replica.Group).Post(applier, entries);
+    }
+
+    private LongApplyWorker WorkerFor(GroupId group)
+    {
+        var chosen = (int)(group.Value % WorkersMax);
+        for (var other = 0; other < WorkersMax; other++)
+            if (PendingOf(other) < PendingOf(chosen)) chosen = other;
+        if (_workers[chosen] is { } running) return running;
+        var worker = new LongApplyWorker(chosen, failure);
+        worker.StartOn(host);
+        return _workers[chosen] = worker;
+    }
+
+    private int PendingOf(int worker) => _workers[worker]?.Pending ?? 0;
+}

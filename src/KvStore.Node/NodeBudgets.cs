@@ -1,0 +1,68 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node;
+
+/// <summary>
+/// Divides the node's record memory, write-ahead log, write queues, sessions and leases among its replicas, and
+/// divides them again whenever the cluster map changes the number of replicas. Thread-safe.
+/// </summary>
+internal sealed class NodeBudgets(NodeOptions options)
+{
+    /// <summary>No limit of a group is reduced below this, so that the largest request still fits.</summary>
+    private const long GroupBytesMin = 8L << 20;
+
+    private volatile Division _division = new(options.DataGroups, new Dictionary<GroupId, int>());
+
+    /// <summary>
+    /// The amount of log after which a group is checkpointed. Each replica retains two such amounts, and all of them
+    /// must fit into half of the write-ahead log.
+    /// </summary>
+    public long CheckpointBytes =>
+        Math.Min(options.CheckpointLogBytes, options.WalTargetBytes / (4L * _division.Shares));
+
+    /// <summary>
+    /// The number of equal shares in a node's record memory and log. A node with few replicas reserves shares for the
+    /// usual number, because a node that has just joined receives its replicas one by one.
+    /// </summary>
+    public static int SharesOf(NodeId node, ClusterMap map) => Math.Max(
+        map.Groups.Count(group => group.Id != GroupId.Meta && NodesOf(group).Contains(node)),
+        Math.Clamp(map.Groups.Count - 1, 1, NewGroups.ReplicasPerNode));
+
+    /// <summary>
+    /// Reduces a per-group limit so that no node of the group needs more than
+    /// <see cref="NewGroups.ReplicasPerNode"/> times the limit for all its replicas. The fullest node decides, because
+    /// sessions and leases are replicated.
+    /// </summary>
+    public long LimitOf(GroupId group, long configured) =>
+        _division.Crowded.TryGetValue(group, out var replicas)
+            ? Math.Max(Math.Min(configured, GroupBytesMin), configured * NewGroups.ReplicasPerNode / replicas)
+            : configured;
+
+    /// <summary>Call it for each new map, before the replicas that the map adds are created.</summary>
+    public void Divide(ClusterMap map, IRecordStoreFactory stores)
+    {
+        var shares = SharesOf(options.Id, map);
+        stores.ShareAmong(shares);
+        // An upgraded cluster keeps its per-group limits until the operator enables balancing.
+        _division = new Division(shares, map.Balancing == BalancingMode.Off ? [] : FindCrowded(map));
+    }
+
+    private static Dictionary<GroupId, int> FindCrowded(ClusterMap map)
+    {
+        var data = map.Groups.Where(group => group.Id != GroupId.Meta).ToList();
+        var held = data.SelectMany(group => group.Replicas).CountBy(replica => replica.Node).ToDictionary();
+        return data.Select(group => (group.Id, Replicas: group.Replicas.Max(replica => held[replica.Node])))
+            .Where(group => group.Replicas > NewGroups.ReplicasPerNode).ToDictionary();
+    }
+
+    private static IEnumerable<NodeId> NodesOf(GroupDescriptor group) =>
+        group.Replicas.Concat(group.Wanted).Select(replica => replica.Node);
+
+    /// <param name="Shares">See <see cref="SharesOf"/>.</param>
+    /// <param name="Crowded">
+    /// The groups with a node that holds more replicas than usual, each with the number on its fullest node.
+    /// </param>
+    private sealed record Division(int Shares, Dictionary<GroupId, int> Crowded);
+}
