@@ -18,6 +18,9 @@ internal sealed record ClusterOptions
     /// <summary>Copies of each group.</summary>
     public int ReplicasPerGroup { get; init; } = 5;
 
+    /// <summary>Whether the cluster adds groups and moves ranges by itself, in addition to any nemesis.</summary>
+    public bool Balances { get; init; }
+
     /// <summary>What the nodes' data lies on.</summary>
     public DiskKind Disk { get; init; }
 

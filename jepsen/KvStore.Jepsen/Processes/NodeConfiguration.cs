@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 namespace KvStore.Jepsen.Processes;
 
 /// <summary>The configuration files of a cluster's nodes.</summary>
-internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> ports, int replicasPerGroup,
+internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> ports, ClusterOptions options,
     ClusterCertificates? certificates)
 {
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
@@ -38,7 +38,8 @@ internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> p
             ["WalTargetMebibytes"] = 340,
             ["CheckpointLogMebibytes"] = 4,
             ["DiskReserveMebibytes"] = 64,
-            ["ReplicasPerGroup"] = Math.Min(replicasPerGroup, ports.Count),
+            ["ReplicasPerGroup"] = Math.Min(options.ReplicasPerGroup, ports.Count),
+            ["BalanceNewCluster"] = options.Balances,
             ["TestClockAheadSeconds"] = clock.AheadSeconds,
             ["TestClockRatePartsPerMillion"] = clock.RatePartsPerMillion,
             ["TestClockStrobeMilliseconds"] = clock.StrobeMilliseconds,

@@ -30,7 +30,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
         if (options.Kvctl is { } kvctl)
             Certificates = new ClusterCertificates(kvctl, Path.Combine(options.Directory, "certs"));
         _configuration =
-            new NodeConfiguration(Guid.NewGuid().ToString("N"), all, options.ReplicasPerGroup, Certificates);
+            new NodeConfiguration(Guid.NewGuid().ToString("N"), all, options, Certificates);
         _guard = new ProcessGuard();
         Network = options.Wiring == Wiring.Proxies ? new ProxyNetwork(all) { Processes = ProcessIds } : null;
         Nodes = [

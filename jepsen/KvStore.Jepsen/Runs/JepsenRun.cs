@@ -157,6 +157,7 @@ internal sealed class JepsenRun
         Nodes = _options.Nodes,
         // Else every node votes, so that five nodes tolerate two faults.
         ReplicasPerGroup = _nemeses.Exists(n => n.MovesReplicas) ? 3 : 5,
+        Balances = _nemeses.Exists(n => n is MoveNemesis),
         Wiring = _nemeses.Any(n => n.Wiring == Wiring.Packets) ? Wiring.Packets : Wiring.Proxies,
         Disk = _nemeses.Select(n => n.Disk).DefaultIfEmpty(DiskKind.Directory).Max(),
         Clock = _nemeses.Select(n => n.Clocks(new Random(_options.Seed))).FirstOrDefault(c => c is not null),
