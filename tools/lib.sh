@@ -17,6 +17,9 @@ export KVCTL_COMMAND
 # A kvctl that is no native program looks for the runtime.
 if [ -z "${DOTNET_ROOT:-}" ] && command -v dotnet >/dev/null; then DOTNET_ROOT=$(dirname "$(readlink -f "$(command -v dotnet)")"); export DOTNET_ROOT; fi
 
+# Options of kvctl bench that load each of the four ranges of a new cluster.
+every_range=(--prefix bench/ --prefix job/ --prefix page/ --prefix visit/)
+
 need_sdk() {
   command -v dotnet >/dev/null || { echo "The .NET 10 SDK is missing: dotnet is not on the PATH (https://dotnet.microsoft.com/download)." >&2; exit 1; }
   dotnet --version >/dev/null 2>&1 || { echo "The .NET 10 SDK is missing; installed are: $(dotnet --list-sdks | cut -d' ' -f1 | paste -sd' ')" >&2; exit 1; }

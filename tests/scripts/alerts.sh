@@ -75,7 +75,7 @@ start_prometheus() {
 }
 start_prometheus prometheus
 # Somebody writes all the time.
-until [ -e "$home/stop" ]; do "$kvctl" bench put --operations 500 --callers 4 --timeout 1s >>"$home/load.log" 2>&1 || true; done & load=$!
+until [ -e "$home/stop" ]; do "$kvctl" bench put "${every_range[@]}" --operations 500 --callers 4 --timeout 1s >>"$home/load.log" 2>&1 || true; done & load=$!
 
 cluster kill 3
 fault "a node is killed" KvStoreNodeDown KvStoreReplicaBehind

@@ -49,7 +49,7 @@ probe() {
 for node in 1 2 3; do start $node; done
 for node in 1 2 3; do probe startup $node; probe readiness $node; probe liveness $node; done
 export KVCTL_ENDPOINTS=https://127.0.1.1:7101,https://127.0.1.2:7101,https://127.0.1.3:7101 KVCTL_CA=certs/ca.crt KVCTL_CERT=certs/client-app.crt
-until [ -e stop ]; do kvctl bench put --operations 1000 --callers 4 --timeout 60s >>load.log 2>&1; done & load=$!
+until [ -e stop ]; do kvctl bench put "${every_range[@]}" --operations 1000 --callers 4 --timeout 60s >>load.log 2>&1; done & load=$!
 
 # The rest of the script plays the API server and the StatefulSet controller for rollout.sh.
 grep -q 'updateStrategy: { type: OnDelete }' "$manifest" || fail "Kubernetes would delete pods regardless of the quorum"

@@ -18,14 +18,14 @@ await() {
   until "$@" >awaited.out 2>&1; do [ $SECONDS -lt $limit ] || fail "never: $*"; sleep 0.2; done
 }
 
-# A load is known by the length of its first key, which is bench0 filled up with _.
-key_of() { printf "%-$1s" bench0 | tr ' ' _; }
+# A load is known by the length of its first key, which is bench/ filled up with zeros.
+key_of() { printf "%-$1s" bench/ | tr ' ' 0; }
 writes() { "$kvctl" delete "$(key_of "$1")" >/dev/null 2>&1 || true; await "$kvctl" get "$(key_of "$1")"; }
 
 # begin_load LENGTH TRANSPORT
 begin_load() {
-  "$kvctl" bench --operations 100000000 --callers 2 --keys 4 --key-bytes "$1" --transport "$2" --timeout 1m \
-    >"load-$1.out" 2>&1 &
+  "$kvctl" bench "${every_range[@]}" --operations 100000000 --callers 2 --keys 4 --key-bytes "$1" \
+    --transport "$2" --timeout 1m >"load-$1.out" 2>&1 &
   loads[$1]=$!
   writes "$1"
 }

@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
+using System.Globalization;
+using System.Text;
 using KvStore.Cli.Output;
 using KvStore.Client;
 
@@ -14,7 +16,18 @@ internal static class BenchCommand
     }
 
     internal sealed record Options(Load Load, int Operations, int Callers, int Keys, int KeyBytes, int ValueBytes,
-        KvTransport Transport);
+        KvTransport Transport)
+    {
+        public IReadOnlyList<KvBytes> Prefixes { get; init; } = [DefaultPrefix];
+
+        /// <summary>The most operations per second, or 0 for no limit.</summary>
+        public int Rate { get; init; }
+    }
+
+    private const string DefaultPrefix = "bench/";
+    private const int KeyBytesMax = 4096;
+    /// <summary>A prime above the largest number of keys, so its multiples visit every key once.</summary>
+    private const long Stride = 2_654_435_761;
 
     public static Command Build(CommandBuilder builder)
     {
@@ -24,8 +37,9 @@ internal static class BenchCommand
         };
         var operations = Number("--operations", "The total number of operations", 100_000, 1, 1_000_000_000);
         var callers = Number("--callers", "The number of concurrent callers", 64, 1, 100_000);
+        var rate = Number("--rate", "The most operations per second, or 0 for no limit", 0, 0, int.MaxValue);
         var keys = Number("--keys", "The number of distinct keys", 10_000, 1, 100_000_000);
-        var keyBytes = Number("--key-bytes", "The key size in bytes", 16, 8, 4096);
+        var keyBytes = Number("--key-bytes", "The key size in bytes", 16, 8, KeyBytesMax);
         var valueBytes = Number("--value-bytes", "The value size in bytes", 100, 0, 1 << 20);
         var transport = new Option<KvTransport>("--transport")
         {
@@ -33,26 +47,35 @@ internal static class BenchCommand
             HelpName = "session|unary",
             DefaultValueFactory = _ => KvTransport.Session,
         };
+        var prefix = new BytesOption<string[]>("--prefix")
+        {
+            Description = $"The prefix of the keys. Repeat it to use several in turn. Default: {DefaultPrefix}",
+            HelpName = "PREFIX",
+        };
         var command =
             CommandBuilder.New("bench",
-                "Runs a benchmark and prints throughput and latency. It writes keys that start with bench, jench, "
-                + "pench and vench, one prefix for each range of the default keyspace. If interrupted, it prints the "
-                + "results so far.",
+                "Runs a benchmark and prints throughput and latency. It overwrites numbered keys under a prefix, in "
+                + "scattered order. If interrupted, it prints the results so far.",
                 "kvctl bench put --operations 10000 --callers 64");
         command.Add(load);
-        foreach (var option in (Option[])[operations, callers, keys, keyBytes, valueBytes, transport])
+        foreach (var option in (Option[])[prefix, operations, callers, rate, keys, keyBytes, valueBytes, transport])
             command.Add(option);
         return builder.Runs(command, (parsed, context, token) => RunAsync(
             new Options(parsed.GetValue(load), parsed.GetValue(operations), parsed.GetValue(callers),
                 parsed.GetValue(keys), parsed.GetValue(keyBytes), parsed.GetValue(valueBytes),
-                parsed.GetValue(transport)), context, token));
+                parsed.GetValue(transport))
+            {
+                Rate = parsed.GetValue(rate),
+                Prefixes = parsed.GetValue(prefix) is { Length: > 0 } given
+                    ? [.. given.Select(each => context.Keys.Read(each))] : [DefaultPrefix],
+            }, context, token));
     }
 
     internal static async Task<ExitCode> RunAsync(Options options, CommandContext context,
         CancellationToken cancellationToken)
     {
+        var keys = Enumerable.Range(0, options.Keys).Select(i => Key(options, i)).ToArray();
         await using var client = await context.ConnectAsync(cancellationToken, options.Transport).ConfigureAwait(false);
-        var keys = Enumerable.Range(0, options.Keys).Select(i => Key(i, options.KeyBytes)).ToArray();
         if (options.Load == Load.Get) await FillAsync(client, keys, options, cancellationToken).ConfigureAwait(false);
         var latencies = new long[options.Operations];
         var next = -1;
@@ -77,6 +100,9 @@ internal static class BenchCommand
             var value = new byte[options.ValueBytes];
             for (int i; (i = Interlocked.Increment(ref next)) < options.Operations;)
             {
+                if (options.Rate > 0 && TimeSpan.FromSeconds((double)i / options.Rate)
+                    - Stopwatch.GetElapsedTime(started) is { Ticks: > 0 } early)
+                    await Task.Delay(early, cancellationToken).ConfigureAwait(false);
                 var begin = Stopwatch.GetTimestamp();
                 if (options.Load == Load.Put)
                     await client.PutAsync(keys[i % keys.Length], value, cancellationToken: cancellationToken)
@@ -116,11 +142,19 @@ internal static class BenchCommand
                 .ConfigureAwait(false);
     }
 
-    /// <summary>Spread over the ranges of the default keyspace of a new cluster by the first letter.</summary>
-    private static KvBytes Key(int number, int length)
+    /// <summary>
+    /// Returns a prefix and a number with leading zeros. Consecutive positions get distant numbers, because ascending
+    /// keys would load one range at a time.
+    /// </summary>
+    private static KvBytes Key(Options options, int position)
     {
-        var name = FormattableString.Invariant($"{"bjpv"[number % 4]}ench{number}");
-        return name.Length >= length ? name : name.PadRight(length, '_');
+        var prefix = options.Prefixes[position % options.Prefixes.Count];
+        var digits = (position * Stride % options.Keys).ToString(CultureInfo.InvariantCulture)
+            .PadLeft(Math.Max(0, options.KeyBytes - prefix.Length), '0');
+        return prefix.Length + digits.Length <= KeyBytesMax
+            ? (byte[])[.. prefix.Span, .. Encoding.ASCII.GetBytes(digits)]
+            : throw new CommandException(ExitCode.Usage,
+                $"--prefix has {prefix.Length} bytes, so the keys would exceed the limit of {KeyBytesMax} bytes");
     }
 
     private static Option<int> Number(string name, string description, int byDefault, int min, int max)
