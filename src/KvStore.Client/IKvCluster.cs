@@ -51,6 +51,10 @@ public interface IKvCluster
     Task<KvRangePlace> MergeRangesAsync(ulong range, ulong other, KvMergeMode mode = KvMergeMode.OnlyWithoutHistory,
         CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
+    /// <inheritdoc cref="KvCluster.SpreadPrefixAsync"/>
+    Task SpreadPrefixAsync(KvBytes prefix, string? keyspace = null, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException();
+
     /// <inheritdoc cref="KvCluster.AddNodeAsync"/>
     Task<ulong> AddNodeAsync(string clientAddress, string peerAddress,
         CancellationToken cancellationToken = default) => throw new NotSupportedException();

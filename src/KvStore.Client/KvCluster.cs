@@ -206,6 +206,25 @@ public sealed class KvCluster : IKvCluster
         KvMergeMode mode = KvMergeMode.OnlyWithoutHistory, CancellationToken cancellationToken = default) =>
         _ranges.MergeAsync(range, other, mode, cancellationToken);
 
+    /// <summary>
+    /// Allows splits inside a prefix of a keyspace that is sharded by prefix. Its colocation units become one level
+    /// deeper: <c>user/17/</c> instead of <c>user/</c>. Repeating the call changes nothing, and it cannot be undone.
+    /// </summary>
+    /// <remarks>
+    /// Transactions over the whole prefix remain atomic and need no change. Revisions of different units are no longer
+    /// comparable, and a plain scan reads one snapshot per range. A watch of several units has no order across them,
+    /// and refuses <see cref="KvWatchOptions.FromRevision"/>.
+    /// </remarks>
+    /// <param name="prefix">At most 256 bytes that end with <c>/</c>. <c>a/b/</c> requires <c>a/</c> first.</param>
+    /// <param name="keyspace">The keyspace, or null for the client's default keyspace.</param>
+    /// <param name="cancellationToken">Cancels the call. The prefix may still be spread.</param>
+    /// <exception cref="KvInvalidArgumentException">The prefix is too long or does not end with <c>/</c>.</exception>
+    /// <exception cref="KvNotFoundException">The keyspace does not exist.</exception>
+    /// <exception cref="KvPreconditionFailedException">The keyspace is not sharded by prefix, the prefix is inside a
+    /// colocation unit, or the cluster version is below 3. Nothing was changed.</exception>
+    public Task SpreadPrefixAsync(KvBytes prefix, string? keyspace = null,
+        CancellationToken cancellationToken = default) => _ranges.SpreadAsync(prefix, keyspace, cancellationToken);
+
     /// <summary>Asks a group's leader to transfer its leadership to another node.</summary>
     /// <param name="group">The group's id.</param>
     /// <param name="targetNode">The id of a node that has a replica of the group.</param>

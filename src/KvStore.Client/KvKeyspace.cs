@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Keys;
+using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Snapshots;
 using KvStore.Client.Internal.Telemetry;
 using KvStore.Client.Internal.Transactions;
@@ -128,15 +129,17 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <summary>
     /// Reads an interval of keys in key order, and fetches pages as the caller enumerates. The keys of each range come
     /// from one snapshot. Ranges are read one after another, so a scan over several ranges is not a single snapshot.
-    /// Use <see cref="SnapshotAsync"/> for that.
+    /// Set <see cref="KvScanOptions.Isolation"/> or use <see cref="SnapshotAsync"/> for that.
     /// </summary>
     public IAsyncEnumerable<KvEntry> ScanAsync(KvRange range, KvScanOptions? options = null,
         CancellationToken cancellationToken = default)
     {
         var pager = Pager(options);
         range = _prefix.Add(range);
-        return IsEmpty(range)
-            ? AsyncSequences.Empty<KvEntry>() : _prefix.Strip(pager.ReadAsync(range, cancellationToken));
+        if (IsEmpty(range)) return AsyncSequences.Empty<KvEntry>();
+        return _prefix.Strip(options is { Isolation: KvScanIsolation.Snapshot }
+            ? new SnapshotScan(WithoutPrefix(), options).ReadAsync(range, cancellationToken)
+            : pager.ReadAsync(range, cancellationToken));
     }
 
     /// <summary>
@@ -147,7 +150,10 @@ public sealed class KvKeyspace : IKvKeyspace
     {
         var pager = Pager(options);
         range = _prefix.Add(range);
-        return IsEmpty(range) ? Task.FromResult(0L) : pager.CountAsync(range, cancellationToken);
+        if (IsEmpty(range)) return Task.FromResult(0L);
+        return options is { Isolation: KvScanIsolation.Snapshot }
+            ? new SnapshotScan(WithoutPrefix(), options).CountAsync(range, cancellationToken)
+            : pager.CountAsync(range, cancellationToken);
     }
 
     /// <summary>
@@ -169,7 +175,7 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <exception cref="KvFutureRevisionException"><see cref="KvWatchOptions.FromRevision"/> is greater than the
     /// range's next revision.</exception>
     /// <exception cref="KvInvalidArgumentException">The interval is empty, an option is invalid, the resume token
-    /// covers other keys, or a start revision was given for several ranges.</exception>
+    /// covers other keys, or a start revision was given for keys that are or may be in several ranges.</exception>
     /// <exception cref="KvNotFoundException">The keyspace does not exist.</exception>
     /// <exception cref="KvUnavailableException">The watch was not established within
     /// <see cref="KvClientOptions.Timeout"/>. An established watch reconnects indefinitely.</exception>
@@ -186,7 +192,8 @@ public sealed class KvKeyspace : IKvKeyspace
 
     /// <summary>
     /// Creates a transaction, which evaluates conditions and atomically runs one of two lists of operations. Its keys
-    /// must be in one colocation unit, unless <see cref="KvTransaction.AcrossRanges"/> is called.
+    /// must be in one colocation unit, unless <see cref="KvTransaction.AcrossRanges"/> is called. A spread prefix
+    /// counts as one unit here, and so does a keyspace that is sharded anywhere.
     /// </summary>
     public KvTransaction Transaction() => new(this);
 
@@ -251,6 +258,10 @@ public sealed class KvKeyspace : IKvKeyspace
         return KeyspaceSnapshot.TakeAsync(_client, this, ranges ?? [KvRange.All], _client.TimeoutOf(options?.Timeout),
             cancellationToken);
     }
+
+    /// <summary>Whether the cached map shows a sharding mode or a spread prefix that allows cuts here.</summary>
+    internal bool IsDivisible(KvRange range) => ColocationUnits.WhyDivisible(
+        _client.Dispatcher.Topology.Current.RangesOf(Name), _prefix.Add(range)) is not null;
 
     internal KvClient Client => _client;
 

@@ -11,6 +11,9 @@ public sealed record KvScanOptions
     /// </summary>
     public TimeSpan MaxStaleness { get; init; } = TimeSpan.FromSeconds(5);
 
+    /// <summary>Whether an interval over several ranges is read from one snapshot. By default it is not.</summary>
+    public KvScanIsolation Isolation { get; init; }
+
     /// <summary>The order of the keys. The default is ascending.</summary>
     public KvScanOrder Order { get; init; }
 

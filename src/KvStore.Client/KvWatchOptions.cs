@@ -5,8 +5,9 @@ public sealed class KvWatchOptions
 {
     /// <summary>
     /// The first revision to deliver. The default of 0 delivers the writes that follow the establishment of the watch.
-    /// Revisions belong to one range, so any other value requires an interval within one range. This option cannot be
-    /// combined with <see cref="ResumeFrom"/>.
+    /// Revisions belong to one range, so any other value requires an interval within one range. In a keyspace that is
+    /// sharded anywhere it requires a single key, and under a spread prefix a single colocation unit. This option
+    /// cannot be combined with <see cref="ResumeFrom"/>.
     /// </summary>
     public ulong FromRevision { get; set; }
 

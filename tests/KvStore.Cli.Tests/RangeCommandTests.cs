@@ -27,7 +27,29 @@ public sealed class RangeCommandTests(SingleNode node) : IClassFixture<SingleNod
         Assert.Equal("a/1\ta/1\nc/1\tc/1\n", (await RunAsync("scan")).Output);
     }
 
+    [Fact]
+    public async Task A_spread_prefix_can_be_split_and_still_be_deleted_as_a_whole()
+    {
+        await JsonAsync("bench", "--prefix", "pet/", "--keys", "9", "--operations", "9", "--key-bytes", "8");
+        for (var i = 0; i < 2; i++)
+        {
+            var spread = await RunAsync("range", "spread", "pet/");
+            Assert.Equal(0, spread.ExitCode);
+            Assert.Contains("not comparable", spread.Error, StringComparison.Ordinal);
+        }
+        await JsonAsync("range", "split", "pet/0005");
+
+        Assert.Equal(string.Concat(Enumerable.Range(0, 9).Select(i => $"pet/000{i}\n")),
+            (await RunAsync("scan", "pet/", "--keys-only")).Output);
+        Assert.Equal("9\n", (await RunAsync("del", "--prefix", "pet/")).Output);
+    }
+
     [Theory]
+    [InlineData("spread user", "must end with '/'")]
+    [InlineData("spread user/17/", "inside the colocation unit 'user/'")]
+    [InlineData("spread user/ --keyspace etcd", "never split")]
+    [InlineData("spread lock/ --keyspace system", "never split")]
+    [InlineData("spread user/ --keyspace missing", "does not exist")]
     [InlineData("split user/17", "inside a colocation unit")]
     [InlineData("split h/ --range 4", "outside range 4")]
     [InlineData("split u/ --to 99", "there is no group 99")]

@@ -10,11 +10,13 @@ internal static class RangeCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var command = CommandBuilder.New("range", "Lists, splits, moves and merges ranges.", "kvctl range list");
+        var command = CommandBuilder.New("range", "Lists, splits, moves and merges ranges, and spreads prefixes.",
+            "kvctl range list");
         command.Add(List(builder));
         command.Add(Split(builder));
         command.Add(Move(builder));
         command.Add(Merge(builder));
+        command.Add(SpreadCommand.Build(builder));
         return command;
     }
 

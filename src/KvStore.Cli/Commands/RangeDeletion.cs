@@ -60,10 +60,20 @@ internal sealed class RangeDeletion(KvClient client, KvWriteOptions write)
 
     private async Task DeleteUnitAsync(KvRange range, CancellationToken cancellationToken)
     {
-        var result =
-            await client.Transaction().Then(KvOperation.Delete(range)).CommitAsync(write, cancellationToken)
-                .ConfigureAwait(false);
-        Deleted += result.Results.OfType<KvDeleteResult>().Sum(one => one.Deleted);
+        try
+        {
+            var result =
+                await client.Transaction().Then(KvOperation.Delete(range)).CommitAsync(write, cancellationToken)
+                    .ConfigureAwait(false);
+            Deleted += result.Results.OfType<KvDeleteResult>().Sum(one => one.Deleted);
+        }
+        catch (KvInvalidArgumentException) when (range.End.Length == 0
+            || range.Start.Span.SequenceCompareTo(range.End.Span) < 0)
+        {
+            // The keys may be too many for one transaction. The SDK deletes them in steps where the sharding allows
+            // that, and otherwise fails in the same way.
+            Deleted += await client.DeleteAsync(range, write, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     private async Task DeleteAloneAsync(List<KvBytes> keys, CancellationToken cancellationToken)

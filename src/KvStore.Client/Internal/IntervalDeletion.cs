@@ -4,11 +4,14 @@ namespace KvStore.Client.Internal;
 
 /// <summary>
 /// Deletes an interval of keys: by a transaction for each colocation unit that has some, and keys that are alone in
-/// theirs many at once.
+/// theirs many at once. A prefix that is spread or sharded anywhere can outgrow a transaction, and then goes in pieces.
 /// </summary>
 internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? options)
 {
     private static readonly KvScanOptions NextKeys = new() { Content = KvScanContent.KeysOnly, Limit = 256 };
+
+    /// <summary>The keys in one piece. A transaction may look at twenty times as many.</summary>
+    public int PieceKeys { get; init; } = 50_000;
 
     /// <returns>How many keys there were.</returns>
     public async Task<long> DeleteAsync(KvRange range, CancellationToken cancellationToken)
@@ -50,6 +53,40 @@ internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? optio
     private async Task<long> DeleteUnitAsync(KvRange range, CancellationToken cancellationToken)
     {
         if (range.Start.Memory.Span.SequenceCompareTo(range.End.Memory.Span) >= 0) return 0;
+        try
+        {
+            return await DeleteAtomicallyAsync(range, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvInvalidArgumentException) when (IsDivisible(range))
+        {
+            // If the number of keys was not the cause, the first piece fails in the same way.
+            return await DeleteInPiecesAsync(range, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private bool IsDivisible(KvRange range) =>
+        (keys is KvClient client ? client.Keyspace(client.Options.DefaultKeyspace) : keys as KvKeyspace)
+            ?.IsDivisible(range) == true;
+
+    /// <summary>Deletes an interval in key order, with one transaction for each piece.</summary>
+    public async Task<long> DeleteInPiecesAsync(KvRange range, CancellationToken cancellationToken)
+    {
+        var (scan, deleted) = (NextKeys with { Limit = PieceKeys + 1 }, 0L);
+        while (true)
+        {
+            var (count, next) = (0, default(KvBytes));
+            await foreach (var entry in keys.ScanAsync(range, scan, cancellationToken).ConfigureAwait(false))
+                (count, next) = (count + 1, entry.Key);
+            var isLast = count <= PieceKeys;
+            deleted += await DeleteAtomicallyAsync(isLast ? range : range with { End = next }, cancellationToken)
+                .ConfigureAwait(false);
+            if (isLast) return deleted;
+            range = range with { Start = next };
+        }
+    }
+
+    private async Task<long> DeleteAtomicallyAsync(KvRange range, CancellationToken cancellationToken)
+    {
         var result =
             await keys.Transaction().Then(KvOperation.Delete(range)).CommitAsync(options, cancellationToken)
                 .ConfigureAwait(false);

@@ -48,6 +48,18 @@ internal sealed class RangeCalls(KvClient client)
             .ConfigureAwait(false))[0];
     }
 
+    public async Task SpreadAsync(KvBytes prefix, string? keyspace, CancellationToken cancellationToken)
+    {
+        var request = new SpreadPrefixRequest
+        {
+            Keyspace = keyspace ?? client.Options.DefaultKeyspace, Prefix = ByteString.CopyFrom(prefix.Span),
+        };
+        await CallAsync("spread", (ranges, options) => ranges.SpreadAsync(request, options), cancellationToken)
+            .ConfigureAwait(false);
+        // A spread changes no epoch, so no later request would make this client fetch the map.
+        await client.Dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
     private static ulong NewRequestId() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
 
     /// <summary>Repeats the request until it is done. The node holds each call for a while.</summary>

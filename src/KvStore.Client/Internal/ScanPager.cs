@@ -40,7 +40,11 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
 
     /// <summary>Reads the pages of an interval. <see cref="KvScanOptions.Limit"/> is ignored.</summary>
     public IAsyncEnumerable<ScanPage> ReadPagesAsync(KvRange range, CancellationToken cancellationToken) =>
-        PagesAsync(range, long.MaxValue, CountOnly.No, cancellationToken);
+        ReadPagesAsync(range, long.MaxValue, cancellationToken);
+
+    /// <summary>Reads pages until they have <paramref name="limit"/> keys together.</summary>
+    public IAsyncEnumerable<ScanPage> ReadPagesAsync(KvRange range, long limit, CancellationToken cancellationToken) =>
+        PagesAsync(range, limit, CountOnly.No, cancellationToken);
 
     public IAsyncEnumerable<ScanPage> CountPagesAsync(KvRange range, CancellationToken cancellationToken) =>
         PagesAsync(range, long.MaxValue, CountOnly.Yes, cancellationToken);
@@ -54,13 +58,19 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var cursor = new Cursor { Left = range, Behind = range };
+        bool? hasSeveralSnapshots = null;
         while (true)
         {
             var page = await PageAsync(cursor, limit, countOnly, cancellationToken).ConfigureAwait(false);
+            hasSeveralSnapshots ??= cursor.Part != range;
             var covered = Intervals.Overlap(cursor.Behind, cursor.Part) ?? Clip(cursor.Behind, cursor.Route!);
             if (!page.Next.IsEmpty && page.Kvs.Count > 0)
                 covered = Through(covered, page.Kvs[^1].Key.Memory, options.Order);
-            yield return new ScanPage(page, covered);
+            // A count names no keys, so it can only start its range again. Its pages are therefore reported together.
+            page.Count += cursor.Counted;
+            cursor.Counted = countOnly == CountOnly.Yes && !page.Next.IsEmpty ? page.Count : 0;
+            if (countOnly == CountOnly.No || page.Next.IsEmpty)
+                yield return new ScanPage(page, covered) { HasSeveralSnapshots = hasSeveralSnapshots.Value };
             limit -= page.Kvs.Count;
             if (limit <= 0) yield break;
             cursor.Resume = page.Next;
@@ -91,7 +101,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (dispatcher.Now >= deadline) throw Expired(failure);
-            if (Aim(cursor, attempt, countOnly) is { } connection)
+            if (Aim(cursor, attempt) is { } connection)
             {
                 try
                 {
@@ -137,14 +147,13 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             ? ReplicaChoice.Leader : ReplicaChoice.Any;
 
     /// <summary>Points the cursor at the range that holds what is left. Null: nobody knows where that is.</summary>
-    private NodeConnection? Aim(Cursor cursor, int attempt, CountOnly countOnly)
+    private NodeConnection? Aim(Cursor cursor, int attempt)
     {
         if (First(cursor.Left) is not { } route) return null;
         if (!cursor.Resume.IsEmpty && cursor.Route!.RangeId != route.RangeId)
         {
             // The range was replaced between two pages. The new ranges continue its revisions.
-            if (countOnly == CountOnly.Yes)
-                throw new KvUnavailableException("count: a range moved during the count; retry the call");
+            cursor.Counted = 0;
             cursor.Resume = ByteString.Empty;
             cursor.Left = cursor.Behind;
             if (First(cursor.Left) is not { } next) return null;
@@ -242,6 +251,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         /// <summary>The keys of a range that takes several pages, and the revision of the first page.</summary>
         public (KvRange Keys, ulong Revision)? Snapshot;
         public ByteString Resume = ByteString.Empty;
+        /// <summary>The keys that earlier pages of a count have found in this range.</summary>
+        public ulong Counted;
         public RangeRoute? Route;
         public ulong Node;
     }

@@ -88,7 +88,9 @@ public sealed class KvEventStream
     {
         if (afterVersion < 0)
             throw new KvInvalidArgumentException($"afterVersion is {afterVersion}; it must not be negative.");
-        await foreach (var entry in _client.ScanAsync(Events(afterVersion, long.MaxValue), null, cancellationToken)
+        // Ranges that were read at different moments could show an event without the one before it.
+        var scan = new KvScanOptions { Isolation = KvScanIsolation.Snapshot };
+        await foreach (var entry in _client.ScanAsync(Events(afterVersion, long.MaxValue), scan, cancellationToken)
             .ConfigureAwait(false))
             yield return EventOf(entry);
     }

@@ -35,7 +35,8 @@ internal sealed class KeyRingRepository(IKvOperations keys, string prefix) : IDe
     private async Task<List<StoredElement>> ReadAsync()
     {
         var elements = new List<StoredElement>();
-        await foreach (var entry in keys.ScanAsync(KvRange.Prefix(prefix)).ConfigureAwait(false))
+        var scan = new KvScanOptions { Isolation = KvScanIsolation.Snapshot };
+        await foreach (var entry in keys.ScanAsync(KvRange.Prefix(prefix), scan).ConfigureAwait(false))
             if (entry.KeyText.IndexOf('/', prefix.Length) < 0) elements.Add(StoredElement.Parse(entry));
         return elements;
     }

@@ -26,6 +26,7 @@ internal static class Subjects
         TakeOverRequest r => $"group {r.GroupId} without nodes {string.Join(' ', r.LostNodes)}",
         SplitRangeRequest { RangeId: 0 } r => $"keyspace {RangeResolver.OrDefault(r.Keyspace)}",
         SplitRangeRequest r => $"range {r.RangeId}",
+        SpreadPrefixRequest r => $"keyspace {RangeResolver.OrDefault(r.Keyspace)}",
         MoveRangeRequest r => $"range {r.RangeId} to group {r.TargetGroup}",
         MergeRangesRequest r => $"ranges {r.RangeId} and {r.OtherRangeId}",
         ReadRangeRequest r => $"range {r.Route?.RangeId}",

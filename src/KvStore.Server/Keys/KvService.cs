@@ -201,8 +201,9 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
 
         operation.Fence = head.Fence;
         batch.Operations.Add(operation);
-        return CommandValidator.Check(batch.ToByteArray(), limits.Commands, out var validated,
-            range.Colocation) is not { } refusal
+        ReadOnlyMemory<byte> commands = batch.ToByteArray();
+        if (operation.Transaction is not null) commands = ImplicitCrossing.Mark(commands, range);
+        return CommandValidator.Check(commands, limits.Commands, out var validated, range.Colocation) is not { } refusal
             ? validated
             : throw new NodeException(
                 NodeError.Of(

@@ -78,6 +78,24 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
                 },
             }));
 
+    public override Task<SpreadPrefixResponse> Spread(SpreadPrefixRequest request, ServerCallContext context) =>
+        router.ServeAsync(context, new Routing(ReplicaWanted.Leader, CallEffect.Reads), () => ranges.Map,
+            _ => GroupId.Meta, _ => SpreadAsync(request, context),
+            (channel, options) => new V1.Ranges.RangesClient(channel).SpreadAsync(request, options).ResponseAsync);
+
+    private async Task<SpreadPrefixResponse> SpreadAsync(SpreadPrefixRequest request, ServerCallContext context)
+    {
+        if (SpreadChanges.FormatProblem(request.Prefix.Span) is { } problem)
+            throw Error(NodeErrorCode.InvalidArgument, problem);
+        var keyspace = ranges.Resolve(request.Keyspace, request.Prefix.Span, null).Keyspace;
+        var spread = new Commands.SpreadPrefix { KeyspaceId = keyspace.Value, Prefix = request.Prefix };
+        // Nodes of an earlier release must not receive the command, so the version is checked before the proposal.
+        if (ranges.Map.ClusterVersion < ClusterVersions.MovingRanges)
+            throw Error(NodeErrorCode.FailedPrecondition, SpreadChanges.Refusal(ranges.Map, spread)!);
+        await node.HandOffs.SpreadAsync(spread, CallTime.Deadline(context, time)).ConfigureAwait(false);
+        return new SpreadPrefixResponse();
+    }
+
     private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
     private Task<HandOffResponse> ServeAsync(ServerCallContext context, ulong requestId,

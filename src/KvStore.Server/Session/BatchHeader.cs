@@ -18,6 +18,8 @@ internal struct BatchHeader
     public int Count;
     public bool HasWrites, HasReads;
 
+    public readonly bool HasTransactions => Array.IndexOf(Kinds, OperationKind.Transaction, 0, Count) >= 0;
+
     /// <exception cref="InvalidDataException">Malformed protobuf.</exception>
     public static BatchHeader Read(ReadOnlySpan<byte> batch)
     {

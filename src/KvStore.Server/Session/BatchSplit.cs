@@ -21,8 +21,7 @@ internal static class BatchSplit
     /// </summary>
     public static List<ReadOnlyMemory<byte>>? Of(ReadOnlySpan<byte> batch, in BatchHeader header)
     {
-        if (header.Count == 1 || Array.IndexOf(header.Kinds, OperationKind.Transaction, 0, header.Count) < 0)
-            return null;
+        if (header.Count == 1 || !header.HasTransactions) return null;
         foreach (var operation in new PartEnumerator(batch, OperationTag))
             if (IsAcrossRanges(operation)) return Split(batch);
         return null;

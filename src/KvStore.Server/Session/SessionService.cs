@@ -1,5 +1,6 @@
 using Grpc.Core;
 using KvStore.Node;
+using KvStore.Node.HandOffs;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.Server.Access;
@@ -8,7 +9,9 @@ using KvStore.Server.Keys;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Entries;
 
 namespace KvStore.Server.Session;
@@ -76,6 +79,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
                 if (access.AwaitsUsers) return from + at;
                 continue;
             }
+            if (header.HasTransactions && !TryMarkCrossings(ref batch, header, traces, output)) continue;
             if (!header.HasReads && BatchSplit.Of(batch.Span, header) is { } parts)
             {
                 foreach (var part in parts) WritePart(part, traces, output);
@@ -108,6 +112,27 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
             Refuse(part, error, BatchTelemetry.Begin(counts, part, time.Now, traces, keyspaces), output);
         }
         return admitted;
+    }
+
+    /// <summary>
+    /// Returns false if it has refused the batch because its range is newer than this node's map. The map could catch
+    /// up before the proposal, and apply would then fail a transaction that should have been marked.
+    /// </summary>
+    private bool TryMarkCrossings(ref ReadOnlyMemory<byte> batch, in BatchHeader header, SessionTraces? traces,
+        SessionOutput output)
+    {
+        if (node.Map is not { } map) return true;
+        var route = new RangeRoute(new RangeId(header.Range), header.Epoch);
+        if ((map.Find(route.Range) ?? MovingRoutes.FindPromised(map, route)) is { } range)
+            batch = ImplicitCrossing.Mark(batch, range);
+        else if (header.Range > map.LastRange.Value)
+        {
+            output.Opened();
+            Refuse(header, new NodeError(NodeErrorCode.EpochNotMatch, $"route: there is no range {header.Range}"),
+                BatchTelemetry.Begin(counts, header, time.Now, traces, keyspaces), output);
+            return false;
+        }
+        return true;
     }
 
     private static void Refuse(in BatchHeader header, NodeError error, in BatchTelemetry telemetry,

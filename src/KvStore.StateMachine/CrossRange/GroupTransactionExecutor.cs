@@ -9,11 +9,6 @@ namespace KvStore.StateMachine.CrossRange;
 /// <summary>Executes a transaction over several ranges of one group, within one entry.</summary>
 internal sealed class GroupTransactionExecutor(RangeTable ranges, PartTable parts, ShareRunner runner)
 {
-    /// <summary>Whether all keys of the transaction lie in the range.</summary>
-    public static bool LiesIn(Transaction transaction, HostedRange range) => KeyUse.AllOf(transaction).TrueForAll(use =>
-        range.Descriptor.Contains(use.Key.Span) && (use.End is null || range.Descriptor.End.IsEmpty
-            || (!use.End.IsEmpty && use.End.Span.SequenceCompareTo(range.Descriptor.End.Span) <= 0)));
-
     /// <summary>No part may hold a conflicting lock.</summary>
     /// <exception cref="TransactionRefusedException">Nothing was written.</exception>
     public TransactionResponse Execute(KeyspaceId keyspace, Transaction transaction)

@@ -37,9 +37,7 @@ internal static class SpreadChanges
         if (keyspace.Colocation == Colocation.Anywhere)
             return $"the keyspace '{keyspace.Name}' can already be split at any key, so no prefix needs to be spread";
         var prefix = command.Prefix.Span;
-        if (prefix.Length > PrefixBytesMax)
-            return $"the prefix has {prefix.Length} bytes; the limit is {PrefixBytesMax}";
-        if (!prefix.EndsWith(ShardingRule.Separator)) return $"the prefix {KeyText.Of(prefix)} must end with '/'";
+        if (FormatProblem(prefix) is { } problem) return problem;
         var rule = keyspace.Sharding;
         if (rule.IsSpread(prefix)) return null;
         if (!rule.CanSpread(prefix))
@@ -49,4 +47,9 @@ internal static class SpreadChanges
             : $"the keyspace '{keyspace.Name}' has reached its limit of {PrefixesMax} spread prefixes; store such "
             + "data in a keyspace that is sharded anywhere";
     }
+
+    /// <summary>Why no keyspace can have this spread prefix, or null.</summary>
+    public static string? FormatProblem(ReadOnlySpan<byte> prefix) =>
+        prefix.Length > PrefixBytesMax ? $"the prefix has {prefix.Length} bytes; the limit is {PrefixBytesMax}"
+        : prefix.EndsWith(ShardingRule.Separator) ? null : $"the prefix {KeyText.Of(prefix)} must end with '/'";
 }

@@ -22,8 +22,10 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
         try
         {
             var key = TransactionRules.Check(transaction, range.Descriptor.Colocation);
+            // If the transaction may leave the range without across_ranges, the leader has set that field.
             if (!transaction.AcrossRanges
-                && !new ColocationUnit(range.Descriptor.Colocation, key.Span).LiesIn(range.Descriptor))
+                && !new ColocationUnit(range.Descriptor.Colocation, key.Span).LiesIn(range.Descriptor)
+                && !TransactionReach.LiesIn(transaction, range.Descriptor))
                 throw TransactionRefusedException.Invalid(
                     $"range {range.Descriptor.Id} does not hold all keys that are colocated with {KeyText.Of(key.Span)}");
             if (!parts.IsEmpty)
@@ -33,7 +35,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
                     return CommandResult.LockedBy(blocker.Number);
                 parts.ReleaseReservation(transaction.Reservation);
             }
-            var response = transaction.AcrossRanges && !GroupTransactionExecutor.LiesIn(transaction, range)
+            var response = transaction.AcrossRanges && !TransactionReach.LiesIn(transaction, range.Descriptor)
                 ? acrossRanges.Execute(keyspace, transaction) : ExecuteInRange(range, transaction);
             return new CommandResult(CommandStatus.Ok, range.Revision, response.Succeeded)
             {

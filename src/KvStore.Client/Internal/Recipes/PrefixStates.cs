@@ -3,11 +3,12 @@ using System.Runtime.CompilerServices;
 namespace KvStore.Client.Internal.Recipes;
 
 /// <summary>
-/// What stands below a prefix, now and after each change. The prefix lies in one range
-/// (<see cref="RecipeNames.Prefix"/>), so each state is one that was.
+/// Reads the keys under a prefix, now and after each change. Each state is one snapshot, even over several ranges.
 /// </summary>
 internal static class PrefixStates
 {
+    private static readonly KvScanOptions OneSnapshot = new() { Isolation = KvScanIsolation.Snapshot };
+
     /// <summary>For ever. States that were replaced quickly may be left out; one may be given twice.</summary>
     public static async IAsyncEnumerable<Dictionary<string, KvEntry>> FollowAsync(IKvOperations keyspace,
         string prefix, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -32,7 +33,7 @@ internal static class PrefixStates
         CancellationToken cancellationToken)
     {
         var state = new Dictionary<string, KvEntry>(StringComparer.Ordinal);
-        await foreach (var entry in keyspace.ScanAsync(KvRange.Prefix(prefix), cancellationToken: cancellationToken)
+        await foreach (var entry in keyspace.ScanAsync(KvRange.Prefix(prefix), OneSnapshot, cancellationToken)
             .ConfigureAwait(false))
             state[entry.KeyText] = entry;
         return state;

@@ -16,9 +16,7 @@ internal static class RecipeNames
             ? throw new KvInvalidArgumentException($"The {what} '{name}' must not contain '/'.") : name;
     }
 
-    /// <summary>
-    /// A prefix that ends with '/', so that all keys below it lie in one range and are read in one snapshot.
-    /// </summary>
+    /// <summary>A prefix that ends with '/', so that one transaction can write any keys below it.</summary>
     public static string Prefix(string prefix)
     {
         ArgumentNullException.ThrowIfNull(prefix);

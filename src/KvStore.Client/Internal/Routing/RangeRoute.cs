@@ -4,6 +4,12 @@ namespace KvStore.Client.Internal.Routing;
 internal sealed record RangeRoute(ulong RangeId, ulong Epoch, string Keyspace, ReadOnlyMemory<byte> Start,
     ReadOnlyMemory<byte> End, GroupRoute Group)
 {
+    /// <summary>Whether the keyspace may be cut at any key.</summary>
+    public bool IsShardedAnywhere { get; init; }
+
+    /// <summary>The spread prefixes that overlap the range. Errors omit them, and the next map supplies them.</summary>
+    public IReadOnlyList<KvBytes> SpreadPrefixes { get; init; } = [];
+
     public bool Holds(ReadOnlySpan<byte> key) => Start.Span.SequenceCompareTo(key) <= 0 && IsBefore(key, End.Span);
 
     public bool Overlaps(RangeRoute other) =>

@@ -143,7 +143,11 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     private GroupRoute GroupOf(ulong id) => _groups.GetOrAdd(id, static i => new GroupRoute(i));
 
     private RangeRoute RouteOf(RangeDescriptor range) =>
-        new(range.RangeId, range.Epoch, range.Keyspace, range.Start.Memory, range.End.Memory, GroupOf(range.Group));
+        new(range.RangeId, range.Epoch, range.Keyspace, range.Start.Memory, range.End.Memory, GroupOf(range.Group))
+        {
+            IsShardedAnywhere = range.Sharding == Sharding.Anywhere,
+            SpreadPrefixes = [.. range.SpreadPrefixes.Select(prefix => new KvBytes(prefix.Memory))],
+        };
 
     private async Task<Failure?> RefreshAsync(TimeSpan pause)
     {

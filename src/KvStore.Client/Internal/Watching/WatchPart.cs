@@ -129,6 +129,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
     {
         if (dispatcher.Topology.Current.Find(session.Keyspace, _interval.Start.Memory.Span) is not { } route)
             return null;
+        if (!_wasEstablished) session.CheckStartRevision();
         if (Intervals.Behind(_interval, new KvBytes(route.End)) is { } rest)
         {
             session.Begin(rest, _revision);

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using KvStore.Client.Internal.Routing;
 
 namespace KvStore.Client.Internal.Watching;
 
@@ -64,6 +65,20 @@ internal sealed class WatchSession(Dispatcher dispatcher, string keyspace, KvRan
                     + $"not comparable. Use {nameof(KvWatchOptions.ResumeFrom)} or watch each range separately.");
             Run(interval, revision);
         }
+    }
+
+    /// <summary>
+    /// Refuses a start revision for keys that the cluster may divide at any time, even while they are in one range, so
+    /// that a program does not begin to fail at the first split.
+    /// </summary>
+    public void CheckStartRevision()
+    {
+        if (options.FromRevision == 0 || Volatile.Read(ref _isEstablished)) return;
+        if (ColocationUnits.WhyDivisible(dispatcher.Topology.Current.RangesOf(keyspace), range) is { } reason)
+            throw new KvInvalidArgumentException(
+                $"{nameof(KvWatchOptions.FromRevision)}: {reason}, so the revisions of the watched keys are not "
+                + $"comparable. Use {nameof(KvWatchOptions.ResumeFrom)} with the token of an earlier watch or of a "
+                + "snapshot.");
     }
 
     /// <summary>A part has begun for the first time.</summary>

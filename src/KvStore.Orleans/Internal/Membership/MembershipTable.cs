@@ -23,9 +23,10 @@ internal sealed class MembershipTable(ServiceKeys service, string clusterId) : I
 
     public async Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken = default)
     {
-        // The keys share their first segment, so they are in one range and the scan reads a snapshot.
+        // The rows must belong to the version, even if the table has been split over several ranges.
+        var scan = new KvScanOptions { Isolation = KvScanIsolation.Snapshot };
         var entries = new Dictionary<string, KvEntry?>(StringComparer.Ordinal);
-        await foreach (var entry in service.Keys.ScanAsync(KvRange.Prefix(_prefix), null, cancellationToken))
+        await foreach (var entry in service.Keys.ScanAsync(KvRange.Prefix(_prefix), scan, cancellationToken))
             entries[entry.KeyText] = entry;
         var silos = SiloKey("");
         var rows = from pair in entries

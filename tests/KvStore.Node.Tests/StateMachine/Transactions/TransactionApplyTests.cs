@@ -230,11 +230,13 @@ public sealed class TransactionApplyTests
     }
 
     [Fact]
-    public void A_range_that_cuts_a_unit_takes_no_transaction_on_it()
+    public void A_range_that_cuts_a_unit_takes_only_transactions_that_stay_in_it()
     {
         using var group = new GroupHarness();
         group.Apply(CreateRange(start: "a/5", end: "b"));
         Assert.Equal("range 7 does not hold all keys that are colocated with 'a/6'; nothing changed",
-            group.Apply(Txn.Command(Txn.Of(Txn.Put("a/6", "x")))).Refusal());
+            group.Apply(Txn.Command(Txn.Of(Txn.Put("a/6", "x"), Txn.Put("a/4", "x")))).Refusal());
+        Assert.Equal("put; put",
+            group.Apply(Txn.Command(Txn.Of(Txn.Put("a/6", "x"), Txn.Put("a/7", "x")))).Response().Texts());
     }
 }

@@ -1,0 +1,37 @@
+using KvStore.Client.Internal.Watching;
+
+namespace KvStore.Client.Internal.Routing;
+
+/// <summary>Finds the intervals that a sharding mode or a spread prefix allows the cluster to cut at any time.</summary>
+internal static class ColocationUnits
+{
+    private const byte Separator = (byte)'/';
+
+    /// <summary>Returns why the keys of an interval have no common revision order, or null if nothing says so.</summary>
+    /// <param name="ranges">The ranges of the interval's keyspace.</param>
+    /// <param name="interval">An interval that is not empty.</param>
+    public static string? WhyDivisible(ReadOnlySpan<RangeRoute> ranges, KvRange interval)
+    {
+        if (interval == KvRange.Single(interval.Start)) return null;
+        foreach (var range in ranges)
+        {
+            if (range.IsShardedAnywhere) return $"the keyspace '{range.Keyspace}' is sharded anywhere";
+            foreach (var prefix in range.SpreadPrefixes)
+            {
+                if (Divides(prefix, interval)) return $"the prefix {FailureTranslation.Show(prefix.Span)} is spread";
+            }
+        }
+        return null;
+    }
+
+    /// <summary>Whether the interval has keys under the prefix, and is not within one of its subdirectories.</summary>
+    private static bool Divides(KvBytes prefix, KvRange interval)
+    {
+        if (Intervals.Overlap(interval, KvRange.Prefix(prefix)) is null) return false;
+        var start = interval.Start.Memory;
+        if (!start.Span.StartsWith(prefix.Span)) return true;
+        var separator = start.Span[prefix.Length..].IndexOf(Separator);
+        return separator < 0
+            || Intervals.Behind(interval, KvRange.Prefix(start[..(prefix.Length + separator + 1)]).End) is not null;
+    }
+}

@@ -1,0 +1,30 @@
+using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Transactions;
+
+/// <summary>Says whether a transaction leaves its range, and whether it may do so without <c>across_ranges</c>.</summary>
+internal static class TransactionReach
+{
+    /// <summary>Whether all keys of the transaction lie in the range.</summary>
+    public static bool LiesIn(Transaction transaction, RangeDescriptor range) => KeyUse.AllOf(transaction).TrueForAll(
+        use => range.Contains(use.Key.Span) && (use.End is null || range.End.IsEmpty
+            || (!use.End.IsEmpty && use.End.Span.SequenceCompareTo(range.End.Span) <= 0)));
+
+    /// <summary>Whether a bound of the range divides keys that a transaction without the field may combine.</summary>
+    public static bool CanCrossImplicitly(RangeDescriptor range) => range.Colocation == Colocation.Anywhere
+        ? !range.Start.IsEmpty || !range.End.IsEmpty
+        : IsInsidePrefix(range.Start.Span) || IsInsidePrefix(range.End.Span);
+
+    /// <summary>
+    /// Whether a transaction without <c>across_ranges</c> is allowed, begins in this range and leaves it.
+    /// </summary>
+    /// <exception cref="TransactionRefusedException">The transaction leaves the range and breaks a rule.</exception>
+    public static bool CrossesImplicitly(Transaction transaction, RangeDescriptor range) =>
+        !transaction.AcrossRanges && !LiesIn(transaction, range)
+        && range.Contains(TransactionRules.Check(transaction, range.Colocation).Span);
+
+    private static bool IsInsidePrefix(ReadOnlySpan<byte> bound) =>
+        !bound.IsEmpty && bound[..^1].Contains(ShardingRule.Separator);
+}
