@@ -19,11 +19,26 @@ public readonly record struct GetAnswer(KeyValue? Value, Revision Revision);
 /// </summary>
 public readonly record struct ScanQuery(RangeRoute Route, ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End,
     int Limit, int BytesMax, ScanContent Content, ScanOrder Order, ScanResultKind Kind,
-    ReadConsistency Consistency, TimeSpan MaxStaleness, Revision? At);
+    ReadConsistency Consistency, TimeSpan MaxStaleness, Revision? At)
+{
+    public KeySelection Selection { get; init; }
+
+    /// <summary>The last key of the previous page of a scan that is not in key order, and otherwise empty.</summary>
+    public ReadOnlyMemory<byte> After { get; init; }
+
+    /// <summary>The interval for <see cref="ScanAnswer.TotalCount"/>, or null if no count is wanted.</summary>
+    public (ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)? Counted { get; init; }
+}
 
 public enum ScanResultKind { Records, Count }
 
 /// <summary>
 /// <see cref="More"/>: the limit was reached before the end; go on behind the last key (before it, when descending).
 /// </summary>
-public sealed record ScanAnswer(IReadOnlyList<KeyValue> Values, long Count, bool More, Revision Revision);
+public sealed record ScanAnswer(IReadOnlyList<KeyValue> Values, long Count, bool More, Revision Revision)
+{
+    public long TotalCount { get; init; }
+
+    /// <summary>The range's newest revision, which is later than the one that was read in a scan of the past.</summary>
+    public Revision Newest { get; init; }
+}

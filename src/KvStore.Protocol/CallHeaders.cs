@@ -15,9 +15,6 @@ internal static class CallHeaders
     /// </summary>
     public const string WatchGroup = "kvstore-watch-group";
 
-    /// <summary>The same as <see cref="WatchGroup"/> for the group of a keyspace that has a single range.</summary>
-    public const string WatchKeyspace = "kvstore-watch-keyspace";
-
     /// <summary>Request header of the cluster service: the id of the node to which the call is forwarded.</summary>
     public const string Node = "kvstore-node";
 }

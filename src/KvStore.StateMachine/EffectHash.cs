@@ -61,6 +61,9 @@ internal enum EffectKind : byte
     RecordStaged = 101,
     SessionArrived = 102,
     RangeArrived = 103,
+    CompactionRequested = 130,
+    RevisionRaised = 131,
+    LeaseKeyspace = 132,
 }
 
 /// <summary>

@@ -52,6 +52,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
 
     public required Reconciler Reconciler { get; init; }
     public required HandOffCommands HandOffs { get; init; }
+    public required EtcdRevisions EtcdRevisions { get; init; }
     public required PartTable Parts { get; init; }
     public required PartCommands PartCommands { get; init; }
     public required DecisionCommands DecisionCommands { get; init; }
@@ -168,7 +169,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         // A leader with an old map must not create a range again that has left.
         var stay = new Stay(_index.Value);
         if (!ranges.IsUnused(stay) || ranges.IsRetired(range.Id) || !ranges.MayCreate(range)) return Refused;
-        ranges.Create(range, stay);
+        ranges.Create(range, stay, EtcdRevisions.FirstOf(range));
         hash.Change(EffectKind.RangeCreated, range.Id.Value, range.Epoch, _index.Value);
         return Changed;
     }
@@ -179,6 +180,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (ranges.Find(route) is not { } range) return new CommandResult(CommandStatus.EpochNotMatch, default);
         range.Store.FreeHiddenKeys(RangeTable.HiddenKeysFreedMax);
         var revision = new Revision(command.Revision);
+        if (command.Requested) return RequestedCompaction.Apply(ranges, range, revision, hash);
         if (revision > range.Revision) return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
         if (!command.BeyondHolds && range.Held.Floor is { } floor && floor < revision) revision = floor;
         if (!command.BeyondHolds && range.SnapshotHolds.FloorAt(_groupTime) is { } read && read < revision)

@@ -6,6 +6,7 @@ using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.HandOffs;
+using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Placement;
@@ -60,7 +61,7 @@ public sealed class GroupStateMachine
         _ranges = new RangeTable(group, store, state);
         // Without leases no record names one: the scan is spared.
         _leases.Restore(state, state.Leases.Count == 0 ? [] : _ranges.Attached());
-        _locks = new LockTable(_hash, lease => _leases.IsLive(new LeaseId(lease)));
+        _locks = new LockTable(_hash, lease => _leases.IsUsableIn(new LeaseId(lease), KeyspaceId.System));
         _locks.Restore(state.Locks.Select(LockRecords.FromRecord), state.LastFencingToken);
         _leases.Ended += lease => _locks.LeaseEnded(lease.Value, Applied.Next);
         _fences = new FenceTable(_hash);
@@ -98,6 +99,7 @@ public sealed class GroupStateMachine
                 state.Users is null ? UserTable.Empty : new UserTable(state.Users), expiry)
             {
                 Reconciler = _reconciler, Parts = Parts, HandOffs = _handOffs,
+                EtcdRevisions = new EtcdRevisions(_ranges, _hash, _entry),
                 PartCommands = new PartCommands(_ranges, Parts, shares, _rangeCommands, expiry, leaseCommands, _entry),
                 DecisionCommands = new DecisionCommands(_ranges, Parts, Commits, shares, _sessions, fenceGuard,
                     _rangeCommands, _entry),
@@ -218,6 +220,7 @@ public sealed class GroupStateMachine
         _locks.ForgetEvents();
         Parts.BeginEntry();
         _ranges.Date(payload.UnixSecond);
+        _groupCommands.EtcdRevisions.RaiseAboveCompaction();
         if (payload.RangeCommandsCount > 0)
         {
             _rangeCommands.Touch(payload);
@@ -245,5 +248,6 @@ public sealed class GroupStateMachine
             _hash.Result(0, result);
             results?.Add(result);
         }
+        _groupCommands.EtcdRevisions.RaiseAboveCompaction();
     }
 }

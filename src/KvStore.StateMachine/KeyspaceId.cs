@@ -3,6 +3,7 @@ namespace KvStore.StateMachine;
 /// <summary>A named set of ranges. Persisted numbers.</summary>
 public readonly record struct KeyspaceId(ulong Value) : IComparable<KeyspaceId>
 {
+    public static readonly KeyspaceId None;
     public static readonly KeyspaceId Default = new(1);
     public static readonly KeyspaceId Etcd = new(2);
     public static readonly KeyspaceId System = new(3);

@@ -41,7 +41,7 @@ public sealed class CachingTests(SharedNode node) : IClassFixture<SharedNode>
     [Theory]
     [InlineData("", 0)]
     [InlineData("a/b ü", 3)]
-    [InlineData("large", 1024 * 1024 - 17)]
+    [InlineData("large", 1536 * 1024 - 17)]
     public async Task Arrays_and_buffers_round_trip_synchronously_and_asynchronously(string key, int length)
     {
         var value = new byte[length];
@@ -146,7 +146,7 @@ public sealed class CachingTests(SharedNode node) : IClassFixture<SharedNode>
     {
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
             () => Cache.SetAsync("past", [1], new() { AbsoluteExpiration = _clock.Now }));
-        await Assert.ThrowsAsync<KvInvalidArgumentException>(() => Cache.SetAsync("huge", new byte[1 << 20], Forever));
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(() => Cache.SetAsync("huge", new byte[2 << 20], Forever));
         await Assert.ThrowsAsync<ArgumentNullException>(() => Cache.GetAsync(null!));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Cache.GetAsync("a", new CancellationToken(true)));
         Assert.Throws<KvInvalidArgumentException>(() => new KvDistributedCache(node.Client, new() { Prefix = "x" }));

@@ -20,6 +20,9 @@ internal sealed class HistoryCompaction(NodeOptions options)
     /// <summary>A group may retain as many revisions as this many ranges, however often its ranges are split.</summary>
     private const int RangesBudgeted = 2;
 
+    /// <summary>How many revisions one entry of a requested compaction discards. Writes wait for each entry.</summary>
+    private const ulong RequestedStepRevisions = 20_000;
+
     private readonly SortedDictionary<RangeId, Samples> _ranges = [];
 
     /// <summary>The most revisions that one range may retain within its group's budget.</summary>
@@ -67,7 +70,7 @@ internal sealed class HistoryCompaction(NodeOptions options)
     /// <summary>Returns the next compaction, or null if none is worth a log entry.</summary>
     public CompactRange? Next(OwnedRange owned, MonotonicTime now, ulong groupTime)
     {
-        if (OldEnough(owned, now) is not { } revision) return null;
+        if (Watchable(owned, OldEnough(owned, now)) is not { } revision) return NextRequestedStep(owned, groupTime);
         var command =
             new CompactRange
             {
@@ -78,6 +81,27 @@ internal sealed class HistoryCompaction(NodeOptions options)
         command.BeyondHolds = HoldStatus.BytesAfter(owned.Store, floor) > options.BackupHistoryBytesMax;
         command.Revision = command.BeyondHolds ? floor.Next.Value : floor.Value;
         return command.Revision > owned.Store.CompactRevision.Value ? command : null;
+    }
+
+    /// <summary>etcd clients watch from the newest revision, which needs the revision before it.</summary>
+    private static Revision? Watchable(OwnedRange owned, Revision? wanted)
+    {
+        if (!owned.Descriptor.IsEtcd || wanted is not { } revision) return wanted;
+        var limited = new Revision(Math.Min(revision.Value, owned.Store.Revision.Value - 1));
+        return limited > owned.Store.CompactRevision ? limited : null;
+    }
+
+    /// <summary>The events of the requested revision stay, and a requested compaction never breaks a hold.</summary>
+    private static CompactRange? NextRequestedStep(OwnedRange owned, ulong groupTime)
+    {
+        var compacted = owned.Store.CompactRevision.Value;
+        if (owned.RequestedCompaction.Value <= compacted + 1) return null;
+        var revision = Math.Min(owned.RequestedCompaction.Value - 1, compacted + RequestedStepRevisions);
+        if (FloorOf(owned, groupTime) is { } floor) revision = Math.Min(revision, floor.Value);
+        return revision <= compacted ? null : new CompactRange
+        {
+            RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch, Revision = revision,
+        };
     }
 
     private static Revision? FloorOf(OwnedRange owned, ulong groupTime) =>

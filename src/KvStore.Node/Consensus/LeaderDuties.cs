@@ -2,6 +2,7 @@ using KvStore.Node.Membership;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine;
+using KvStore.StateMachine.History;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -44,9 +45,16 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
         // Apply does not compact the source of a hand-off.
         var moving = machine.HandOffs.Outgoing?.HandOff.Sources ?? [];
         foreach (var owned in ranges.Where(owned => moving.All(source => source.Id != owned.Descriptor.Id)))
-            if ((_history.Next(owned, now, replica.GroupTimeAt(now)) ?? FreeHiddenKeys(owned)) is { } compaction)
+            if ((_history.Next(owned, now, replica.GroupTimeAt(now)) ?? FreeHiddenKeys(owned) ?? StartEtcd(owned))
+                is { } compaction)
                 Propose(proposals, new GroupCommand { CompactRange = compaction }, now);
     }
+
+    /// <summary>After an upgrade, any entry gives an empty etcd keyspace revision 1. An idle group needs one.</summary>
+    private CompactRange? StartEtcd(OwnedRange owned) =>
+        owned is { Descriptor.IsEtcd: true, Store.Revision.Value: 0 } && EtcdRevisions.MaySkipRevision(owned.Held)
+        && services.Map() is { ClusterVersion: >= ClusterVersions.Etcd }
+            ? new CompactRange { RangeId = owned.Descriptor.Id.Value, Epoch = owned.Descriptor.Epoch } : null;
 
     /// <summary>Every compaction frees some of the keys that a split gave away, even if it drops no history.</summary>
     private static CompactRange? FreeHiddenKeys(OwnedRange owned) => owned.Store.HasHiddenKeys

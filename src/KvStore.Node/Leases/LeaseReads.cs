@@ -1,6 +1,7 @@
 using KvStore.Node.Reads;
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Leases;
 
 namespace KvStore.Node.Leases;
@@ -22,16 +23,17 @@ internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
             !table.IsLive(id) || (lease.IsOwn && remaining == TimeSpan.Zero),
             [.. lease.Users], [.. lease.Keys.Take(keysMax).Select(key => new LeaseKey(key.Keyspace, key.Key))])
         {
-            Granter = lease.Granter,
+            Granter = lease.Granter, Keyspace = lease.Keyspace,
         };
     }, cancellationToken);
 
-    /// <summary>The group's own live leases with greater ids, in order; with a granter, only that one's.</summary>
+    /// <summary>A keyspace's live leases with greater ids, in order; with a granter, only that one's.</summary>
     public Task<IReadOnlyList<LeaseId>> ListAsync(GroupId group, LeaseId after, int limit, uint? granter,
-        CancellationToken cancellationToken) => ReadAsync<IReadOnlyList<LeaseId>>(group, (table, groupTime) =>
+        CancellationToken cancellationToken, KeyspaceId keyspace = default) =>
+        ReadAsync<IReadOnlyList<LeaseId>>(group, (table, groupTime) =>
         [.. table.All.Where(
             lease => lease is { IsOwn: true, Phase: LeasePhase.Live } && lease.Deadline > groupTime
-                && (granter is null || lease.Granter == granter)
+                && (granter is null || lease.Granter == granter) && lease.Keyspace == keyspace
                 && lease.Id.CompareTo(after) > 0).Take(limit).Select(lease => lease.Id)], cancellationToken);
 
     private async Task<T> ReadAsync<T>(GroupId group, Func<LeaseTable, ulong, T> read,

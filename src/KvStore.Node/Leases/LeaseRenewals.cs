@@ -38,10 +38,10 @@ internal sealed class LeaseRenewals
 
     private GroupProposal Merge()
     {
-        var merged = new KeepLeasesAlive();
+        var merged = new KeepLeasesAlive { KeyspaceId = Leases(_waiting.Peek()).KeyspaceId };
         var callers = new List<GroupProposal>();
         var deadline = _waiting.Peek().Deadline;
-        while (_waiting.TryPeek(out var next)
+        while (_waiting.TryPeek(out var next) && Leases(next).KeyspaceId == merged.KeyspaceId
             && (callers.Count == 0
                 || merged.Leases.Count + Leases(next).Leases.Count <= LeaseLimits.LeasesPerCommandMax))
         {

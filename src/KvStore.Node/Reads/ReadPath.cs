@@ -212,7 +212,9 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
 
     private async ValueTask<GetAnswer> GetAsync(GroupReplica replica, GetQuery query)
     {
-        var store = Owned(replica, query.Route, query.Consistency).Store;
+        var owned = Owned(replica, query.Route, query.Consistency);
+        owned.RequireReadable(query.At);
+        var store = owned.Store;
         replica.Load.Count(query.Route.Range, 1);
         while (true)
         {

@@ -71,15 +71,12 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTra
     /// <summary>Returns null if the scan must be linearizable and its interval has a write lock.</summary>
     private async ValueTask<ScanAnswer?> TryReadAsync(OwnedRange owned, ScanQuery query)
     {
+        owned.RequireReadable(query.At);
         using var snapshot = query is { At: null, Consistency: not (ReadConsistency.Stale or ReadConsistency.Bounded) }
             ? SnapshotWithoutWriters(owned, KeysOf(query)) : owned.Store.Snapshot(query.At);
         if (snapshot is null) return null;
         replicas.View.Find(owned.Descriptor.Group)?.Load.Count(owned.Descriptor.Id, 1);
-        if (query.Kind == ScanResultKind.Count)
-            return new ScanAnswer([], snapshot.Count(query.Start.Span, query.End.Span), false, snapshot.Revision);
-        var (values, more) = await snapshot.ReadPageAsync(
-            query.Start, query.End, query.Order, query.Content, query.Limit, query.BytesMax);
-        return new ScanAnswer(values, values.Count, more, snapshot.Revision);
+        return await ScanPage.ReadAsync(owned.Store, snapshot, query);
     }
 
     private RangeSnapshot? SnapshotWithoutWriters(OwnedRange owned, KeySpan keys)

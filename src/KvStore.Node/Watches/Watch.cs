@@ -32,6 +32,9 @@ public sealed class Watch
     /// <summary>The first revision whose events the watch tells.</summary>
     public Revision First { get; }
 
+    /// <summary>The range's newest revision when the watch began.</summary>
+    public Revision NewestAtStart { get; internal init; }
+
     /// <summary>The worker's side of it.</summary>
     internal Watcher? Watcher { get; set; }
 

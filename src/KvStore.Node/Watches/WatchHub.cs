@@ -67,8 +67,16 @@ internal sealed class WatchHub : NodeWorker
         try
         {
             var expires = _time.Now + RangeFeed.HoldMax;
-            var cursor = OpenCursor(owned.Store, query.From);
-            var watch = new Watch(query, owned.Descriptor, cursor.Position.Next, sink, _budget);
+            if (query.From < owned.ReadFloor && owned.ReadFloor > owned.Store.CompactRevision)
+                throw new NodeException(Compacted(query.From.Value, new Revision(owned.ReadFloor.Value - 1)));
+            // A watch of the future follows the range from now on, and skips the events before its first revision.
+            var next = owned.Store.Revision.Next;
+            var cursor = query.AllowsFuture && query.From > next
+                ? OpenCursorBefore(owned.Store, query.From.Value) : OpenCursor(owned.Store, query.From);
+            var watch = new Watch(query, owned.Descriptor, query.From ?? cursor.Position.Next, sink, _budget)
+            {
+                NewestAtStart = query.From is null ? cursor.Position : owned.Store.Revision,
+            };
             var watcher = new Watcher(watch, Interlocked.Increment(ref _lastNumber), cursor, expires);
             watch.Watcher = watcher;
             watch.Woken = () => _inbox.Post(new Work(WorkKind.Wake, watcher));
@@ -91,6 +99,15 @@ internal sealed class WatchHub : NodeWorker
 
     /// <summary>Any thread: the node goes down in order, and consumers are to go elsewhere.</summary>
     public void EndAll(NodeError error) => _inbox.Post(new Work(WorkKind.EndAll, null, Error: error));
+
+    /// <summary>The range may pass the first revision while the cursor is opened.</summary>
+    private static WriteCursor OpenCursorBefore(RangeReader store, Revision first)
+    {
+        var cursor = OpenCursor(store, null);
+        if (cursor.Position < first) return cursor;
+        cursor.Dispose();
+        return OpenCursor(store, first);
+    }
 
     private static WriteCursor OpenCursor(RangeReader store, Revision? from)
     {

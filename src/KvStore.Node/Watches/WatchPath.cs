@@ -17,7 +17,7 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
     public async ValueTask<Watch> OpenAsync(WatchQuery query, IWatchSink sink, CancellationToken cancellationToken)
     {
         if (query.From is { Value: 0 }) throw Bad("from_revision: revisions begin at 1");
-        if (query.Kinds == WatchKinds.None)
+        if (query is { Kinds: WatchKinds.None, AllowsNoEvents: false })
             throw Bad("filter: puts and deletes are both excluded, so there is nothing to watch");
         if (!query.End.IsEmpty && query.Start.Span.SequenceCompareTo(query.End.Span) >= 0)
             throw Bad("end: must be greater than start");

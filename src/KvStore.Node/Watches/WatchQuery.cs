@@ -14,6 +14,12 @@ namespace KvStore.Node.Watches;
 public sealed record WatchQuery(RangeRoute Route, ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, Revision? From,
     WatchKinds Kinds = WatchKinds.All, WatchPrevious Previous = WatchPrevious.Omitted)
 {
+    /// <summary>Whether <see cref="From"/> may be a revision that the range has not reached.</summary>
+    public bool AllowsFuture { get; init; }
+
+    /// <summary>Whether <see cref="Kinds"/> may exclude all events.</summary>
+    public bool AllowsNoEvents { get; init; }
+
     internal bool IsSingleKey => End.Length == Start.Length + 1 && End.Span[^1] == 0 && End.Span.StartsWith(Start.Span);
 
     internal bool Covers(ReadOnlySpan<byte> key) =>

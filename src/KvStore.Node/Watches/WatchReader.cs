@@ -102,6 +102,7 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
         for (var i = first; i < end; i++)
         {
             var watcher = _found[i];
+            if (value.Modified < watcher.Watch.First) continue;
             var happened = watcher.Watch.Query.Previous == WatchPrevious.Included
                 ? full ??= new WatchEvent(value, Cursor.TryReadPrevious(write, out var previous) ? previous : null)
                 : plain ??= new WatchEvent(value, null);
@@ -109,7 +110,7 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
             watcher.Gather(happened);
         }
         _gatheredEvents++;
-        _gatheredBytes += (full ?? plain)!.Bytes;
+        _gatheredBytes += (full ?? plain)?.Bytes ?? 0;
     }
 
     private void Deliver(IWatchMatcher matcher, Revision through)

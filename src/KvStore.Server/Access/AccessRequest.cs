@@ -20,6 +20,9 @@ internal sealed class AccessRequest(string method, Scope scope)
 
     public List<KeyDemand> Keys { get; } = [];
 
+    /// <summary>A keyspace in which the caller needs a permission on at least one key, or null.</summary>
+    public string? Keyspace { get; set; }
+
     /// <summary>The id of the user who owns the request's client session, or null if it has no session.</summary>
     public uint? SessionUser { get; set; }
 

@@ -52,6 +52,8 @@ internal static class Authorizer
             if (!rights.May(key.Rights, key.Keyspace, key.Key.Span, key.End))
                 return Denied(rights, Lack(key, demand));
         if (Lack(rights, demand.Scope) is { } lack) return Denied(rights, lack);
+        if (demand.Keyspace is { } keyspace && !rights.HasKeysIn(keyspace))
+            return Denied(rights, $"has no permission on any key of the keyspace '{keyspace}'");
         if (demand.LeaseUser is { } holder && holder != rights.User.Id && !rights.Admin.HasFlag(AdminRights.Cluster))
             return Denied(rights, "may not use this lease, which was granted by someone else");
         return demand.SessionUser is { } opener && opener != rights.User.Id ? ForeignSession : null;

@@ -33,7 +33,11 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
     {
         var (start, end) = ScanPosition.Of(scan).RestOf(scan);
         Add("scan", KeyRights.Read, start, end);
+        if (scan is { TotalCount: true, Resume.IsEmpty: false }) Add("scan", KeyRights.Read, scan.Start, scan.End);
     }
+
+    /// <summary>A compaction takes the history away from every reader of the keyspace.</summary>
+    public void Compact() => Add("compact", KeyRights.ReadWrite, ByteString.Empty, ByteString.Empty);
 
     /// <summary>Both branches, however deep.</summary>
     public void Transaction(TransactionRequest transaction)

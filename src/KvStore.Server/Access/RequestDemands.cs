@@ -41,6 +41,12 @@ internal sealed class RequestDemands(RangeResolver ranges)
             case SnapshotRequest r: KeyDemands.Snapshot(demand, r); break;
             case HoldSnapshotRequest r: KeyDemands.Snapshot(demand, r.Snapshot ?? new()); break;
             case ReserveKeysRequest r: In(r.Keyspace, route: null).Reserve(r.Intervals); break;
+            case CompactRequest r: In(r.Keyspace, route: null).Compact(); break;
+            case DescribeHistoryRequest r: demand.Keyspace = RangeResolver.OrDefault(r.Keyspace); break;
+            case LeaseGrantRequest { InKeyspace: true } r:
+                demand.Keyspace = RangeResolver.OrDefault(r.Keyspace);
+                break;
+            case LeaseTimeToLiveRequest { Keyspace.Length: > 0 } r: demand.Keyspace = r.Keyspace; break;
             case AcquireLockRequest r:
                 KeyDemands.Lock(demand, KeyRights.Write, r.Name);
                 Session(r.WriteId);

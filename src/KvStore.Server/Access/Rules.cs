@@ -11,7 +11,7 @@ internal static class Rules
         {
             ("Kv", "Get" or "Put" or "Delete" or "CompareAndSwap" or "Increment" or "Transaction" or "Scan"
                 or "ReserveKeys" or "OpenSession") => new(Scope.Keys),
-            ("Kv", "Snapshot" or "HoldSnapshot") => new(Scope.Keys),
+            ("Kv", "Snapshot" or "HoldSnapshot" or "Compact" or "DescribeHistory") => new(Scope.Keys),
             // Each batch and watch in them is decided by itself.
             ("Kv", "Session") or ("Watch", "Watch") => new(Scope.User),
             ("Lease", "Grant" or "KeepAlive" or "Revoke" or "TimeToLive" or "List") => new(Scope.Keys),

@@ -229,7 +229,7 @@ public sealed record KvStoreServerOptions
 
     /// <summary>The maximum size of a value in bytes, up to 3 MiB.</summary>
     [Setting("The maximum size of a value.", Max = 3 << 20)]
-    public int ValueBytesMax { get; init; } = 1 << 20;
+    public int ValueBytesMax { get; init; } = 1536 << 10;
 
     /// <summary>The amount of log in MiB after which a group is checkpointed.</summary>
     [Setting("The amount of log after which a group is checkpointed.", Max = 65_536)]

@@ -68,6 +68,10 @@ internal static class CommandResponses
         CommandStatus.FailedPrecondition =>
             new NodeError(NodeErrorCode.FailedPrecondition,
                 ReasonOr(result, "a precondition of the command is not met; nothing changed")),
+        CommandStatus.Compacted =>
+            new NodeError(NodeErrorCode.Compacted, ReasonOr(result, "the revision has been compacted")),
+        CommandStatus.FutureRevision =>
+            new NodeError(NodeErrorCode.FutureRevision, ReasonOr(result, "the revision has not been reached")),
         _ => new NodeError(NodeErrorCode.Internal, $"unknown command status {result.Status}"),
     };
 

@@ -7,7 +7,8 @@ namespace KvStore.Server.Keys;
 
 /// <summary>
 /// The position at which a scan resumes: the next key (ascending) or the exclusive upper bound (descending), and the
-/// snapshot revision of that range. Clients see it as an opaque token of format byte, range, revision and key.
+/// snapshot revision of that range. Clients see it as an opaque token of format byte, range, revision and key. In a
+/// scan that is not in key order, the key is the last one that was returned.
 /// </summary>
 internal readonly record struct ScanPosition(ulong Range, ulong Revision, ReadOnlyMemory<byte> Key)
 {
@@ -16,7 +17,8 @@ internal readonly record struct ScanPosition(ulong Range, ulong Revision, ReadOn
 
     /// <summary>Returns the interval that remains to be read.</summary>
     public (ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End) RestOf(ScanRequest request) =>
-        request.Descending ? (request.Start.Memory, Key) : (Key, request.End.Memory);
+        request.SortBy != SortTarget.Key ? (request.Start.Memory, request.End.Memory)
+        : request.Descending ? (request.Start.Memory, Key) : (Key, request.End.Memory);
 
     public ByteString Encode()
     {

@@ -4,7 +4,9 @@ using KvStore.Protocol.V1;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
+using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
+using SortTarget = KvStore.Storage.Engine.SortTarget;
 
 namespace KvStore.Server.Keys;
 
@@ -27,6 +29,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     {
         if (!request.End.IsEmpty && request.Start.Span.SequenceCompareTo(request.End.Span) > 0)
             throw Bad("end: must not sort before start");
+        if (request.TotalCount || SelectionOf(request) != default) CheckSelection(request);
         if (RouteOf(request) is { } route) return ranges.Find(route.RangeId, route.Epoch);
         var position = ScanPosition.Of(request);
         if (!request.Descending) return ranges.Resolve(request.Keyspace, position.Key.Span, null);
@@ -40,6 +43,12 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         if (request.Revision != 0 && position.Revision != request.Revision && !Covers(range, request))
             throw Bad($"revision: the interval extends beyond range {range.Id}, and a revision belongs to one range. "
                 + "Scan each range's part separately");
+        var selection = SelectionOf(request);
+        var isSorted = selection.SortBy != SortTarget.Key;
+        if (request.TotalCount || selection != default) CheckSelection(request);
+        if ((request.TotalCount || isSorted) && !Covers(range, request))
+            throw Bad($"{(isSorted ? "sort_by" : "total_count")}: the interval extends beyond range {range.Id}. "
+                + "Scan each range's part separately");
         var (start, end) = position.RestOf(request);
         if (start.Span.SequenceCompareTo(range.Start.Span) < 0) start = range.Start;
         if (!range.End.IsEmpty && (end.IsEmpty || end.Span.SequenceCompareTo(range.End.Span) > 0)) end = range.End;
@@ -50,20 +59,36 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
             request.KeysOnly ? ScanContent.KeysOnly : ScanContent.KeysAndValues,
             request.Descending ? ScanOrder.Descending : ScanOrder.Ascending,
             request.CountOnly ? ScanResultKind.Count : ScanResultKind.Records,
-            (ReadConsistency)request.Consistency, TimeSpan.FromMilliseconds(request.MaxStalenessMs), at),
-            cancellationToken).ConfigureAwait(false);
+            (ReadConsistency)request.Consistency, TimeSpan.FromMilliseconds(request.MaxStalenessMs), at)
+            {
+                Selection = selection, After = isSorted && !request.Resume.IsEmpty ? position.Key : default,
+                Counted = request.TotalCount ? (request.Start.Memory, request.End.Memory) : null,
+            }, cancellationToken).ConfigureAwait(false);
         var response = new ScanResponse
         {
             Header = new ResponseHeader
             {
                 RangeId = range.Id.Value, Epoch = range.Epoch, Revision = answer.Revision.Value,
             },
-            Count = (ulong)answer.Count,
+            Count = (ulong)answer.Count, TotalCount = (ulong)answer.TotalCount, NewestRevision = answer.Newest.Value,
             Next = Next(range, request, answer, position.Range == 0 ? range.Id.Value : position.Range),
         };
         var clock = new TtlClock(node, range.Group);
         foreach (var value in answer.Values) response.Kvs.Add(CommandResponses.ToProto(value, clock));
         return response;
+    }
+
+    private static KeySelection SelectionOf(ScanRequest request) => new((SortTarget)request.SortBy,
+        request.MinModRevision, request.MaxModRevision, request.MinCreateRevision, request.MaxCreateRevision);
+
+    /// <summary>This also precedes forwarding, because a node of an earlier release would ignore the fields.</summary>
+    private void CheckSelection(ScanRequest request)
+    {
+        if ((SortTarget)request.SortBy is < SortTarget.Key or > SortTarget.Value)
+            throw Bad($"sort_by: {(int)request.SortBy} is not known to this node");
+        if (ranges.Map.ClusterVersion is < ClusterVersions.Etcd and var version)
+            throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
+                ClusterVersions.EtcdRequired(version, "a scan with a total count, a sort order or a filter")));
     }
 
     private static bool Covers(RangeDescriptor range, ScanRequest request) =>
@@ -76,7 +101,8 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         {
             var last = answer.Values[^1].Key;
             // An ascending scan resumes at the key's successor. A descending scan uses the key as its exclusive end.
-            ReadOnlyMemory<byte> key = request.Descending ? last : (byte[])[.. last.Span, 0];
+            ReadOnlyMemory<byte> key =
+                request.Descending || request.SortBy != Protocol.V1.SortTarget.Key ? last : (byte[])[.. last.Span, 0];
             return new ScanPosition(origin, answer.Revision.Value, key).Encode();
         }
 

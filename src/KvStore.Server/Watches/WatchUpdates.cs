@@ -19,7 +19,11 @@ internal static class WatchUpdates
     {
         WatchId = watch.Id,
         Header = Header(watch.Range!, watch.Watch!.First.Value - 1),
-        Created = new WatchCreated { BookmarkIntervalMs = (uint)bookmarkInterval.TotalMilliseconds },
+        Created = new WatchCreated
+        {
+            BookmarkIntervalMs = (uint)bookmarkInterval.TotalMilliseconds,
+            NewestRevision = watch.Watch.NewestAtStart.Value,
+        },
     };
 
     /// <summary>Of a watch that did not begin, or was cancelled by its client (no error).</summary>
@@ -29,7 +33,9 @@ internal static class WatchUpdates
     public static WatchUpdate Next(StreamWatch watch, out int bytes)
     {
         var piece = watch.Piece!;
-        var update = new WatchUpdate { WatchId = watch.Id, Header = Header(watch.Range!, piece.Revision.Value) };
+        // A watch of the future must not be resumed before its first revision.
+        var revision = Math.Max(piece.Revision.Value, watch.Watch!.First.Value - 1);
+        var update = new WatchUpdate { WatchId = watch.Id, Header = Header(watch.Range!, revision) };
         bytes = EventOverheadBytes;
         switch (piece.Kind)
         {

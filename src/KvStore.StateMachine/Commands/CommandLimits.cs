@@ -6,7 +6,7 @@ public sealed record CommandLimits
     /// <summary>Frozen: apply checks it, too, so all replicas must agree.</summary>
     public const int KeyBytesMax = 4096;
     public const int BatchBytesMax = 4 << 20;
-    public const int ValueBytesMaxDefault = 1 << 20;
+    public const int ValueBytesMaxDefault = 1536 << 10;
 
     public static readonly CommandLimits Default = new();
 

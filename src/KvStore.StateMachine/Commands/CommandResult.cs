@@ -53,6 +53,10 @@ public enum CommandStatus : byte
     KeyLocked = 70,
     /// <summary>An attempt of a transaction across groups was aborted. It is not kept, so another may follow.</summary>
     Aborted = 71,
+    /// <summary>The command names a revision that has been compacted: nothing was applied.</summary>
+    Compacted = 130,
+    /// <summary>The command names a revision that the range has not reached: nothing was applied.</summary>
+    FutureRevision = 131,
 }
 
 /// <summary>

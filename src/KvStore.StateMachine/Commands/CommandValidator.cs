@@ -22,7 +22,7 @@ public static class CommandValidator
 
     /// <summary>What the commands use that not every cluster version has.</summary>
     [Flags]
-    private enum Features { None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4 }
+    private enum Features { None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4, SelectedGet = 8 }
 
     /// <returns>Null when all is well.</returns>
     /// <param name="colocation">Of the range that the caller named; null: not known here, so apply alone decides what
@@ -58,6 +58,7 @@ public static class CommandValidator
             Fences = fences, Leases = leases?.ToList(), OnlyStore = onlyStore, GivesVersions = givesVersions,
             UsesTtl = (features & Features.Ttl) != 0, AcrossRanges = (features & Features.AcrossRanges) != 0,
             UsesCrossRangeFeatures = (features & (Features.AcrossRanges | Features.UnchangedSince)) != 0,
+            UsesSelectedGets = (features & Features.SelectedGet) != 0,
         };
         return null;
     }
@@ -115,6 +116,7 @@ public static class CommandValidator
         if (transaction.Compares.Any(compare => compare.HasUnchangedSince)) features |= Features.UnchangedSince;
         foreach (var operation in transaction.Success.Concat(transaction.Failure))
         {
+            if (operation.Get is { } get && SelectedGet.Is(get)) features |= Features.SelectedGet;
             if (operation.Put is { TtlMs: not 0 } or { KeepTtl: true }) features |= Features.Ttl;
             if (operation.Put is { Lease: not LeaseAttachments.None } put) (leases ??= []).Add(new LeaseId(put.Lease));
             else if (operation.Transaction is { } nested) Inspect(nested, ref leases, ref features);

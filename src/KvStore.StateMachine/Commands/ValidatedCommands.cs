@@ -34,4 +34,6 @@ public readonly record struct ValidatedCommands
     public bool AcrossRanges { get; internal init; }
     /// <summary>Whether any transaction uses `across_ranges` or `unchanged_since`.</summary>
     public bool UsesCrossRangeFeatures { get; internal init; }
+    /// <summary>Whether any get of a transaction has a revision, a total count, a sort order or a filter.</summary>
+    public bool UsesSelectedGets { get; internal init; }
 }

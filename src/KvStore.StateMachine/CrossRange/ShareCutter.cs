@@ -45,6 +45,9 @@ internal sealed class ShareCutter(RangeDescriptor range)
     private TransactionOperation Cut(TransactionOperation operation)
     {
         if (KeyUse.Of(operation) is not { } use) return new() { Transaction = Cut(operation.Transaction) };
+        if (operation.Get is { } selected && SelectedGet.Is(selected))
+            throw TransactionRefusedException.Invalid(
+                $"get: a revision, a total count, a sort order or a filter requires a transaction within one range");
         if (Clip(use) is not { } clipped) return NoOperation;
         if (clipped == use) return operation;
         var copy = operation.Clone();

@@ -20,9 +20,13 @@ internal sealed class EntryContext
     /// </summary>
     public VersionOverflow VersionOverflow { get; private set; }
 
+    /// <summary>The cluster version that the entry names, which is 0 below version 3.</summary>
+    public uint ClusterVersion { get; private set; }
+
     public void Begin(Entry entry, ulong groupTime, uint clusterVersion)
     {
         (Index, Term, Now) = (entry.Index, entry.Term, groupTime);
+        ClusterVersion = clusterVersion;
         VersionOverflow = clusterVersion >= ClusterVersions.SaturatingVersions
             ? VersionOverflow.Saturate : VersionOverflow.Wrap;
     }

@@ -33,6 +33,8 @@ internal sealed class Lease(LeaseId id, ulong timeToLive, bool isOwn)
     public ulong TimeToLive { get; } = timeToLive;
     /// <summary>Whether this group decides when it ends.</summary>
     public bool IsOwn { get; } = isOwn;
+    /// <summary>The etcd keyspace to which the lease belongs, or none for an ordinary lease.</summary>
+    public KeyspaceId Keyspace { get; init; }
     public LeasePhase Phase { get; set; }
     /// <summary>
     /// Group time, microseconds. Of a pending one: when it is forgotten. Another group's live lease has none.

@@ -9,14 +9,15 @@ internal sealed class LeaseAttachments(LeaseTable leases)
     public const ulong None = 0;
 
     /// <summary>Whether a key may be attached to the lease, room aside.</summary>
-    public bool MayAttach(ulong lease) => lease == None || leases.IsLive(new LeaseId(lease));
+    private bool MayAttach(HostedRange range, ulong lease) =>
+        leases.IsUsableIn(new LeaseId(lease), range.Descriptor.Keyspace);
 
     /// <summary>Whether the key may be written under the lease: <see cref="CommandStatus.Ok"/>, or why not.</summary>
     /// <param name="alsoAttached">Bytes that will be attached together with the key.</param>
     public CommandStatus Check(HostedRange range, ReadOnlySpan<byte> key, ulong lease, long alsoAttached = 0)
     {
         if (lease == None) return CommandStatus.Ok;
-        if (!MayAttach(lease)) return CommandStatus.LeaseNotFound;
+        if (!MayAttach(range, lease)) return CommandStatus.LeaseNotFound;
         var hasRoom = leases.HasRoom(alsoAttached + BytesOf(key))
             || (range.Store.TryGetNewest(key, out var state) && state.Lease == lease);
         return hasRoom ? CommandStatus.Ok : CommandStatus.ResourceExhausted;

@@ -37,7 +37,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
     {
         GroupCommand.CommandOneofCase.GrantLease => Grant(command.GrantLease),
         GroupCommand.CommandOneofCase.KeepLeasesAlive => KeepAlive(command.KeepLeasesAlive),
-        GroupCommand.CommandOneofCase.RevokeLease => Revoke(new LeaseId(command.RevokeLease.Lease)),
+        GroupCommand.CommandOneofCase.RevokeLease => Revoke(command.RevokeLease),
         GroupCommand.CommandOneofCase.AdvanceLeases => Advance(),
         GroupCommand.CommandOneofCase.AnnounceLease => Announce(new LeaseId(command.AnnounceLease.Lease)),
         GroupCommand.CommandOneofCase.RegisterLeaseUser => Register(command.RegisterLeaseUser),
@@ -55,32 +55,68 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         if (command.TimeToLiveUs < (ulong)LeaseLimits.TimeToLiveMin.TotalMicroseconds
             || command.TimeToLiveUs > (ulong)LeaseLimits.TimeToLiveMax.TotalMicroseconds)
             return Refused;
-        // What this group numbers by itself nobody else may choose: such an id would come twice.
-        if (!chosen.IsNone && (chosen.Value > long.MaxValue || chosen.Owner == group)) return Refused;
+        var keyspace = new KeyspaceId(command.KeyspaceId);
+        if (keyspace != KeyspaceId.None)
+        {
+            if (ranges.Find(keyspace, []) is null) return new CommandResult(CommandStatus.EpochNotMatch, default);
+            if (!TryVacate(chosen)) return new CommandResult(CommandStatus.LeaseExists, default, Flag: true);
+        }
+        // The id of an ordinary lease never comes twice, so it cannot be one that this group assigns.
+        else if (!chosen.IsNone && (chosen.Value > long.MaxValue || chosen.Owner == group))
+        {
+            return Refused;
+        }
         if (!chosen.IsNone && leases.Find(chosen) is not null)
             return new CommandResult(CommandStatus.LeaseExists, default);
         // Before the look at the room: a table that is full gets some by a greater limit.
         leases.Limit(command.TableBytesMax);
         if (!leases.HasRoom(LeaseLimits.LeaseBytes)) return Full;
+        leases.SkipChosenNumbers();
         if (chosen.IsNone && !leases.HasNumbersLeft) return OutOfIds;
-        var lease = leases.Grant(chosen, command.TimeToLiveUs, command.Granter, command.EndsWithKeys);
+        var lease = leases.Grant(chosen, command.TimeToLiveUs, command.Granter, command.EndsWithKeys, keyspace);
         return Changed with { Number = (long)lease.Id.Value };
     }
+
+    /// <summary>
+    /// Removes what is left of an earlier use of the id: a lease that has expired, or the announcement that a put with
+    /// an unknown lease has caused. Returns false if an ended lease still has keys.
+    /// </summary>
+    private bool TryVacate(LeaseId id)
+    {
+        if (leases.Find(id) is not { } earlier || leases.IsLive(id)) return true;
+        leases.End(earlier);
+        DeleteKeys();
+        return leases.Find(id) is null;
+    }
+
+    /// <summary>Null if the lease is unknown or belongs to another keyspace.</summary>
+    private Lease? FindIn(ulong keyspace, ulong id) =>
+        leases.Find(new LeaseId(id)) is { } lease && lease.Keyspace.Value == keyspace ? lease : null;
 
     private CommandResult KeepAlive(KeepLeasesAlive command)
     {
         KeepLeasesAlive? ended = null;
         foreach (var id in command.Leases)
-            if (!leases.TryRenew(new LeaseId(id))) (ended ??= new KeepLeasesAlive()).Leases.Add(id);
+            if (FindIn(command.KeyspaceId, id) is null || !leases.TryRenew(new LeaseId(id)))
+                (ended ??= new KeepLeasesAlive()).Leases.Add(id);
         return ended is null ? Changed : Done with { Response = ended.ToByteArray() };
     }
 
-    private CommandResult Revoke(LeaseId id)
+    private CommandResult Revoke(RevokeLease command)
     {
-        if (leases.Find(id) is not { IsOwn: true, Phase: LeasePhase.Live } lease) return NotFound;
+        var lease = FindIn(command.KeyspaceId, command.Lease);
+        if (command.Continues)
+        {
+            // The id may have been granted again since the last key was deleted.
+            if (lease is not { Phase: LeasePhase.Ending }) return Done;
+        }
+        else if (lease is not { IsOwn: true, Phase: LeasePhase.Live })
+        {
+            return NotFound;
+        }
         leases.End(lease);
         DeleteKeys();
-        return Changed;
+        return command.KeyspaceId == 0 ? Changed : Changed with { Number = lease.Keys.Count };
     }
 
     private CommandResult Advance()
@@ -106,7 +142,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         var id = new LeaseId(command.Lease);
         var user = new GroupId(command.Group);
         if (user == group) return Refused;
-        if (leases.Find(id) is not { IsOwn: true } lease || !leases.IsLive(id)) return NotFound;
+        if (FindIn(keyspace: 0, id.Value) is not { IsOwn: true } lease || !leases.IsLive(id)) return NotFound;
         return leases.AddUser(lease, user) ? Changed : Done;
     }
 

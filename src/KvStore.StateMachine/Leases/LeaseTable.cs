@@ -87,6 +87,10 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     /// <summary>Whether keys and locks of this group may be put under it now.</summary>
     public bool IsLive(LeaseId id) => _leases.TryGetValue(id, out var lease) && IsLive(lease);
 
+    /// <summary>Whether the lease is live, and is an ordinary lease or belongs to this keyspace.</summary>
+    public bool IsUsableIn(LeaseId id, KeyspaceId keyspace) => _leases.TryGetValue(id, out var lease) && IsLive(lease)
+        && (lease.Keyspace == KeyspaceId.None || lease.Keyspace == keyspace);
+
     /// <summary>Whether that many more bytes are within the limit.</summary>
     public bool HasRoom(long bytes) => (ulong)(Bytes + ReservedBytes + bytes) <= BytesMax;
 
@@ -108,18 +112,26 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     /// <summary>Whether this group can number another lease.</summary>
     public bool HasNumbersLeft => LeaseId.HasRoomFor(_lastNumber + 1);
 
+    /// <summary>Skips the next numbers while leases of a keyspace have chosen their ids.</summary>
+    public void SkipChosenNumbers()
+    {
+        while (HasNumbersLeft && _leases.ContainsKey(LeaseId.Given(group, _lastNumber + 1))) _lastNumber++;
+    }
+
     /// <param name="chosen">None: the next number of this group.</param>
-    public Lease Grant(LeaseId chosen, ulong timeToLive, uint granter = 0, bool endsWithKeys = false)
+    public Lease Grant(LeaseId chosen, ulong timeToLive, uint granter = 0, bool endsWithKeys = false,
+        KeyspaceId keyspace = default)
     {
         var id = chosen.IsNone ? LeaseId.Given(group, ++_lastNumber) : chosen;
         var lease = new Lease(id, timeToLive, isOwn: true)
         {
-            Deadline = DeadlineOf(timeToLive), Granter = granter, EndsWithKeys = endsWithKeys,
+            Deadline = DeadlineOf(timeToLive), Granter = granter, EndsWithKeys = endsWithKeys, Keyspace = keyspace,
         };
         Insert(lease);
         hash.Change(EffectKind.LeaseGranted, id.Value, timeToLive, lease.Deadline);
         if (granter != 0) hash.Change(EffectKind.LeaseGranter, id.Value, granter, 0);
         if (endsWithKeys) hash.Change(EffectKind.LeaseEndsWithKeys, id.Value, 0, 0);
+        if (keyspace != KeyspaceId.None) hash.Change(EffectKind.LeaseKeyspace, id.Value, keyspace.Value, 0);
         return lease;
     }
 
@@ -307,7 +319,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
             Lease = lease.Id.Value, TimeToLiveUs = lease.TimeToLive, DeadlineUs = lease.Deadline,
             Phase = (uint)lease.Phase, Foreign = !lease.IsOwn, Ticket = lease.Ticket, Granter = lease.Granter,
             Users = { lease.Users.Select(user => user.Value) }, NotRenewable = !lease.IsRenewable,
-            EndsWithKeys = lease.EndsWithKeys,
+            EndsWithKeys = lease.EndsWithKeys, KeyspaceId = lease.Keyspace.Value,
         }));
     }
 
@@ -324,6 +336,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
             {
                 Phase = (LeasePhase)record.Phase, Deadline = record.DeadlineUs, Ticket = record.Ticket,
                 Granter = record.Granter, EndsWithKeys = record.EndsWithKeys,
+                Keyspace = new KeyspaceId(record.KeyspaceId),
             };
             lease.IsRenewable = !record.NotRenewable;
             foreach (var user in record.Users) lease.AddUser(new GroupId(user));

@@ -14,6 +14,9 @@ public sealed record LeaseView(LeaseId Id, TimeSpan TimeToLive, TimeSpan Remaini
 {
     /// <summary>The id of the user who granted it; 0: none.</summary>
     public uint Granter { get; init; }
+
+    /// <inheritdoc cref="Lease.Keyspace"/>
+    public KeyspaceId Keyspace { get; init; }
 }
 
 /// <summary>A key that is deleted when its lease ends.</summary>

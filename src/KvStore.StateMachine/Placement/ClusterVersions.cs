@@ -39,7 +39,7 @@ public static class ClusterVersions
     /// <summary>Ranges split, move between groups and merge.</summary>
     public const uint MovingRanges = 3;
 
-    /// <summary>The features of the etcd API: explicit compaction, sorted and filtered reads, keyspace leases.</summary>
+    /// <summary>What the etcd API needs: explicit compaction, sorted and filtered reads, keyspace leases.</summary>
     public const uint Etcd = 3;
 
     /// <summary>The newest cluster version that this release supports.</summary>

@@ -26,6 +26,13 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
     /// <inheritdoc cref="Held"/>
     public SnapshotHolds SnapshotHolds { get; set; } = SnapshotHolds.None;
 
+    /// <summary>The revision of a caller's last Compact, or zero. Set by <see cref="RangeTable"/>.</summary>
+    public Revision RequestedCompaction { get; set; }
+
+    /// <summary>The oldest revision that a transaction can read.</summary>
+    public Revision OldestRevision =>
+        RequestedCompaction > Store.CompactRevision ? RequestedCompaction : Store.CompactRevision;
+
     /// <summary>How far a hand-off of the range is; null if there is none. Set by <see cref="RangeTable"/>.</summary>
     public SourcePhase? Leaving { get; set; }
 

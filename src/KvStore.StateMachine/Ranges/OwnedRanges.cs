@@ -22,6 +22,23 @@ public sealed record OwnedRange(RangeDescriptor Descriptor, RangeReader Store)
     /// </summary>
     public bool IsClosed { get; init; }
 
+    /// <summary>The revision of a caller's last Compact, or zero. The store may still have older history.</summary>
+    public Revision RequestedCompaction { get; init; }
+
+    /// <summary>
+    /// Clients cannot read or watch revisions below this one, even if the store has them. It is the requested
+    /// compaction, except that the revisions of open snapshots stay readable.
+    /// </summary>
+    public Revision ReadFloor =>
+        SnapshotHolds.FloorAt(now: 0) is { } held && held < RequestedCompaction ? held : RequestedCompaction;
+
+    /// <exception cref="CompactedException">The revision is below <see cref="ReadFloor"/>.</exception>
+    public void RequireReadable(Revision? at)
+    {
+        if (at < RequestedCompaction && at < ReadFloor && ReadFloor > Store.CompactRevision)
+            throw new CompactedException(at.Value, ReadFloor);
+    }
+
     internal HeldHistory Held { get; init; } = HeldHistory.None;
     internal SnapshotHolds SnapshotHolds { get; init; } = SnapshotHolds.None;
 }

@@ -46,6 +46,9 @@ internal sealed class RangeTable
     /// <summary>The ids of the ranges that the group no longer has, in order.</summary>
     public IEnumerable<RangeId> Retired => _retired;
 
+    /// <summary>The ranges of etcd keyspaces.</summary>
+    public HostedRange[] Etcd { get; private set; } = [];
+
     /// <summary>Immutable; any thread.</summary>
     public OwnedRanges Owned => Volatile.Read(ref _owned);
 
@@ -103,9 +106,11 @@ internal sealed class RangeTable
         && (range.End.IsEmpty || range.Start.Span.SequenceCompareTo(range.End.Span) < 0)
         && !_ranges.Values.Any(other => Overlap(other.Descriptor, range));
 
-    public void Create(RangeDescriptor range, Stay stay)
+    public void Create(RangeDescriptor range, Stay stay, Revision first = default)
     {
-        _ranges.Add(range.Id, NewRange(range, stay));
+        var created = NewRange(range, stay);
+        created.RaiseTo(first);
+        _ranges.Add(range.Id, created);
         PublishChangedSet();
     }
 
@@ -148,7 +153,7 @@ internal sealed class RangeTable
         _ranges.Add(kept.Id, new HostedRange(kept, store, range.Revision)
         {
             Held = range.Held, SnapshotHolds = range.SnapshotHolds, Expiries = range.Expiries,
-            SessionFloor = range.SessionFloor,
+            SessionFloor = range.SessionFloor, RequestedCompaction = range.RequestedCompaction,
         });
         PublishChangedSet();
     }
@@ -168,6 +173,12 @@ internal sealed class RangeTable
             Hold(range, range.Held.CompactedTo(range.Store.CompactRevision));
             Hold(range, range.SnapshotHolds.CompactedTo(range.Store.CompactRevision));
         }
+    }
+
+    public void RequestCompaction(HostedRange range, Revision revision)
+    {
+        range.RequestedCompaction = revision;
+        PublishOwned();
     }
 
     public void Hold(HostedRange range, HeldHistory held)
@@ -216,7 +227,7 @@ internal sealed class RangeTable
             Range = r.Descriptor.ToRecord(), Stay = r.Store.Stay.Value, Revision = r.Revision.Value,
             CompactRevision = r.Store.CompactRevision.Value, Held = r.Held.Capture(),
             ExpiringKeys = (ulong)r.Expiries.Count, SnapshotHolds = { r.SnapshotHolds.Capture() },
-            Staged = r == Staged, SessionFloor = r.SessionFloor,
+            Staged = r == Staged, SessionFloor = r.SessionFloor, RequestedCompaction = r.RequestedCompaction.Value,
         });
 
     private HostedRange NewRange(RangeDescriptor range, Stay stay)
@@ -244,6 +255,7 @@ internal sealed class RangeTable
         {
             Held = HeldHistory.From(state.Held), Expiries = RestoreExpiries(data, state.ExpiringKeys),
             SnapshotHolds = SnapshotHolds.From(state.SnapshotHolds), SessionFloor = state.SessionFloor,
+            RequestedCompaction = new Revision(state.RequestedCompaction),
         };
         if (state.Staged) Staged = range;
         else _ranges.Add(range.Descriptor.Id, range);
@@ -263,6 +275,7 @@ internal sealed class RangeTable
     {
         _byKey = [.. _ranges.Values];
         Array.Sort(_byKey, static (a, b) => Compare(a.Descriptor, b.Descriptor.Keyspace, b.Descriptor.Start.Span));
+        Etcd = Array.FindAll(_byKey, static range => range.Descriptor.IsEtcd);
         PublishOwned();
     }
 
@@ -275,6 +288,7 @@ internal sealed class RangeTable
                 r => new OwnedRange(r.Value.Descriptor, r.Value.Store)
                 {
                     Held = r.Value.Held, SnapshotHolds = r.Value.SnapshotHolds, IsClosed = r.Value.IsClosed,
+                    RequestedCompaction = r.Value.RequestedCompaction,
                 })));
 
     private static bool Overlap(RangeDescriptor a, RangeDescriptor b) =>

@@ -45,6 +45,18 @@ internal sealed class TransactionReads(RangeStore store, StagedWrites staged,
         }
     }
 
+    /// <summary>The same at an earlier revision, which has none of the staged writes.</summary>
+    public IEnumerable<KeyValue> ScanAt(Revision at, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
+        ScanOrder order, ScanContent content)
+    {
+        using var snapshot = store.SnapshotWritten(at);
+        foreach (var value in snapshot.Scan(start, end, order, content))
+        {
+            Visit();
+            yield return value;
+        }
+    }
+
     /// <summary>Whether the key has had no put or delete after a revision. Staged writes do not count.</summary>
     public bool IsUnchanged(ReadOnlySpan<byte> key, Revision since)
     {

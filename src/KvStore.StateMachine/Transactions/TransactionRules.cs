@@ -83,6 +83,9 @@ internal sealed class TransactionRules
         {
             case TransactionOperation.OperationOneofCase.Get:
                 CheckKeys(operation.Get.Key, operation.Get.HasEnd ? operation.Get.End : null);
+                if (operation.Get.SortBy is < SortTarget.Key or > SortTarget.Value)
+                    throw TransactionRefusedException.Invalid(
+                        $"sort_by: {(int)operation.Get.SortBy} is not known to this node");
                 break;
             case TransactionOperation.OperationOneofCase.Put:
                 CheckPut(operation.Put);

@@ -59,6 +59,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
 
     private TransactionGetResult Get(TransactionGet get)
     {
+        if (SelectedGet.Is(get)) return GetSelected(get);
         var result = new TransactionGetResult();
         if (!get.HasEnd)
         {
@@ -81,6 +82,9 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         }
         return result;
     }
+
+    private TransactionGetResult GetSelected(TransactionGet get) =>
+        new SelectedGet(get, range, reads).Run(value => ToProto(value, get.KeysOnly));
 
     private TransactionPutResult Put(TransactionPut put)
     {

@@ -36,6 +36,10 @@ internal sealed class UserRights
     /// <summary>Some key may be read or written.</summary>
     public bool HasKeys { get; }
 
+    /// <summary>Whether some key of the keyspace may be read or written.</summary>
+    public bool HasKeysIn(string keyspace) => _named.GetValueOrDefault(keyspace, _others) is var (read, write)
+        && (read.Intervals.Count > 0 || write.Intervals.Count > 0);
+
     /// <param name="end">Null: the one key; else all of [key, end), and empty: to the end of the keyspace.</param>
     public bool May(KeyRights rights, string keyspace, ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? end)
     {

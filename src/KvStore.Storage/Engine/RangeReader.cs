@@ -62,6 +62,14 @@ public abstract class RangeReader
 
     internal Revision DroppedThrough => new(Volatile.Read(ref _dropped));
     internal KeyIndex Index => _index;
+    internal IntervalCounts Counts { get; } = new();
+
+    /// <summary>
+    /// As <see cref="RangeSnapshot.Count"/> on a snapshot from <see cref="Snapshot"/>, but cheap for the rest of an
+    /// interval that was recently counted at the same revision.
+    /// </summary>
+    public long Count(RangeSnapshot snapshot, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
+        Counts.Count(snapshot, start, end);
 
     /// <summary>The newest published version (null revision) or the one at a revision.</summary>
     /// <exception cref="CompactedException">at &lt; CompactRevision.</exception>

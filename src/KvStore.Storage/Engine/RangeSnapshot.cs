@@ -11,7 +11,7 @@ namespace KvStore.Storage.Engine;
 public sealed class RangeSnapshot : IDisposable
 {
     /// <summary>What a record counts for in a page beside its key and value.</summary>
-    private const int RecordOverheadBytes = 32;
+    internal const int RecordOverheadBytes = 32;
 
     private readonly IRecordStore _records;
     private readonly KeyIndex _index;
@@ -76,6 +76,43 @@ public sealed class RangeSnapshot : IDisposable
         }
         while (next is not null);
         return (values, false);
+    }
+
+    /// <summary>The live keys of [start, end) without their values, from the index alone.</summary>
+    internal IEnumerable<(KeyValue Entry, int ValueBytes)> KeysWithValueLengths(ReadOnlyMemory<byte> start,
+        ReadOnlyMemory<byte> end, ScanOrder order)
+    {
+        var page = new IndexPage();
+        byte[]? next = Beginning(start, end, order);
+        do
+        {
+            next = ReadIndex(next, start, end, order, page);
+            ThrowIfEnded();
+            for (int i = 0; i < page.Count; i++) yield return (KeyOnly(page, i), page[i].ValueLength);
+        }
+        while (next is not null);
+    }
+
+    /// <summary>Replaces entries of this snapshot that lack their values with complete ones.</summary>
+    internal async ValueTask LoadValuesAsync(List<KeyValue> entries)
+    {
+        var (ids, records) = (new RecordId[Leaf.Capacity], new byte[]?[Leaf.Capacity]);
+        for (int first = 0; first < entries.Count; first += Leaf.Capacity)
+        {
+            int count = Math.Min(Leaf.Capacity, entries.Count - first);
+            for (int i = 0; i < count; i++)
+            {
+                bool isFound = _index.TryFind(entries[first + i].Key.Span, Revision, out var version);
+                ThrowIfEnded();
+                Invariant.That(isFound, "a snapshot keeps the keys that it has returned");
+                ids[i] = IdOf(version);
+            }
+            await _records.ReadManyAsync(ids.AsMemory(0, count), records).ConfigureAwait(false);
+            ThrowIfEnded();
+            for (int i = 0; i < count; i++)
+                entries[first + i] = RangeStore.Read(records[i] ?? throw RangeStore.Missing(ids[i]), ids[i],
+                    entries[first + i].Key.Span);
+        }
     }
 
     private static byte[]? Beginning(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, ScanOrder order) =>

@@ -72,6 +72,13 @@ public sealed class RangeStore : RangeReader
         return new RangeSnapshot(_records, _index, description, _pins.Take(() => _written));
     }
 
+    /// <summary>As <see cref="SnapshotNewest"/>, at an earlier revision that has not been compacted.</summary>
+    public RangeSnapshot SnapshotWritten(Revision at)
+    {
+        Invariant.That(at >= CompactRevision && at <= _written, "apply reads only revisions that the range has");
+        return new RangeSnapshot(_records, _index, Description with { Revision = at }, _pins.Take(() => at));
+    }
+
     /// <summary>
     /// Writes one record at <paramref name="revision"/> (greater than Revision); create revision and version follow
     /// from the key's newest state. Returns them.

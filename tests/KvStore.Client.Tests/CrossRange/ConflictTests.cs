@@ -65,7 +65,7 @@ public sealed class ConflictTests(SingleNode node) : CrossRangeTest(node)
             if (tx.Attempt == 1) await StoreAsync("2", "a", "u");
             var u = await tx.GetStringAsync("u");
             if (a != u && reaction == "exception") throw new FormatException("The keys differ.");
-            if (a != u && reaction == "refused write") tx.Put("h", new byte[(1 << 20) + 1]);
+            if (a != u && reaction == "refused write") tx.Put("h", new byte[2 << 20]);
             return (a, u, tx.Attempt);
         });
         Assert.Equal(("2", "2", 2), seen);

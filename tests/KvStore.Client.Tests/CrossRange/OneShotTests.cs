@@ -75,7 +75,7 @@ public sealed class OneShotTests(SingleNode node) : CrossRangeTest(node)
         [
             Across().When(KvCompare.UnchangedSince(KvRange.All, 1)).Then(Put("a", "1")),
             Across().Then(Put("a", "1"), Put("u", "1"), Delete(KvRange.From("o"))),
-            Across().Then(Put("a", "1"), Put("u", new byte[(1 << 20) + 1])),
+            Across().Then(Put("a", "1"), Put("u", new byte[2 << 20])),
             Across().Then(Put("a", mebibyte), Put("h", mebibyte), Put("o", mebibyte), Put("u", mebibyte)),
         ];
         foreach (var transaction in invalid)

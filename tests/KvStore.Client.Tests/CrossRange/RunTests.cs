@@ -151,7 +151,7 @@ public sealed class RunTests(SingleNode node) : CrossRangeTest(node)
             tx => tx.Put("u", "1", new KvWriteOptions { Fence = new KvFence("lock", 1) }),
             tx => tx.Put("u", "1", new KvWriteOptions { Lease = new KvLeaseId(1), TimeToLive = Hour }),
             tx => tx.Put("u", "1", new KvWriteOptions { TimeToLive = TimeSpan.Zero }),
-            tx => tx.Put("u", new byte[(1 << 20) + 1]),
+            tx => tx.Put("u", new byte[2 << 20]),
             tx => Array.ForEach(["b", "h", "o", "u"], key => tx.Put(key, new byte[1 << 20])),
         ];
         foreach (var body in bodies)

@@ -50,12 +50,12 @@ public sealed class CommandValidatorTests
         { "operations[1].delete.key is empty", new Command { Delete = new Delete() } },
         { "operations[1].increment.key is 4097 bytes long; the limit is 4096",
             new Command { Increment = new Increment { Key = Zeros(4097) } } },
-        { "operations[1].put.value is 1048577 bytes long; the limit is 1048576",
-            new Command { Put = new Put { Key = Key, Value = Zeros((1 << 20) + 1) } } },
-        { "operations[1].compare_and_swap.new_value is 1048577 bytes long; the limit is 1048576",
-            new Command { CompareAndSwap = new CompareAndSwap { Key = Key, NewValue = Zeros((1 << 20) + 1) } } },
-        { "operations[1].compare_and_swap.expected is 1048577 bytes long; the limit is 1048576",
-            new Command { CompareAndSwap = new CompareAndSwap { Key = Key, Expected = Zeros((1 << 20) + 1) } } },
+        { "operations[1].put.value is 1572865 bytes long; the limit is 1572864",
+            new Command { Put = new Put { Key = Key, Value = Zeros((1536 << 10) + 1) } } },
+        { "operations[1].compare_and_swap.new_value is 1572865 bytes long; the limit is 1572864",
+            new Command { CompareAndSwap = new CompareAndSwap { Key = Key, NewValue = Zeros((1536 << 10) + 1) } } },
+        { "operations[1].compare_and_swap.expected is 1572865 bytes long; the limit is 1572864",
+            new Command { CompareAndSwap = new CompareAndSwap { Key = Key, Expected = Zeros((1536 << 10) + 1) } } },
         { "operations[1].compare_and_swap: expected and expected_mod_revision are mutually exclusive",
             new Command
             {

@@ -27,7 +27,7 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
     ];
 
     private static readonly string[] ForUsersWithKeys =
-        ["Kv/OpenSession", "Lease/Grant", "Lease/List", "Lease/TimeToLive", "Lock/List"];
+        ["Kv/OpenSession", "Kv/DescribeHistory", "Lease/Grant", "Lease/List", "Lease/TimeToLive", "Lock/List"];
 
     private IEnumerable<RouteEndpoint> Endpoints =>
         cluster.Servers[0].WebServices!.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>();

@@ -76,5 +76,6 @@ public sealed class LimitsPageTests
 
     private static string Count(double number) => number.ToString("N0", CultureInfo.InvariantCulture);
 
-    private static string Size(long bytes) => bytes >> 20 > 0 ? $"{bytes >> 20} MiB" : $"{bytes >> 10} KiB";
+    private static string Size(long bytes) => bytes >> 20 > 0
+        ? FormattableString.Invariant($"{bytes / 1048576.0:0.#} MiB") : $"{bytes >> 10} KiB";
 }

@@ -49,7 +49,7 @@ public sealed class SettingsHelpTests
         foreach (var setting in SettingDefinition.OfNode)
             Assert.Contains(output, line => line.StartsWith($"  --{setting.Key} ", StringComparison.Ordinal));
         Assert.Contains("  --HeartbeatMilliseconds TIME   default: 100ms", output);
-        Assert.Contains("  --ValueBytesMax SIZE   default: 1MiB", output);
+        Assert.Contains("  --ValueBytesMax SIZE   default: 1536KiB", output);
         Assert.All(output, line => Assert.True(line.Length <= 110, line));
     }
 

@@ -30,13 +30,13 @@ public sealed class BadInputTests(SingleNode node) : IClassFixture<SingleNode>, 
     }
 
     [Fact]
-    public async Task A_value_over_1_MiB_is_refused_and_one_of_1_MiB_is_taken()
+    public async Task A_value_over_the_limit_is_refused_and_one_at_the_limit_is_taken()
     {
         await RefusedAsync(
-            () => Client.PutAsync(new PutRequest { Key = Bytes(3), Value = Bytes((1 << 20) + 1) }).ResponseAsync,
+            () => Client.PutAsync(new PutRequest { Key = Bytes(3), Value = Bytes((1536 << 10) + 1) }).ResponseAsync,
             StatusCode.InvalidArgument, ErrorCode.InvalidArgument, "value");
-        await Client.PutAsync(new PutRequest { Key = Bytes(3), Value = Bytes(1 << 20) });
-        Assert.Equal(1 << 20, (await Client.GetAsync(new GetRequest { Key = Bytes(3) })).Kv.Value.Length);
+        await Client.PutAsync(new PutRequest { Key = Bytes(3), Value = Bytes(1536 << 10) });
+        Assert.Equal(1536 << 10, (await Client.GetAsync(new GetRequest { Key = Bytes(3) })).Kv.Value.Length);
     }
 
     [Fact]

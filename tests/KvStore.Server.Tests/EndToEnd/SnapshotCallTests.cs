@@ -23,7 +23,7 @@ public sealed class SnapshotCallTests(SingleNode node) : IClassFixture<SingleNod
             Intervals = { new KeyInterval { Key = B("u/1") }, new KeyInterval { Key = B("a"), End = B("g") } },
             FurtherKeyspaces = { "etcd", "default" },
         });
-        Assert.Equal([("default", "", low), ("default", "t", high), ("etcd", "", 0)],
+        Assert.Equal([("default", "", low), ("default", "t", high), ("etcd", "", 1)],
             snapshot.Ranges.Select(taken => (taken.Range.Keyspace, taken.Range.Start.ToStringUtf8(), taken.Revision)));
     }
 

@@ -134,8 +134,8 @@ public sealed class TransactionRulesTests
 
     [Fact]
     public void A_value_over_the_nodes_limit_is_not_proposed() =>
-        Assert.Equal("operations[0].transaction.success[0].value is 1048577 bytes long; the limit is 1048576",
-            Check(Txn.Of(Txn.Put("a", new string('v', (1 << 20) + 1))))?.Message);
+        Assert.Equal("operations[0].transaction.success[0].value is 1572865 bytes long; the limit is 1572864",
+            Check(Txn.Of(Txn.Put("a", new string('v', (1536 << 10) + 1))))?.Message);
 
     [Fact]
     public void Nesting_has_a_limit()

@@ -1,0 +1,25 @@
+using KvStore.Node;
+using KvStore.Raft;
+using KvStore.Server.Routes;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Server.Leases;
+
+/// <summary>The etcd keyspace to which the leases of a call belong. Its group owns them, whatever their ids.</summary>
+internal sealed record LeaseKeyspace(KeyspaceId Id, string Name, GroupId Group)
+{
+    /// <summary>Returns null for an empty name, which selects the ordinary leases.</summary>
+    /// <exception cref="NodeException">The keyspace does not exist or cannot have leases.</exception>
+    public static LeaseKeyspace? Find(RangeResolver ranges, string name)
+    {
+        if (name.Length == 0) return null;
+        if (ranges.Map.ClusterVersion is < ClusterVersions.Etcd and var version)
+            throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
+                ClusterVersions.EtcdRequired(version, "a lease that belongs to a keyspace")));
+        var range = ranges.Resolve(name, default, null);
+        return range.IsEtcd ? new LeaseKeyspace(range.Keyspace, name, range.Group)
+            : throw new NodeException(new NodeError(NodeErrorCode.InvalidArgument,
+                $"keyspace: '{name}' is not an etcd keyspace, so no leases belong to it; use an ordinary lease"));
+    }
+}

@@ -1,0 +1,29 @@
+using System.Text;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.History;
+
+/// <summary>
+/// Applies a caller's Compact. It only moves the limit for readers. The leader discards the history afterwards, in
+/// steps that are short enough not to delay writes, and as far as backups permit.
+/// </summary>
+internal static class RequestedCompaction
+{
+    public static CommandResult Apply(RangeTable ranges, HostedRange range, Revision revision, EffectHash hash)
+    {
+        if (revision > range.Revision)
+            return Refused(CommandStatus.FutureRevision,
+                $"revision {revision} has not been reached; the newest is {range.Revision}");
+        if (revision <= range.OldestRevision)
+            return Refused(CommandStatus.Compacted,
+                $"the history has already been compacted up to revision {range.OldestRevision}");
+        ranges.RequestCompaction(range, revision);
+        hash.Change(EffectKind.CompactionRequested, range.Store.Stay.Value, revision.Value, 0);
+        return new CommandResult(CommandStatus.Ok, range.Revision, Flag: true);
+
+        CommandResult Refused(CommandStatus status, string reason) =>
+            new(status, range.Revision) { Response = Encoding.UTF8.GetBytes(reason) };
+    }
+}

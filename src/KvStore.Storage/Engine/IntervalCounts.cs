@@ -1,0 +1,50 @@
+namespace KvStore.Storage.Engine;
+
+/// <summary>
+/// Remembers recent counts of large intervals of one range. A paged list counts its remaining keys with every page,
+/// always at one revision and up to one end. With an earlier count, only the keys between the two starts are visited,
+/// so the whole list takes linear instead of quadratic time. Thread-safe.
+/// </summary>
+internal sealed class IntervalCounts
+{
+    /// <summary>Smaller intervals are counted quickly, and would only displace the large ones.</summary>
+    internal const int KeysMin = 1000;
+    private const int Capacity = 16;
+
+    private readonly Counted?[] _recent = new Counted?[Capacity];
+    private uint _next;
+
+    private sealed record Counted(Revision Revision, byte[] Start, byte[] End, long Keys);
+
+    /// <summary>How many keys have been visited so far. It is not exact under concurrent calls.</summary>
+    internal long KeysVisited { get; private set; }
+
+    /// <param name="snapshot">Of a published revision, whose keys never change.</param>
+    public long Count(RangeSnapshot snapshot, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
+    {
+        if (!end.IsEmpty && start.SequenceCompareTo(end) >= 0) return 0;
+        var (slot, earlier) = FindNearest(snapshot.Revision, start, end);
+        if (earlier is not null && start.SequenceEqual(earlier.Start)) return earlier.Keys;
+        var visited = earlier is null ? snapshot.Count(start, end) : snapshot.Count(earlier.Start, start);
+        KeysVisited += visited;
+        var keys = earlier is null ? visited : earlier.Keys - visited;
+        if (keys < KeysMin) return keys;
+        if (earlier is null) slot = (int)(Interlocked.Increment(ref _next) % Capacity);
+        Volatile.Write(ref _recent[slot], new Counted(snapshot.Revision, start.ToArray(), end.ToArray(), keys));
+        return keys;
+    }
+
+    private (int Slot, Counted? Counted) FindNearest(Revision revision, ReadOnlySpan<byte> start,
+        ReadOnlySpan<byte> end)
+    {
+        (int Slot, Counted? Counted) nearest = default;
+        for (var slot = 0; slot < Capacity; slot++)
+        {
+            if (Volatile.Read(ref _recent[slot]) is { } each && each.Revision == revision && end.SequenceEqual(each.End)
+                && start.SequenceCompareTo(each.Start) >= 0
+                && (nearest.Counted is null || each.Start.AsSpan().SequenceCompareTo(nearest.Counted.Start) > 0))
+                nearest = (slot, each);
+        }
+        return nearest;
+    }
+}

@@ -1,0 +1,194 @@
+using KvStore.Node.Consensus;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+using static KvStore.Node.Tests.StateMachine.GroupHarness;
+
+namespace KvStore.Node.Tests.StateMachine;
+
+/// <summary>The revisions, the compaction and the leases of an etcd keyspace, in apply.</summary>
+public sealed class EtcdKeyspaceTests : IDisposable
+{
+    private const ulong Second = 1_000_000, Etcd = 2;
+    private readonly GroupHarness _group = new();
+    private uint _version = 3;
+
+    private OwnedRange Range => _group.Machine.Owned.Find(new RangeId(RangeNumber))!;
+
+    private (ulong Compacted, ulong Newest) Revisions =>
+        (Range.Store.CompactRevision.Value, Range.Store.Revision.Value);
+
+    public void Dispose() => _group.Dispose();
+
+    [Fact]
+    public void It_starts_at_revision_1_and_stays_above_its_compaction_after_a_restore()
+    {
+        Create();
+        Assert.Equal((0UL, 1UL), Revisions);
+        _group.Checkpoint();
+        _group.CrashAndRecover();
+        Assert.Equal(2UL, Write(Put("a", "1")).Revision.Value);
+        Apply(new() { StartAbove = new() { Number = 1000 } });
+        Assert.Equal((1000UL, 1001UL), Revisions);
+    }
+
+    [Fact]
+    public void An_upgrade_raises_the_revision_only_when_no_backup_of_an_earlier_release_holds_it()
+    {
+        _version = 0;
+        Create();
+        Hold(begin: true);
+        _version = 3;
+        Apply(new() { CompareHash = new() });
+        Assert.Equal((0UL, 0UL), Revisions);
+        Apply(new() { ReleaseHistory = new() { Name = "b" } });
+        Assert.Equal((0UL, 1UL), Revisions);
+    }
+
+    [Fact]
+    public void A_requested_compaction_applies_at_once_and_frees_only_what_the_backup_has_saved()
+    {
+        Create();
+        Hold(begin: true);
+        for (var i = 0; i < 9; i++) Write(Put("a", $"{i}"));
+        Assert.Equal(CommandStatus.FutureRevision, Compact(11).Status);
+        Assert.Equal(CommandStatus.Ok, Compact(8).Status);
+        _group.InstallOwnSnapshot();
+        Assert.Equal(CommandStatus.Compacted, Compact(8).Status);
+        Assert.Throws<CompactedException>(() => Range.RequireReadable(new Revision(7)));
+        Assert.Equal(1UL, CompactAsLeader());
+        Hold(saved: 10);
+        Assert.Equal(7UL, CompactAsLeader());
+    }
+
+    [Fact]
+    public void An_open_snapshot_can_still_read_below_a_requested_compaction()
+    {
+        Create();
+        Write(Put("a", "1"));
+        Apply(new() { HoldSnapshot = new() { Route = Batch().Route, Id = 1, TimeToLiveUs = Second, HoldsMax = 1 } });
+        Write(Put("a", "2"));
+        Compact(3);
+        Assert.Equal(2UL, Range.ReadFloor.Value);
+    }
+
+    [Fact]
+    public void Automatic_compaction_keeps_the_events_of_the_newest_revision()
+    {
+        Create();
+        for (var i = 0; i < 4; i++) Write(Put("a", $"{i}"));
+        Assert.Equal(4UL, CompactAsLeader(idle: TimeSpan.FromDays(30)));
+        Assert.Equal((4UL, 5UL), Revisions);
+    }
+
+    [Fact]
+    public void A_transaction_reads_a_revision_that_its_own_entry_has_written()
+    {
+        Create();
+        var get = new TransactionOperation { Get = new() { Key = Bytes("a"), Revision = 2 } };
+        var read = Write(Put("a", "1"), Put("a", "2"), new Command { Transaction = new() { Success = { get } } });
+        Assert.Equal(Bytes("1"), TransactionResponse.Parser.ParseFrom(read.Response).Results[0].Get.Kvs[0].Value);
+    }
+
+    [Fact]
+    public void The_counts_of_a_paged_list_visit_each_key_about_twice()
+    {
+        const int keys = 5000, page = 100;
+        Create();
+        Write([.. Enumerable.Range(0, keys).Select(i => Put($"k{i:D4}", ""))]);
+        using var snapshot = Range.Store.Snapshot();
+        for (var first = 0; first < keys; first += page)
+            Assert.Equal(keys - first, Range.Store.Count(snapshot, Bytes($"k{first:D4}").Span, "l"u8));
+        Assert.InRange(Range.Store.Counts.KeysVisited, keys, 3 * keys);
+        Write(Delete("k4999"));
+        using var later = Range.Store.Snapshot();
+        Assert.Equal(1000, Range.Store.Count(later, "k3999"u8, "l"u8));
+    }
+
+    [Fact]
+    public void An_id_is_free_again_when_its_lease_has_expired_and_its_keys_are_gone()
+    {
+        Create();
+        Grant(5);
+        Write([.. Enumerable.Range(0, 1001).Select(i => Leased($"k{i}", 5))]);
+        Assert.Equal((CommandStatus.LeaseExists, false), (Grant(5).Status, Grant(5).Flag));
+        _group.Time = Second;
+        Assert.True(Grant(5) is { Status: CommandStatus.LeaseExists, Flag: true });
+        Assert.Equal((5L, 0L), (Grant(5).Number, Range.Store.Keys));
+    }
+
+    [Fact]
+    public void Assigned_ids_skip_chosen_ones_and_an_announcement_does_not_block_an_id()
+    {
+        Create();
+        var next = LeaseId.Given(new GroupId(1), 1).Value;
+        Assert.Equal((long)next, Grant(next).Number);
+        Assert.Equal((long)next + 1, Grant(0, keyspace: 0).Number);
+        Apply(new() { AnnounceLease = new() { Lease = 7 } });
+        Assert.Equal(7, Grant(7).Number);
+    }
+
+    [Fact]
+    public void A_lease_of_a_keyspace_is_unknown_everywhere_else_also_after_a_restart()
+    {
+        Create();
+        Apply(CreateRange(range: 8));
+        var lease = (ulong)Grant(0).Number;
+        _group.Checkpoint();
+        _group.CrashAndRecover();
+        var elsewhere = Batch(Leased("b", lease));
+        elsewhere.Route.RangeId = 8;
+        CommandResult[] refused =
+        [
+            _group.Apply(elsewhere).Single(), Apply(new() { RevokeLease = new() { Lease = lease } }),
+            Apply(new() { RegisterLeaseUser = new() { Lease = lease, Group = 2 } }),
+        ];
+        Assert.All(refused, result => Assert.Equal(CommandStatus.LeaseNotFound, result.Status));
+        Assert.False(Apply(new() { KeepLeasesAlive = new() { Leases = { lease } } }).Flag);
+        Assert.True(Apply(new() { KeepLeasesAlive = new() { Leases = { lease }, KeyspaceId = Etcd } }).Flag);
+        Assert.Equal(CommandStatus.Ok, Write(Leased("b", lease)).Status);
+    }
+
+    private static Command Leased(string key, ulong lease) => new() { Put = new() { Key = Bytes(key), Lease = lease } };
+
+    private void Create()
+    {
+        var create = CreateRange(start: "", end: "", keyspace: Etcd);
+        create.CreateRange.Range.SplitNever = true;
+        Apply(create);
+    }
+
+    private CommandResult Grant(ulong id, ulong keyspace = Etcd) =>
+        Apply(new() { GrantLease = new() { TimeToLiveUs = Second, Lease = id, KeyspaceId = keyspace } });
+
+    private CommandResult Compact(ulong revision) => Apply(new()
+    {
+        CompactRange = new() { RangeId = RangeNumber, Epoch = Epoch, Revision = revision, Requested = true },
+    });
+
+    private void Hold(bool begin = false, ulong saved = 0) => Assert.Equal(CommandStatus.Ok, Apply(new()
+    {
+        HoldHistory =
+            new() { Route = Batch().Route, Name = "b", Log = 1, Run = 1, Begin = begin, SavedRevision = saved },
+    }).Status);
+
+    /// <summary>Applies what a leader proposes now and after the idle time. Returns the compaction revision.</summary>
+    private ulong CompactAsLeader(TimeSpan idle = default)
+    {
+        var history = new HistoryCompaction(
+            new NodeOptions { Id = new NodeId(1), DataDirectory = "data", Founders = [], Token = "" });
+        foreach (var now in (MonotonicTime[])[default, default(MonotonicTime) + idle])
+            while (history.Next(Range, now, _group.Time) is { } step) Apply(new() { CompactRange = step });
+        return Revisions.Compacted;
+    }
+
+    private CommandResult Apply(GroupCommand command) => _group.Apply(
+        new EntryPayload { GroupTimeUs = _group.Time, ClusterVersion = _version, GroupCommands = { command } })[0];
+
+    private CommandResult Write(params Command[] commands) => _group.Apply(
+        new EntryPayload { GroupTimeUs = _group.Time, ClusterVersion = _version, Ranges = { Batch(commands) } })[^1];
+}
