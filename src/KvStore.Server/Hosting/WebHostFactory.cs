@@ -4,6 +4,7 @@ using KvStore.Server.Grpc;
 using KvStore.Server.Health;
 using KvStore.Server.Tls;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
@@ -29,6 +30,7 @@ internal sealed class WebHostFactory(
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = shutdownTimeout);
         builder.Services.Configure<SocketTransportOptions>(sockets => sockets.CreateBoundListenSocket = ports.Take);
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => ConfigureClientPort(kestrel, node));
+        builder.Services.AddSingleton<IConnectionListenerFactory>(new SocketlessListener());
         return builder.Build();
     }
 
@@ -40,9 +42,14 @@ internal sealed class WebHostFactory(
         // the connection's window for its other streams.
         kestrel.Limits.Http2.InitialConnectionWindowSize = 16 << 20;
         kestrel.Limits.Http2.InitialStreamWindowSize = 1 << 20;
-        kestrel.Listen(options.ClientEndPoint, listen => Configure(listen, HttpProtocols.Http2,
-            limits.ForClientPort(PlainConnections.Clients, options.ClientListenSetting), PlainConnections.Clients,
-            () => node.Users.MayExist ? CallerCertificate.Optional : CallerCertificate.Needed));
+        var versions = new HttpVersionSwitch(kestrel);
+        kestrel.Listen(options.ClientEndPoint, listen =>
+        {
+            Configure(listen, tls is null ? HttpProtocols.Http1 : HttpProtocols.Http1AndHttp2,
+                limits.ForClientPort(PlainConnections.Clients, options.ClientListenSetting), PlainConnections.Clients,
+                () => node.Users.MayExist ? CallerCertificate.Optional : CallerCertificate.Needed);
+            listen.Use(versions.Select);
+        });
     }
 
     /// <summary>Probes have no certificate, but a metrics scraper or a browser may authenticate with one.</summary>
