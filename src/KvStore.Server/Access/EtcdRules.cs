@@ -11,7 +11,12 @@ internal static class EtcdRules
     {
         // Each watch of the stream is authorized separately.
         ("etcdserverpb.Watch", "Watch") => new(Scope.User),
-        ("etcdserverpb.Maintenance", "Status") => new(Scope.User, WhenCutOff.ByLastUsers),
+        ("etcdserverpb.Maintenance", "Status" or "Alarm") => new(Scope.User, WhenCutOff.ByLastUsers),
+        // The scan that computes a hash needs read permission on the whole keyspace.
+        ("etcdserverpb.Maintenance", "Hash" or "HashKV") => new(Scope.User),
+        ("etcdserverpb.Maintenance", "MoveLeader" or "Defragment") => new(Scope.Cluster),
+        // These calls only answer Unimplemented.
+        ("etcdserverpb.Maintenance", "Snapshot" or "Downgrade") => new(Scope.Anybody, WhenCutOff.ByLastUsers),
         _ => new(Scope.Nobody),
     };
 }

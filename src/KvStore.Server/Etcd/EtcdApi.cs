@@ -3,8 +3,12 @@ using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
+using KvStore.Server.Etcd.Gateway;
+using KvStore.Server.Etcd.Locking;
 using KvStore.Server.Grpc;
+using KvStore.Server.Metrics;
 using KvStore.Server.Routes;
+using KvStore.Storage.FileSystem;
 
 namespace KvStore.Server.Etcd;
 
@@ -23,17 +27,32 @@ internal sealed class EtcdApi
         var status = new EtcdStatus(node, keyspaces, revisions, headers, relay);
         // Lock and Election are built on the services that are registered here.
         var inner = new LocalServices();
+        var watches = new KeyWatches(inner);
+        var queues = new ClaimQueues(inner, watches);
+        var alarms = new EtcdAlarms(node, ranges, router, new DiskSpace(
+            () => FileSystems.ForThisPlatform().AvailableBytes(options.DataDirectory),
+            (long)options.DiskReserveMebibytes << 20));
+        var maintenance = new EtcdMaintenanceService(keyspaces, headers, status, alarms,
+            new EtcdHashes(keyspaces, headers, native), new EtcdLeadership(node));
         // A service needs no guard of its own if it reaches data only through the guarded native handlers.
         ServerServiceDefinition[] services =
         [
-            access.Calls.Wrap(Maintenance.BindService(new EtcdMaintenanceService(status))),
+            access.Calls.Wrap(Maintenance.BindService(maintenance)),
+            Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges))),
+            Auth.BindService(new EtcdAuthService(keyspaces, headers, access.Gate, options.Tls, native)),
+            KvStore.Etcd.V3.Locking.Lock.BindService(new EtcdLockService(queues)),
+            KvStore.Etcd.V3.Locking.Election.BindService(new EtcdElectionService(queues, watches)),
         ];
         Services =
         [
             .. services.Select(service =>
                 EtcdCalls.Wrap(StreamsEndWithServer.Wrap(UnservableCalls.Wrap(service), stopping), access)),
         ];
+        Gateway = new JsonGateway(new GatewayMethods(Services), new EtcdProbes(node, keyspaces, alarms));
     }
+
+    /// <summary>The same services as JSON over HTTP.</summary>
+    public JsonGateway Gateway { get; }
 
     /// <summary>The services, complete with authorization and etcd's errors.</summary>
     public IReadOnlyList<ServerServiceDefinition> Services { get; }

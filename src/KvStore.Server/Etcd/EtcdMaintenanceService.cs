@@ -1,11 +1,54 @@
 using Grpc.Core;
 using KvStore.Etcd.V3;
+using KvStore.Raft;
 
 namespace KvStore.Server.Etcd;
 
 /// <summary>Implements etcdserverpb.Maintenance.</summary>
-internal sealed class EtcdMaintenanceService(EtcdStatus status) : Maintenance.MaintenanceBase
+internal sealed class EtcdMaintenanceService(EtcdKeyspaces keyspaces, EtcdHeaders headers, EtcdStatus status,
+    EtcdAlarms alarms, EtcdHashes hashes, EtcdLeadership leadership) : Maintenance.MaintenanceBase
 {
     public override Task<StatusResponse> Status(StatusRequest request, ServerCallContext context) =>
         status.ReadAsync(request, context);
+
+    /// <summary>Deactivating an alarm succeeds and changes nothing, because alarms clear by themselves.</summary>
+    public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
+    {
+        if (request.Action == AlarmRequest.Types.AlarmAction.Activate)
+            throw Unsupported.Because(
+                "alarms cannot be raised manually; use 'kvctl keyspace quota' to limit writes", context);
+        var keyspace = keyspaces.Of(context);
+        var response = new AlarmResponse { Header = headers.Of(keyspace) };
+        if (request.Action == AlarmRequest.Types.AlarmAction.Get)
+            response.Alarms.AddRange((await alarms.ListAsync(keyspace, context).ConfigureAwait(false))
+                .Where(alarm => request.Alarm == AlarmType.None || alarm.Alarm == request.Alarm));
+        return response;
+    }
+
+    /// <summary>The engine reclaims space in the background, so there is nothing to defragment.</summary>
+    public override Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context) =>
+        Task.FromResult(new DefragmentResponse { Header = headers.Of(keyspaces.Of(context)) });
+
+    public override async Task<HashResponse> Hash(HashRequest request, ServerCallContext context)
+    {
+        var newest = await hashes.ComputeAsync(revision: 0, context).ConfigureAwait(false);
+        return new HashResponse { Header = newest.Header, Hash = newest.Hash };
+    }
+
+    public override Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context) =>
+        hashes.ComputeAsync(request.Revision, context);
+
+    public override async Task<MoveLeaderResponse> MoveLeader(MoveLeaderRequest request, ServerCallContext context)
+    {
+        var keyspace = keyspaces.Of(context);
+        await leadership.MoveAsync(keyspace.Group, new NodeId(request.TargetID), context.CancellationToken)
+            .ConfigureAwait(false);
+        return new MoveLeaderResponse { Header = headers.Of(keyspace) };
+    }
+
+    public override Task Snapshot(SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream,
+        ServerCallContext context) => throw Unsupported.Use("backup create", context);
+
+    public override Task<DowngradeResponse> Downgrade(DowngradeRequest request, ServerCallContext context) =>
+        throw Unsupported.Because("nodes can be downgraded until 'kvctl cluster upgrade' has been run", context);
 }

@@ -1,0 +1,57 @@
+using Grpc.Core;
+using KvStore.Etcd.V3;
+using KvStore.Node;
+using KvStore.Raft;
+using KvStore.Server.Metrics;
+using KvStore.Server.Routes;
+
+namespace KvStore.Server.Etcd;
+
+/// <summary>
+/// Derives etcd's alarms from the state of the keyspace's replicas. Alarms are not stored, so each one clears by itself
+/// when its cause is gone.
+/// </summary>
+internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router router, DiskSpace disk)
+{
+    /// <summary>An unresponsive node must not use up the timeout of a client's health check.</summary>
+    private static readonly TimeSpan AskOthersFor = TimeSpan.FromSeconds(1);
+
+    /// <summary>Returns the alarms of this node's replica. A node without a replica has none.</summary>
+    public IEnumerable<AlarmType> OfThisNode(EtcdKeyspace keyspace)
+    {
+        if (node.Status().Replicas.FirstOrDefault(replica => replica.Group == keyspace.Group) is not { } own)
+            yield break;
+        if (disk.Free() < disk.Reserve) yield return AlarmType.Nospace;
+        if (own.Alarm is not null) yield return AlarmType.Corrupt;
+    }
+
+    /// <summary>Returns the alarms of all replicas that respond, or only this node's if another node asks.</summary>
+    public async Task<IEnumerable<AlarmMember>> ListAsync(EtcdKeyspace keyspace, ServerCallContext context)
+    {
+        var own = OfThisNode(keyspace).Select(alarm => new AlarmMember { MemberID = node.Id.Value, Alarm = alarm });
+        if (Router.IsForwarded(context)) return own;
+        var others = await Task.WhenAll(
+            from replica in ranges.Map.Find(keyspace.Group)?.Replicas ?? []
+            where replica.Node != node.Id
+            select AskAsync(replica.Node, keyspace, context)).ConfigureAwait(false);
+        return own.Concat(others.SelectMany(alarms => alarms)).OrderBy(alarm => alarm.MemberID);
+    }
+
+    private async Task<IEnumerable<AlarmMember>> AskAsync(NodeId other, EtcdKeyspace keyspace,
+        ServerCallContext context)
+    {
+        if (router.ChannelTo(other) is not { } channel) return [];
+        var options = Router.Options(context).WithDeadline(DateTime.UtcNow + AskOthersFor);
+        options.Headers!.Add(EtcdKeyspaces.RelayHeader, keyspace.Name);
+        try
+        {
+            return (await new Maintenance.MaintenanceClient(channel).AlarmAsync(new AlarmRequest(), options)
+                .ResponseAsync.ConfigureAwait(false)).Alarms;
+        }
+        catch (RpcException)
+        {
+            // The disk of a node that is down does not block writes, so that node has no alarm.
+            return [];
+        }
+    }
+}

@@ -1,0 +1,37 @@
+using Grpc.Core;
+using KvStore.Etcd.V3;
+using KvStore.Node;
+using KvStore.Server.Routes;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Server.Etcd;
+
+/// <summary>Describes the nodes as etcd members. Every node is a member, because every node serves every call.</summary>
+internal sealed class EtcdMembers(KvNode node, RangeResolver ranges)
+{
+    public IEnumerable<Member> Of(EtcdKeyspace keyspace, ServerCallContext context)
+    {
+        // Clients replace their endpoints with these URLs, so the URLs have the scheme that the client has used.
+        var scheme = context.GetHttpContext().Request.Scheme;
+        foreach (var described in ranges.Map.Nodes)
+        {
+            var member = new Member
+            {
+                ID = described.Id.Value, PeerURLs = { $"{scheme}://{node.WithAddresses(described).PeerAddress}" },
+            };
+            // Like etcd, a member that has not started has no name and no client URL.
+            if (described is { IsExpected: false, IsGivenUp: false })
+            {
+                member.Name = $"node-{described.Id}";
+                if (ClientAddressOf(described, keyspace, context) is { Length: > 0 } address)
+                    member.ClientURLs.Add($"{scheme}://{address}");
+            }
+
+            yield return member;
+        }
+    }
+
+    /// <summary>Returns the address at which a node serves the keyspace, or an empty string if none is known.</summary>
+    private string ClientAddressOf(NodeDescriptor member, EtcdKeyspace keyspace, ServerCallContext context) =>
+        ClientAddresses.Find(node, member, ClientAddresses.AuthorityOf(context));
+}

@@ -1,0 +1,143 @@
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+using Grpc.Core;
+using KvStore.Etcd.Json;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+
+namespace KvStore.Server.Etcd.Gateway;
+
+/// <summary>Turns the handlers of gRPC services into handlers of JSON requests.</summary>
+internal sealed class GatewayMethods : ServiceBinderBase
+{
+    private readonly Dictionary<string, RequestDelegate> _handlers = [];
+
+    public GatewayMethods(IEnumerable<ServerServiceDefinition> services)
+    {
+        foreach (var service in services) service.BindService(this);
+    }
+
+    public RequestDelegate this[string method] => _handlers[method];
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        UnaryServerMethod<TRequest, TResponse>? handler) => _handlers[method.FullName] = async http =>
+    {
+        try
+        {
+            var request = await RequestsOf(method, http).ReadSingleAsync().ConfigureAwait(false);
+            var response = (IMessage)await handler!(request, new GatewayCall(method.FullName, http)).ConfigureAwait(false);
+            await JsonResponses.WriteAsync(http, json => ProtobufToJson.Write(json, response)).ConfigureAwait(false);
+        }
+        catch (RpcException e)
+        {
+            await JsonResponses.WriteErrorAsync(http, e.Status).ConfigureAwait(false);
+        }
+    };
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
+        _handlers[method.FullName] = http => StreamAsync<TResponse>(http, async responses =>
+        {
+            var request = await RequestsOf(method, http).ReadSingleAsync().ConfigureAwait(false);
+            await handler!(request, responses, new GatewayCall(method.FullName, http)).ConfigureAwait(false);
+        });
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        DuplexStreamingServerMethod<TRequest, TResponse>? handler) => _handlers[method.FullName] = http =>
+    {
+        // A client may keep its request stream open and idle, as it may with gRPC.
+        if (http.Request.ContentLength is null)
+        {
+            http.Features.GetRequiredFeature<IHttpMinRequestBodyDataRateFeature>().MinDataRate = null;
+            http.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
+        }
+
+        return StreamAsync<TResponse>(http, async responses =>
+        {
+            var requests = RequestsOf(method, http);
+            try
+            {
+                await handler!(requests, responses, new GatewayCall(method.FullName, http)).ConfigureAwait(false);
+            }
+            finally
+            {
+                await requests.CloseAsync().ConfigureAwait(false);
+            }
+        });
+    };
+
+    private static async Task StreamAsync<TResponse>(HttpContext http, Func<IServerStreamWriter<TResponse>, Task> run)
+    {
+        var responses = new Results<TResponse>(http);
+        Status? error = null;
+        try
+        {
+            await run(responses).ConfigureAwait(false);
+        }
+        catch (RpcException e)
+        {
+            error = e.Status;
+        }
+        finally
+        {
+            await responses.CloseAsync().ConfigureAwait(false);
+        }
+        if (error is { } status) await JsonResponses.WriteStreamErrorAsync(http, status).ConfigureAwait(false);
+    }
+
+    /// <summary>The descriptors are built at the first request, so a node that serves no JSON does not pay.</summary>
+    private static JsonRequests<TRequest> RequestsOf<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        HttpContext http)
+        where TRequest : class => new(http, Descriptors.Inputs[method.FullName]);
+
+    private static class Descriptors
+    {
+        private static readonly ServiceDescriptor[] Services =
+        [
+            KvStore.Etcd.V3.KV.Descriptor, KvStore.Etcd.V3.Watch.Descriptor, KvStore.Etcd.V3.Lease.Descriptor,
+            KvStore.Etcd.V3.Cluster.Descriptor, KvStore.Etcd.V3.Maintenance.Descriptor, KvStore.Etcd.V3.Auth.Descriptor,
+            KvStore.Etcd.V3.Locking.Lock.Descriptor, KvStore.Etcd.V3.Locking.Election.Descriptor,
+        ];
+
+        public static readonly Dictionary<string, MessageDescriptor> Inputs =
+            Services.SelectMany(service => service.Methods)
+                .ToDictionary(method => $"/{method.Service.FullName}/{method.Name}", method => method.InputType);
+    }
+
+    /// <summary>
+    /// A handler may still try to write after it has failed. Such a write must not reach the connection, which may
+    /// already carry the next request's response.
+    /// </summary>
+    private sealed class Results<T>(HttpContext http) : IServerStreamWriter<T>
+    {
+        private readonly SemaphoreSlim _turn = new(1);
+        private bool _isClosed;
+
+        public WriteOptions? WriteOptions { get; set; }
+
+        public Task WriteAsync(T message) => WriteAsync(message, CancellationToken.None);
+
+        public async Task WriteAsync(T message, CancellationToken cancellationToken)
+        {
+            await _turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+            try
+            {
+                if (_isClosed) throw new OperationCanceledException("The stream is closed.");
+                await JsonResponses.WriteResultAsync(http, (IMessage)message!, cancellationToken).ConfigureAwait(false);
+            }
+            finally
+            {
+                _turn.Release();
+            }
+        }
+
+        /// <summary>Completes when no write is in progress and no further one can start.</summary>
+        public async Task CloseAsync()
+        {
+            await _turn.WaitAsync().ConfigureAwait(false);
+            _isClosed = true;
+            _turn.Release();
+        }
+    }
+}

@@ -1,0 +1,58 @@
+using Grpc.Core;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using BadHttpRequestException = Microsoft.AspNetCore.Http.BadHttpRequestException;
+
+namespace KvStore.Server.Etcd.Gateway;
+
+/// <summary>Serves the etcd API as JSON over HTTP, by calling the same handlers as gRPC does.</summary>
+internal sealed class JsonGateway(GatewayMethods methods, EtcdProbes probes)
+{
+    /// <summary>HTTP/1.1 has one request per connection at a time, so closing it affects no other call.</summary>
+    private static readonly MinDataRate SlowestReader = new(bytesPerSecond: 240, TimeSpan.FromSeconds(30));
+
+    public void MapTo(IEndpointRouteBuilder routes)
+    {
+        routes.Map("/v3/{**path}", Guarded(CallAsync));
+        routes.Map("/v3beta/{**path}", Guarded(CallAsync));
+        routes.Map("/version", Guarded(EtcdProbes.VersionAsync));
+        routes.Map("/health", Guarded(probes.HealthAsync));
+        routes.Map("/livez", Guarded(probes.LiveAsync));
+        routes.Map("/readyz", Guarded(probes.ReadyAsync));
+    }
+
+    private static RequestDelegate Guarded(RequestDelegate handler) => async http =>
+    {
+        BrowserGuard.ForbidEmbedding(http.Response);
+        http.Response.ContentType = "application/json";
+        if (http.Features.Get<IHttpMinResponseDataRateFeature>() is { } rate) rate.MinDataRate = SlowestReader;
+        try
+        {
+            await (BrowserGuard.IsFromWebPage(http.Request)
+                ? JsonResponses.WriteErrorAsync(http, new Status(StatusCode.PermissionDenied, BrowserGuard.Refusal))
+                : handler(http)).ConfigureAwait(false);
+        }
+        catch (BadHttpRequestException e) when (!http.Response.HasStarted)
+        {
+            http.Response.StatusCode = e.StatusCode;
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The client has gone or has broken off its request. That is no error of the node.
+            http.Abort();
+        }
+    };
+
+    private Task CallAsync(HttpContext http)
+    {
+        if (http.GetRouteValue("path") is not string path || !GatewayPaths.Methods.TryGetValue(path, out var method))
+            return JsonResponses.WriteErrorAsync(http, new Status(StatusCode.NotFound, "Not Found"));
+        if (HttpMethods.IsPost(http.Request.Method)) return methods[method](http);
+        http.Response.Headers.Allow = HttpMethods.Post;
+        return JsonResponses.WriteErrorAsync(http, new Status(StatusCode.Unimplemented, "Method Not Allowed"),
+            StatusCodes.Status405MethodNotAllowed);
+    }
+}

@@ -1,0 +1,116 @@
+using System.Buffers;
+using System.Text.Json;
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+using Grpc.Core;
+using KvStore.Etcd;
+using KvStore.Etcd.Json;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.Etcd.Gateway;
+
+/// <summary>Reads the body of a gateway request as one message, or as a sequence of messages.</summary>
+internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type) : IAsyncStreamReader<T>
+    where T : class
+{
+    /// <summary>Leaves room for gRPC's limit of 4 MiB in base64.</summary>
+    private const int BodyBytesMax = 6 << 20;
+    /// <summary>A streamed request holds at most two keys. An incomplete one is parsed again as it grows.</summary>
+    private const int StreamedBytesMax = 64 << 10;
+
+    private readonly Lock _lock = new();
+    private Task _reading = Task.CompletedTask;
+    private bool _isClosed;
+
+    public T Current { get; private set; } = null!;
+
+    /// <summary>Reads the whole body. An empty body is an empty message.</summary>
+    /// <exception cref="RpcException">The body is too large, or is not a valid request.</exception>
+    public async Task<T> ReadSingleAsync()
+    {
+        if (http.Request.ContentLength > BodyBytesMax) throw EtcdError.RequestTooLarge.ToException();
+        var (reader, body) = (http.Request.BodyReader, new ArrayBufferWriter<byte>());
+        for (var isComplete = false; !isComplete;)
+        {
+            var read = await reader.ReadAsync(http.RequestAborted).ConfigureAwait(false);
+            foreach (var segment in read.Buffer) body.Write(segment.Span);
+            reader.AdvanceTo(read.Buffer.End);
+            if (body.WrittenCount > BodyBytesMax) throw EtcdError.RequestTooLarge.ToException();
+            isComplete = read.IsCompleted;
+        }
+        var rest = new ReadOnlySequence<byte>(body.WrittenMemory);
+        var request = TakeMessage(ref rest, isComplete: true) ?? (T)type.Parser.ParseFrom(ByteString.Empty);
+        return TakeMessage(ref rest, isComplete: true) is null ? request : throw Invalid("expected one JSON object");
+    }
+
+    public Task<bool> MoveNext(CancellationToken cancellationToken)
+    {
+        lock (_lock)
+        {
+            var next = _isClosed ? Task.FromResult(false) : ReadNextAsync(cancellationToken);
+            _reading = next;
+            return next;
+        }
+    }
+
+    /// <summary>Cancels a read that the handler has left behind, because the web server reuses the reader.</summary>
+    public async Task CloseAsync()
+    {
+        lock (_lock) _isClosed = true;
+        if (_reading.IsCompleted) return;
+        http.Request.BodyReader.CancelPendingRead();
+        await _reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task<bool> ReadNextAsync(CancellationToken cancellationToken)
+    {
+        var reader = http.Request.BodyReader;
+        while (true)
+        {
+            var read = await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
+            var (rest, examined) = (read.Buffer, read.Buffer.End);
+            try
+            {
+                if (read.IsCanceled) throw new OperationCanceledException();
+                if (TakeMessage(ref rest, read.IsCompleted) is { } request)
+                {
+                    (Current, examined) = (request, rest.Start);
+                    return true;
+                }
+
+                if (read.IsCompleted) return false;
+                if (rest.Length > StreamedBytesMax) throw EtcdError.RequestTooLarge.ToException();
+            }
+            finally
+            {
+                reader.AdvanceTo(rest.Start, examined);
+            }
+        }
+    }
+
+    /// <summary>Returns null if the bytes do not begin with a complete JSON value.</summary>
+    private T? TakeMessage(ref ReadOnlySequence<byte> bytes, bool isComplete)
+    {
+        var space = new SequenceReader<byte>(bytes);
+        space.AdvancePastAny(" \t\r\n"u8);
+        bytes = space.UnreadSequence;
+        if (bytes.IsEmpty) return null;
+        try
+        {
+            var reader = new Utf8JsonReader(bytes, isComplete, default);
+            if (!JsonDocument.TryParseValue(ref reader, out var document)) return null;
+            using (document)
+            {
+                bytes = bytes.Slice(reader.BytesConsumed);
+                return (T)JsonToProtobuf.Parse(document.RootElement, type);
+            }
+        }
+        catch (JsonException e)
+        {
+            throw Invalid(e.Message);
+        }
+    }
+
+    private static RpcException Invalid(string reason) =>
+        new(new Status(StatusCode.InvalidArgument, $"the request is not valid: {reason}"));
+}
