@@ -157,9 +157,9 @@ public sealed record KvStoreServerOptions
         + "the configuration file changes.", AllowedText = "comma-separated `USER=OPERATIONS/BYTES`")]
     public string SharesOfUsers { get; init; } = "";
 
-    /// <summary>The number of Raft groups that hold data. It is fixed at bootstrap.</summary>
-    [Setting("The number of Raft groups that hold data, in addition to the meta group, which holds the cluster map. "
-        + "Fixed when the cluster is bootstrapped.", Max = 64)]
+    /// <summary>The number of Raft groups that hold data in a new cluster.</summary>
+    [Setting("The number of Raft groups that hold data in a new cluster, in addition to the meta group, which holds "
+        + "the cluster map. Automatic balancing adds groups as nodes join.", Max = 64)]
     public int DataGroups { get; init; } = 4;
 
     /// <summary>The replication factor of each group. It is fixed at bootstrap.</summary>
@@ -224,8 +224,9 @@ public sealed record KvStoreServerOptions
     public int ReplicaLoops { get; init; } = Math.Max(1, Environment.ProcessorCount / 2);
 
     /// <summary>The number of threads that apply committed log entries.</summary>
-    [Setting("The number of threads that apply committed log entries.", Max = 64)]
-    public int ApplyWorkers { get; init; } = 1;
+    [Setting("The number of threads that apply committed log entries.",
+        Max = 64, DefaultText = "a quarter of the CPU cores")]
+    public int ApplyWorkers { get; init; } = Math.Clamp(Environment.ProcessorCount / 4, 1, 64);
 
     /// <summary>The maximum size of a value in bytes, up to 3 MiB.</summary>
     [Setting("The maximum size of a value.", Max = 3 << 20)]
