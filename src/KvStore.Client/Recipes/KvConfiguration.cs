@@ -6,7 +6,7 @@ namespace KvStore.Client.Recipes;
 /// <summary>A configuration provider that reads settings from the cluster and reloads them when they change.</summary>
 /// <remarks>
 /// <para>
-/// The settings always come from one revision, so a change is never partly visible. While the cluster is reachable, a
+/// The settings always come from one snapshot, so a change is never partly visible. While the cluster is reachable, a
 /// watch delivers each change and triggers the reload token. While it is unreachable, the last values remain in effect,
 /// and the provider catches up after reconnecting.
 /// </para>

@@ -12,7 +12,7 @@ namespace KvStore.Client.Recipes;
 /// <remarks>
 /// An instance is listed once <see cref="RegisterAsync"/> returns. After its process dies, it stays listed for at most
 /// one time to live, plus the duration of a leader change. Callers therefore still need timeouts. Each list that
-/// <see cref="WatchAsync"/> yields is a snapshot of one revision.
+/// <see cref="WatchAsync"/> yields is one snapshot.
 /// </remarks>
 /// <example>
 /// <code>
@@ -76,7 +76,7 @@ public sealed class KvServiceRegistry
     }
 
     /// <summary>
-    /// Lists the instances of a service, ordered by name. The list is a linearizable snapshot of one revision.
+    /// Lists the instances of a service, ordered by name. The list is a linearizable snapshot.
     /// </summary>
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     /// <exception cref="KvInvalidArgumentException">The name is invalid.</exception>

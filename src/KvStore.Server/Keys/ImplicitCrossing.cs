@@ -21,7 +21,7 @@ internal static class ImplicitCrossing
     private delegate byte[] Rewrite(ReadOnlySpan<byte> field);
 
     /// <summary>Returns the serialized batch with the field set where it is needed.</summary>
-    /// <param name="batch">A batch that has not been validated yet. Its faults stay for the validator to report.</param>
+    /// <param name="batch">A batch that is not validated yet. Its faults stay for the validator to report.</param>
     /// <param name="range">The range of the batch's route. A range id never changes its bounds.</param>
     public static ReadOnlyMemory<byte> Mark(ReadOnlyMemory<byte> batch, RangeDescriptor range)
     {

@@ -4,7 +4,7 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Transactions;
 
-/// <summary>Says whether a transaction leaves its range, and whether it may do so without <c>across_ranges</c>.</summary>
+/// <summary>Says whether a transaction leaves its range, and whether it may without <c>across_ranges</c>.</summary>
 internal static class TransactionReach
 {
     /// <summary>Whether all keys of the transaction lie in the range.</summary>

@@ -2,12 +2,12 @@ using KvStore.Client.Internal.Watching;
 
 namespace KvStore.Client.Internal.Routing;
 
-/// <summary>Finds the intervals that a sharding mode or a spread prefix allows the cluster to cut at any time.</summary>
+/// <summary>Finds the intervals that a sharding mode or a spread prefix allows the cluster to cut.</summary>
 internal static class ColocationUnits
 {
     private const byte Separator = (byte)'/';
 
-    /// <summary>Returns why the keys of an interval have no common revision order, or null if nothing says so.</summary>
+    /// <summary>Returns why the cluster may cut an interval, or null if neither cause applies.</summary>
     /// <param name="ranges">The ranges of the interval's keyspace.</param>
     /// <param name="interval">An interval that is not empty.</param>
     public static string? WhyDivisible(ReadOnlySpan<RangeRoute> ranges, KvRange interval)
