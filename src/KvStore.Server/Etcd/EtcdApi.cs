@@ -4,7 +4,10 @@ using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
 using KvStore.Server.Etcd.Gateway;
+using KvStore.Server.Etcd.Keys;
+using KvStore.Server.Etcd.Leases;
 using KvStore.Server.Etcd.Locking;
+using KvStore.Server.Etcd.Watches;
 using KvStore.Server.Grpc;
 using KvStore.Server.Metrics;
 using KvStore.Server.Routes;
@@ -37,6 +40,10 @@ internal sealed class EtcdApi
         // A service needs no guard of its own if it reaches data only through the guarded native handlers.
         ServerServiceDefinition[] services =
         [
+            inner.Add(relay.Wrap(KV.BindService(new EtcdKvService(native, keyspaces, headers, options.ValueBytesMax)))),
+            inner.Add(relay.Wrap(Lease.BindService(new EtcdLeaseService(native, keyspaces, revisions, headers)))),
+            inner.Add(access.Calls.Wrap(relay.Wrap(Watch.BindService(
+                new EtcdWatchService(node, keyspaces, revisions, headers, access.ForWatches, stopping))))),
             access.Calls.Wrap(Maintenance.BindService(maintenance)),
             Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges))),
             Auth.BindService(new EtcdAuthService(keyspaces, headers, access.Gate, options.Tls, native)),
