@@ -263,10 +263,10 @@ public sealed class KvNode : IDisposable
     /// </summary>
     /// <exception cref="NodeException">Why it cannot be answered here and now.</exception>
     public Task<IReadOnlyList<LeaseId>> ListLeasesAsync(GroupId group, LeaseId after, int limit, uint? granter,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken, KeyspaceId keyspace = default)
     {
         ThrowIfFailed();
-        return _leases.ListAsync(group, after, limit, granter, cancellationToken);
+        return _leases.ListAsync(group, after, limit, granter, cancellationToken, keyspace);
     }
 
     /// <summary>Opens a client session in a group; the callback gets the session's index, or an error.</summary>

@@ -144,6 +144,9 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
                 + $"{map.ClusterVersion}. Run kvctl cluster upgrade");
         if (batch.Commands.UsesCrossRangeFeatures && map.ClusterVersion < ClusterVersions.CrossRange)
             return VersionTooLow(ClusterVersions.CrossRangeRequired(map.ClusterVersion));
+        if (batch.Commands.UsesSelectedGets && map.ClusterVersion < ClusterVersions.Etcd)
+            return VersionTooLow(ClusterVersions.EtcdRequired(map.ClusterVersion,
+                "a get with a revision, a total count, a sort order or a filter"));
         if (ValidateLeader(range.Group, out replica) is { } refusal) return refusal;
         if (replica!.Machine is not { } machine) return replica.NotLeaderError();
         if (machine.Reconciliation.BlocksRequests) return replica.ReconcilingError();

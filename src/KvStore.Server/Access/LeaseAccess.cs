@@ -18,7 +18,7 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     /// <summary>Some 10 MiB; beyond it all are asked for anew.</summary>
     private const int KnownMax = 200_000;
 
-    /// <summary>Never out of date: a lease keeps its user, and no id comes twice.</summary>
+    /// <summary>Only ordinary leases, whose ids never come twice, so no entry is ever out of date.</summary>
     private readonly ConcurrentDictionary<ulong, uint> _users = [];
     private int _known;
 
@@ -46,12 +46,13 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     }
 
     /// <summary>Why the caller cannot, or null.</summary>
-    public async Task<NodeError?> RefusalAsync(ServerCallContext context, ulong lease, LeaseUse use)
+    public async Task<NodeError?> RefusalAsync(ServerCallContext context, ulong lease, LeaseUse use,
+        LeaseKeyspace? keyspace = null)
     {
         var (caller, method, cancellationToken) = (Caller.Of(context), context.Method, context.CancellationToken);
         try
         {
-            if (await FindGranterAsync(context, new LeaseId(lease)).ConfigureAwait(false) is not { } user)
+            if (await FindGranterAsync(context, new LeaseId(lease), keyspace).ConfigureAwait(false) is not { } user)
                 return LeaseService.NotFound(lease).Error;
             // Who held it before the cluster had users goes on.
             if (user == 0 && use == LeaseUse.Renew) return null;
@@ -66,11 +67,11 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
 
     /// <summary>Returns the id of the user who granted the lease, 0 if none did, or null if it is unknown.</summary>
     /// <exception cref="NodeException">The lease's group does not answer.</exception>
-    public async Task<uint?> FindGranterAsync(ServerCallContext context, LeaseId lease)
+    public async Task<uint?> FindGranterAsync(ServerCallContext context, LeaseId lease, LeaseKeyspace? keyspace = null)
     {
         try
         {
-            return await FindUserAsync(context, lease).ConfigureAwait(false);
+            return await FindUserAsync(context, lease, keyspace).ConfigureAwait(false);
         }
         catch (RpcException e)
         {
@@ -87,23 +88,28 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         Authorizer.Refusal(gate.LastUsers, Caller.Of(context), demand) is not null;
 
     /// <summary>Null: there is no such lease.</summary>
-    private async Task<uint?> FindUserAsync(ServerCallContext context, LeaseId lease)
+    private async Task<uint?> FindUserAsync(ServerCallContext context, LeaseId lease, LeaseKeyspace? keyspace)
     {
-        if (_users.TryGetValue(lease.Value, out var known)) return known;
-        if (!await node.Groups.ExistsAsync(lease.Owner, context.CancellationToken).ConfigureAwait(false)) return null;
+        if (keyspace is null && _users.TryGetValue(lease.Value, out var known)) return known;
+        var owner = keyspace?.Group ?? lease.Owner;
+        if (!await node.Groups.ExistsAsync(owner, context.CancellationToken).ConfigureAwait(false)) return null;
         var found = await router.ServeAsync(context,
-            new Routing(ReplicaWanted.Leader, CallEffect.Reads, Forwarding.Again), () => lease.Owner,
+            new Routing(ReplicaWanted.Leader, CallEffect.Reads, Forwarding.Again), () => owner,
             static group => group,
             async group =>
-                (await node.FindLeaseAsync(group, lease, 0, context.CancellationToken).ConfigureAwait(false))?.Granter,
+                await node.FindLeaseAsync(group, lease, 0, context.CancellationToken).ConfigureAwait(false) is { } view
+                && view.Keyspace == (keyspace?.Id ?? default) ? view.Granter : null,
             async (channel, options) =>
             {
-                var request = new LeaseTimeToLiveRequest { Lease = lease.Value, Group = lease.Owner.Value };
+                var request = new LeaseTimeToLiveRequest
+                {
+                    Lease = lease.Value, Group = owner.Value, Keyspace = keyspace?.Name ?? "",
+                };
                 var answer = await new Lease.LeaseClient(channel).TimeToLiveAsync(request, options).ResponseAsync
                     .ConfigureAwait(false);
                 return answer.TtlMs == 0 ? (uint?)null : answer.Granter;
             }).ConfigureAwait(false);
-        if (found is { } user) Remember(lease.Value, user);
+        if (keyspace is null && found is { } user) Remember(lease.Value, user);
         return found;
     }
 }

@@ -35,6 +35,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             });
     private readonly ScanService _scans = new(node, ranges);
     private readonly SnapshotService _snapshots = new(node, ranges, time, SnapshotService.ClientHoldsMax);
+    private readonly HistoryService _history = new(node, ranges, time);
     private readonly WriteCompletions _completions = new(slow, time);
     private readonly WriteProposals _proposals = new(node.Propose, TimeProvider.System);
 
@@ -124,6 +125,15 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         Serve(context, request.Consistency, ScanService.RouteOf(request), () => _scans.RangeOf(request),
             range => _scans.PageAsync(range, request, context.CancellationToken).AsTask(),
             (channel, options) => new Kv.KvClient(channel).ScanAsync(request, options).ResponseAsync);
+
+    public override Task<CompactResponse> Compact(CompactRequest request, ServerCallContext context) =>
+        _history.CompactAsync(request, context);
+
+    public override Task<DescribeHistoryResponse> DescribeHistory(DescribeHistoryRequest request,
+        ServerCallContext context) =>
+        Serve(context, request.Consistency, route: null, () => ranges.Resolve(request.Keyspace, request.Key.Span, null),
+            range => _history.DescribeAsync(range, request, context.CancellationToken),
+            (channel, options) => new Kv.KvClient(channel).DescribeHistoryAsync(request, options).ResponseAsync);
 
     public override Task<SnapshotResponse> Snapshot(SnapshotRequest request, ServerCallContext context) =>
         _snapshots.TakeAsync(request, context);

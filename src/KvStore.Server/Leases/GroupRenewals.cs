@@ -19,21 +19,22 @@ internal sealed class GroupRenewals(KvNode node, ClaimAccess claims, ITimeSource
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns the part of a keep-alive response that concerns these leases.</summary>
-    public async Task<LeaseKeepAliveResponse> RenewAsync(GroupId group, List<ulong> leases, ServerCallContext context)
+    public async Task<LeaseKeepAliveResponse> RenewAsync(GroupId group, List<ulong> leases, ServerCallContext context,
+        LeaseKeyspace? keyspace = null)
     {
         var response = new LeaseKeepAliveResponse();
         try
         {
             if (!await node.Groups.ExistsAsync(group, context.CancellationToken).ConfigureAwait(false))
                 return new LeaseKeepAliveResponse { Ended = { leases } };
-            if (claims.AppliesTo(group))
+            if (keyspace is null && claims.AppliesTo(group))
             {
                 if (claims.CheckerOf(group, context) is { } replica)
                     return await ForwardAsync(replica, leases, context).ConfigureAwait(false);
                 leases = await PermittedAsync(group, leases, response, context).ConfigureAwait(false);
                 if (leases.Count == 0) return response;
             }
-            var result = await ProposeAsync(group, leases).ConfigureAwait(false);
+            var result = await ProposeAsync(group, leases, keyspace).ConfigureAwait(false);
             var ended = result.Response is null
                 ? [] : KeepLeasesAlive.Parser.ParseFrom(result.Response).Leases.ToHashSet();
             response.Renewed.AddRange(leases.Where(lease => !ended.Contains(lease)));
@@ -86,10 +87,13 @@ internal sealed class GroupRenewals(KvNode node, ClaimAccess claims, ITimeSource
             new NodeError(NodeErrorCode.Unavailable, $"a node of the lease's group did not answer: {reason}"));
     }
 
-    private Task<CommandResult> ProposeAsync(GroupId group, List<ulong> leases)
+    private Task<CommandResult> ProposeAsync(GroupId group, List<ulong> leases, LeaseKeyspace? keyspace)
     {
         var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var command = new GroupCommand { KeepLeasesAlive = new KeepLeasesAlive { Leases = { leases } } };
+        var command = new GroupCommand
+        {
+            KeepLeasesAlive = new KeepLeasesAlive { Leases = { leases }, KeyspaceId = keyspace?.Id.Value ?? 0 },
+        };
         node.Propose(group, command, time.Now + Timeout, CallRetry.UntilAnswered, (_, result, error) =>
         {
             if (error is not null) done.TrySetException(new NodeException(error));

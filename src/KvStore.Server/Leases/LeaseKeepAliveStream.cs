@@ -3,6 +3,7 @@ using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Access;
 using KvStore.Server.Requests;
+using KvStore.Server.Routes;
 using KvStore.StateMachine.Leases;
 
 namespace KvStore.Server.Leases;
@@ -11,7 +12,7 @@ namespace KvStore.Server.Leases;
 /// Serves one keep-alive stream. Each request is split by the groups that own its leases, and is answered when all of
 /// those groups have responded.
 /// </summary>
-internal sealed class LeaseKeepAliveStream(GroupRenewals renewals,
+internal sealed class LeaseKeepAliveStream(GroupRenewals renewals, RangeResolver ranges,
     IServerStreamWriter<LeaseKeepAliveResponse> responses, LeaseAccess access, ServerCallContext context)
 {
     /// <summary>The maximum number of requests in flight. At this limit the stream is not read.</summary>
@@ -71,10 +72,19 @@ internal sealed class LeaseKeepAliveStream(GroupRenewals renewals,
     private async Task<LeaseKeepAliveResponse> RenewAsync(LeaseKeepAliveRequest request)
     {
         var response = new LeaseKeepAliveResponse();
+        LeaseKeyspace? keyspace;
+        try
+        {
+            keyspace = LeaseKeyspace.Find(ranges, request.Keyspace);
+        }
+        catch (NodeException e)
+        {
+            return new LeaseKeepAliveResponse { Error = Errors.ToProto(e.Error) };
+        }
         IEnumerable<ulong> allowed = access.IsLimited(context)
-            ? await OwnAsync(request, response).ConfigureAwait(false) : request.Leases;
-        var parts = allowed.GroupBy(lease => new LeaseId(lease).Owner)
-            .Select(part => renewals.RenewAsync(part.Key, [.. part], context));
+            ? await OwnAsync(request, keyspace, response).ConfigureAwait(false) : request.Leases;
+        var parts = allowed.GroupBy(lease => keyspace?.Group ?? new LeaseId(lease).Owner)
+            .Select(part => renewals.RenewAsync(part.Key, [.. part], context, keyspace));
         foreach (var part in await Task.WhenAll(parts).ConfigureAwait(false))
         {
             response.Renewed.AddRange(part.Renewed);
@@ -85,12 +95,14 @@ internal sealed class LeaseKeepAliveStream(GroupRenewals renewals,
     }
 
     /// <summary>Returns the leases that the caller may renew, and reports the others in the response.</summary>
-    private async Task<List<ulong>> OwnAsync(LeaseKeepAliveRequest request, LeaseKeepAliveResponse response)
+    private async Task<List<ulong>> OwnAsync(LeaseKeepAliveRequest request, LeaseKeyspace? keyspace,
+        LeaseKeepAliveResponse response)
     {
         var own = new List<ulong>();
         foreach (var some in request.Leases.Chunk(AskedAtOnce))
         {
-            var refusals = await Task.WhenAll(some.Select(lease => access.RefusalAsync(context, lease, LeaseUse.Renew)))
+            var refusals = await Task.WhenAll(
+                some.Select(lease => access.RefusalAsync(context, lease, LeaseUse.Renew, keyspace)))
                 .ConfigureAwait(false);
             foreach (var (lease, refusal) in some.Zip(refusals))
             {

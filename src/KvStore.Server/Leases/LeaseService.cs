@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node;
-using KvStore.Node.Calls;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Raft;
@@ -37,22 +36,25 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             throw Invalid(
                 string.Create(System.Globalization.CultureInfo.InvariantCulture,
                     $"ttl_ms: {request.TtlMs}; it must be from {LeaseLimits.TimeToLiveMin.TotalMilliseconds:0} to {LeaseLimits.TimeToLiveMax.TotalMilliseconds:0}"));
+        if (request is { Lease: not 0, InKeyspace: false }) throw Invalid("lease: a chosen id requires in_keyspace");
         try
         {
-            var group = request.NearKey.IsEmpty
-                ? AnyGroup() : ranges.Resolve(request.Keyspace, request.NearKey.Span, null).Group;
+            var keyspace =
+                LeaseKeyspace.Find(ranges, request.InKeyspace ? RangeResolver.OrDefault(request.Keyspace) : "");
+            var group = keyspace?.Group ?? (request.NearKey.IsEmpty
+                ? AnyGroup() : ranges.Resolve(request.Keyspace, request.NearKey.Span, null).Group);
             var command = new GroupCommand
             {
                 GrantLease = new GrantLease
                 {
                     TimeToLiveUs = request.TtlMs * 1000,
                     TableBytesMax = (ulong)node.Budgets.LimitOf(group, limits.LeaseBytesMax),
-                    Granter = access.UserOf(context),
+                    Granter = access.UserOf(context), Lease = request.Lease, KeyspaceId = keyspace?.Id.Value ?? 0,
                     EndsWithKeys = request.EndsWithKeys && ranges.Map.ClusterVersion >= ClusterVersions.KeyTtl,
                 },
             };
-            var result = await CallAsync(group, command, CallRetry.WhenRefused, context).ConfigureAwait(false);
-            access.Remember((ulong)result.Number, command.GrantLease.Granter);
+            var result = await CallAsync(group, command, context).ConfigureAwait(false);
+            if (keyspace is null) access.Remember((ulong)result.Number, command.GrantLease.Granter);
             return new LeaseGrantResponse { Lease = (ulong)result.Number, TtlMs = request.TtlMs };
         }
         catch (NodeException e)
@@ -65,13 +67,14 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     {
         try
         {
+            var keyspace = LeaseKeyspace.Find(ranges, request.Keyspace);
             if (access.IsLimited(context)
-                && await access.RefusalAsync(context, request.Lease, LeaseUse.Revoke)
+                && await access.RefusalAsync(context, request.Lease, LeaseUse.Revoke, keyspace)
                     .ConfigureAwait(false) is { } error)
                 throw new NodeException(error);
-            await CallAsync(await OwnerOfAsync(request.Lease, context).ConfigureAwait(false),
-                new GroupCommand { RevokeLease = new RevokeLease { Lease = request.Lease } }, CallRetry.WhenRefused,
-                context).ConfigureAwait(false);
+            var group = keyspace?.Group ?? await OwnerOfAsync(request.Lease, context).ConfigureAwait(false);
+            var revoke = new RevokeLease { Lease = request.Lease, KeyspaceId = keyspace?.Id.Value ?? 0 };
+            await CallAsync(group, new GroupCommand { RevokeLease = revoke }, context).ConfigureAwait(false);
             return new LeaseRevokeResponse();
         }
         catch (NodeException e)
@@ -82,7 +85,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
 
     public override Task KeepAlive(IAsyncStreamReader<LeaseKeepAliveRequest> requestStream,
         IServerStreamWriter<LeaseKeepAliveResponse> responseStream, ServerCallContext context) =>
-        new LeaseKeepAliveStream(renewals, responseStream, access, context)
+        new LeaseKeepAliveStream(renewals, ranges, responseStream, access, context)
             .RunAsync(requestStream, context.CancellationToken);
 
     public override async Task<LeaseTimeToLiveResponse> TimeToLive(LeaseTimeToLiveRequest request,
@@ -91,7 +94,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         try
         {
             var group = request.Group != 0 ? new GroupId(request.Group)
-                : await OwnerOfAsync(request.Lease, context).ConfigureAwait(false);
+                : LeaseKeyspace.Find(ranges, request.Keyspace)?.Group
+                    ?? await OwnerOfAsync(request.Lease, context).ConfigureAwait(false);
             return await AtLeaderAsync(group, context, () => TimeToLiveHereAsync(group, request, context),
                 (client, options) => client.TimeToLiveAsync(request, options).ResponseAsync).ConfigureAwait(false);
         }
@@ -109,7 +113,9 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             : (BitConverter.ToUInt64(request.Resume.Span), BitConverter.ToUInt64(request.Resume.Span[8..]));
         try
         {
-            var groups = ranges.Map.Groups.Select(each => each.Id.Value).Order().ToList();
+            var keyspace = LeaseKeyspace.Find(ranges, request.Keyspace);
+            var groups = keyspace is not null
+                ? [keyspace.Group.Value] : ranges.Map.Groups.Select(each => each.Id.Value).Order().ToList();
             var next = request.Group != 0 ? request.Group : groups.FirstOrDefault(id => id >= group, ulong.MaxValue);
             if (next == ulong.MaxValue) return new LeaseListResponse();
             if (next != group) after = 0;
@@ -118,11 +124,13 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
                 var page = new LeaseListResponse();
                 page.Leases.AddRange(
                     (await node.ListLeasesAsync(new GroupId(next), new LeaseId(after), LeasesPerPageMax,
-                        access.ListedUser(context), context.CancellationToken).ConfigureAwait(false))
+                        access.ListedUser(context), context.CancellationToken, keyspace?.Id ?? default)
+                        .ConfigureAwait(false))
                     .Select(lease => lease.Value));
                 return page;
             }, (client, options) =>
-                client.ListAsync(new LeaseListRequest { Group = next, Resume = Position(next, after) },
+                client.ListAsync(
+                    new LeaseListRequest { Group = next, Resume = Position(next, after), Keyspace = request.Keyspace },
                     options).ResponseAsync).ConfigureAwait(false);
             if (leases.Leases.Count == LeasesPerPageMax) leases.Next = Position(next, leases.Leases[^1]);
             else if (request.Group == 0 && next != groups[^1]) leases.Next = Position(next + 1, 0);
@@ -143,7 +151,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         var lease =
             await node.FindLeaseAsync(group, new LeaseId(request.Lease), request.Keys ? KeysPerGroupMax : 0,
                 context.CancellationToken).ConfigureAwait(false);
-        if (lease is null || (request.Group == 0 && lease.HasEnded))
+        if (lease is null || !IsMeant(lease, request) || (request.Group == 0 && lease.HasEnded))
             return request.Group == 0
                 ? throw NotFound(request.Lease) : new LeaseTimeToLiveResponse { Lease = request.Lease };
         var answer = new LeaseTimeToLiveResponse
@@ -172,6 +180,14 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     }
 
     /// <summary>
+    /// Backups of earlier releases ask for the leases of the keys that they save without naming a keyspace. They find
+    /// a keyspace's lease if its id was assigned, and so leads to the right group.
+    /// </summary>
+    private bool IsMeant(LeaseView lease, LeaseTimeToLiveRequest request) =>
+        LeaseKeyspace.Find(ranges, request.Keyspace) is { } keyspace
+            ? lease.Keyspace == keyspace.Id : request.Group == 0 || lease.Keyspace == KeyspaceId.None;
+
+    /// <summary>
     /// Runs a read on the group's leader. A forwarded request is forwarded again only if it needs another group.
     /// </summary>
     private Task<T> AtLeaderAsync<T>(GroupId group, ServerCallContext context, Func<Task<T>> here,
@@ -180,17 +196,24 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             () => ranges.Map.Find(group) ?? throw NotFound(group), static found => found.Id, _ => here(),
             (channel, options) => there(new Proto.Lease.LeaseClient(channel), options));
 
-    private async Task<CommandResult> CallAsync(GroupId group, GroupCommand command, CallRetry retry,
-        ServerCallContext context)
+    /// <summary>
+    /// An entry deletes a limited number of keys. A revocation in a keyspace, and the grant of an id whose lease has
+    /// just ended, are therefore repeated until the keys are gone.
+    /// </summary>
+    private async Task<CommandResult> CallAsync(GroupId group, GroupCommand command, ServerCallContext context)
     {
-        var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Propose(group, command, CallTime.Deadline(context, time), retry, (_, result, error) =>
+        var deadline = CallTime.Deadline(context, time);
+        while (true)
         {
-            if (error is not null) done.TrySetException(new NodeException(error));
-            else done.TrySetResult(result);
-        });
-        var applied = await done.Task.WaitAsync(context.CancellationToken).ConfigureAwait(false);
-        return CommandResponses.ErrorOf(applied) is { } refused ? throw new NodeException(refused) : applied;
+            var applied = await node.ProposeOnceAsync(group, command, deadline, context).ConfigureAwait(false);
+            if (applied.Status == CommandStatus.EpochNotMatch)
+                throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
+                    "the keyspace is being created or dropped, so no lease was granted; try again"));
+            if (command.RevokeLease is { } revoke && applied is { Status: CommandStatus.Ok, Number: > 0 })
+                command = new() { RevokeLease = new RevokeLease(revoke) { Continues = true } };
+            else if (applied is not { Status: CommandStatus.LeaseExists, Flag: true })
+                return CommandResponses.ErrorOf(applied) is { } refused ? throw new NodeException(refused) : applied;
+        }
     }
 
     /// <summary>
@@ -201,7 +224,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     {
         var (map, choice) = (ranges.Map, _choice);
         if (choice?.Map != map)
-            _choice = choice = new GroupChoice(map, [.. map.Ranges.Select(range => range.Group).Distinct().Order()]);
+            _choice = choice = new GroupChoice(map,
+                [.. map.Ranges.Where(range => !range.HasOwnGroup).Select(range => range.Group).Distinct().Order()]);
         return choice.Groups[(uint)Interlocked.Increment(ref _nextGroup) % (uint)choice.Groups.Length];
     }
 
