@@ -30,6 +30,9 @@ internal sealed class Battlefield(ProcessCluster cluster, Leaders leaders, Clust
     /// <summary>The workload needs the history of all ranges, so no merge may discard it.</summary>
     public bool KeepsHistory { get; init; }
 
+    /// <inheritdoc cref="Workloads.IWorkload.PickCut"/>
+    public Func<Random, string?> PickCut { get; init; } = _ => null;
+
     public FaultLog Log => log;
 
     /// <summary>Made from the run's seed, for one nemesis alone.</summary>

@@ -57,7 +57,7 @@ internal sealed class MoveNemesis : INemesis
             return ($"merge ranges {lower.Id} and {upper.Id}",
                 () => cluster.MergeRangesAsync(lower.Id, upper.Id, mode, limit));
         }
-        var cut = $"{(char)('b' + random.Next(24))}";
+        var cut = field.PickCut(random) ?? $"{(char)('b' + random.Next(24))}";
         var source = ranges.Last(range => range.Keys.Start.Span.SequenceCompareTo(Encoding.UTF8.GetBytes(cut)) <= 0);
         var targets = map.Groups.Where(group => group.Id != 0 && group.Id != source.Group).ToList();
         var target = targets[random.Next(targets.Count)].Id;
@@ -66,6 +66,17 @@ internal sealed class MoveNemesis : INemesis
                 () => cluster.MoveRangeAsync(source.Id, target, limit));
         var options = new KvSplitOptions { TargetGroup = target, MoveLower = random.Next(2) == 0 };
         return ($"split range {source.Id} at {cut}, with one part for group {target}",
-            () => cluster.SplitRangeAsync(cut, options, limit));
+            () => SpreadAndSplitAsync(cluster, cut, options, limit));
+    }
+
+    private static async Task SpreadAndSplitAsync(KvCluster cluster, string cut, KvSplitOptions options,
+        CancellationToken limit)
+    {
+        for (var length = 1; length < cut.Length; length++)
+        {
+            if (cut[length - 1] == '/')
+                await cluster.SpreadPrefixAsync(cut[..length], Keyspace, limit).ConfigureAwait(false);
+        }
+        await cluster.SplitRangeAsync(cut, options, limit).ConfigureAwait(false);
     }
 }

@@ -123,7 +123,7 @@ internal sealed class JepsenRun
                 new Battlefield(cluster, leaders, control, claims, _faults,
                     new Random(unchecked(_options.Seed + ((i + 1) * NemesisSeedStep))), storm.Token)
                 {
-                    KeepsHistory = _workload.NeedsHistory,
+                    KeepsHistory = _workload.NeedsHistory, PickCut = _workload.PickCut,
                 })));
         try
         {

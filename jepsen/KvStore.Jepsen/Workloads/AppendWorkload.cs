@@ -14,6 +14,8 @@ internal sealed class AppendWorkload : IWorkload
     private readonly KeyRing _units = new("append", 4, TimeSpan.FromSeconds(6));
     private int _elements;
 
+    public string PickCut(Random random) => $"{_units.Pick(random)}.{random.Next(1, Lists)}";
+
     public async Task StepAsync(Actor actor, CancellationToken stop)
     {
         var unit = _units.Pick(actor.Random);

@@ -15,6 +15,8 @@ internal sealed class BankWorkload : IWorkload
     private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(15);
     private readonly KeyRing _banks = new("bank", 4, TimeSpan.FromSeconds(8));
 
+    public string PickCut(Random random) => $"{_banks.Pick(random)}.{random.Next(1, Accounts)}";
+
     public async Task StepAsync(Actor actor, CancellationToken stop)
     {
         var bank = _banks.Pick(actor.Random);

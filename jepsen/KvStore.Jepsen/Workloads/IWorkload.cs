@@ -11,6 +11,12 @@ internal interface IWorkload
     /// <summary>Whether the check requires watches that compaction never ends.</summary>
     bool NeedsHistory => false;
 
+    /// <summary>
+    /// Returns a split key inside a prefix that divides keys in current use, or null if the check needs its prefixes
+    /// whole.
+    /// </summary>
+    string? PickCut(Random random) => null;
+
     /// <summary>Writes the initial data, before the load and the faults begin. Nothing of it is recorded.</summary>
     Task PrepareAsync(WorkloadSite site, CancellationToken cancellationToken) => Task.CompletedTask;
 
