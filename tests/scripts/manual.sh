@@ -45,6 +45,7 @@ elsewhere() {
     docker*|*localhost:8301*) ;;                               # container.sh
     *prometheus*|tools/dev/dashboard*) ! { command -v prometheus && python3 --version; } >/dev/null 2>&1 ;; # where they are installed
     grpcurl*) ! command -v grpcurl >/dev/null ;;               # where it is installed; what it asks for, KvStore.Grpc.Tests do
+    etcdctl*|*"--keyspace etcd config/"*) ! command -v etcdctl >/dev/null ;; # where it is installed
     *"--plant"*) ;;                                            # planted-bugs.sh, jepsen-plant.sh
     *) return 1 ;;
   esac
