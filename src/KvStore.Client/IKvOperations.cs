@@ -43,6 +43,20 @@ public interface IKvOperations
     /// <inheritdoc cref="KvKeyspace.CountAsync"/>
     Task<long> CountAsync(KvRange range, KvScanOptions? options = null, CancellationToken cancellationToken = default);
 
+    /// <inheritdoc cref="KvKeyspace.QueryAsync"/>
+    Task<KvQueryResult> QueryAsync(KvRange range, KvQueryOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(QueryAsync)}.");
+
+    /// <inheritdoc cref="KvKeyspace.CompactAsync"/>
+    Task CompactAsync(ulong revision, KvBytes key = default, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(CompactAsync)}.");
+
+    /// <inheritdoc cref="KvKeyspace.GetRevisionBoundsAsync"/>
+    Task<KvRevisionBounds> GetRevisionBoundsAsync(KvBytes key = default,
+        CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetRevisionBoundsAsync)}.");
+
     /// <inheritdoc cref="KvKeyspace.WatchAsync"/>
     IAsyncEnumerable<KvWatchBatch> WatchAsync(KvRange range, KvWatchOptions? options = null,
         CancellationToken cancellationToken = default);

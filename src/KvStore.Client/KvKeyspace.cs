@@ -14,7 +14,7 @@ namespace KvStore.Client;
 /// <summary>The operations on the keys of one keyspace. Thread-safe.</summary>
 /// <remarks>
 /// <para>
-/// A key has 1 to 4,096 bytes. A value has at most 1 MiB by default, and nodes can be configured to accept up to 3 MiB.
+/// A key has 1 to 4,096 bytes. A value has at most 1.5 MiB by default, and nodes can be configured for up to 3 MiB.
 /// </para>
 /// <para>
 /// An operation that reaches its deadline throws <see cref="KvTimeoutException"/> or
@@ -157,6 +157,40 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>
+    /// Reads an interval at one revision, optionally filtered and sorted, and counts its keys. The interval must lie
+    /// within one range, because each range has its own revisions. The whole result is held in memory, so set a limit
+    /// for large intervals.
+    /// </summary>
+    /// <exception cref="KvCompactedException">The revision has been compacted.</exception>
+    /// <exception cref="KvFutureRevisionException">The range has not reached the revision.</exception>
+    /// <exception cref="KvInvalidArgumentException">The interval spans ranges.</exception>
+    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
+    public Task<KvQueryResult> QueryAsync(KvRange range, KvQueryOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        new RevisionCalls(_client, Name, _prefix).QueryAsync(range, options ?? new(), cancellationToken);
+
+    /// <summary>
+    /// Discards the history of one range before a revision, also outside this client's key prefix. Reads and watches
+    /// can still start at that revision. The caller needs permission to read and write the whole keyspace.
+    /// </summary>
+    /// <param name="revision">The oldest revision to keep.</param>
+    /// <param name="key">Any key of the range. The default selects the first range.</param>
+    /// <param name="cancellationToken">Cancels the call, which may still take effect.</param>
+    /// <exception cref="KvCompactedException">The range has been compacted that far already.</exception>
+    /// <exception cref="KvFutureRevisionException">The range has not reached the revision.</exception>
+    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
+    public Task CompactAsync(ulong revision, KvBytes key = default, CancellationToken cancellationToken = default) =>
+        new RevisionCalls(_client, Name, _prefix).CompactAsync(revision, key, cancellationToken);
+
+    /// <summary>Returns the oldest and the newest revision at which one range can be read.</summary>
+    /// <param name="key">Any key of the range. The default selects the first range.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
+    public Task<KvRevisionBounds> GetRevisionBoundsAsync(KvBytes key = default,
+        CancellationToken cancellationToken = default) =>
+        new RevisionCalls(_client, Name, _prefix).GetBoundsAsync(key, cancellationToken);
+
+    /// <summary>
     /// Watches a key, a prefix or an interval for changes. Events arrive in revision order within each range, without
     /// gaps or duplicates, and all events of a revision arrive in one batch. The watch resumes automatically after lost
     /// connections, leader changes and node restarts. It starts with the first call of
@@ -173,7 +207,7 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <exception cref="KvCompactedException">Undelivered events have been compacted. Read the state again and start a
     /// new watch.</exception>
     /// <exception cref="KvFutureRevisionException"><see cref="KvWatchOptions.FromRevision"/> is greater than the
-    /// range's next revision.</exception>
+    /// range's next revision, and <see cref="KvWatchOptions.AllowFutureRevision"/> is not set.</exception>
     /// <exception cref="KvInvalidArgumentException">The interval is empty, an option is invalid, the resume token
     /// covers other keys, or a start revision was given for keys that are or may be in several ranges.</exception>
     /// <exception cref="KvNotFoundException">The keyspace does not exist.</exception>

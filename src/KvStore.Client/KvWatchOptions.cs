@@ -12,6 +12,12 @@ public sealed class KvWatchOptions
     public ulong FromRevision { get; set; }
 
     /// <summary>
+    /// Whether the watch may start at a revision that the range has not reached. It then delivers nothing earlier, and
+    /// its bookmarks have the revision before the first one. Nodes of earlier releases ignore this option.
+    /// </summary>
+    public bool AllowFutureRevision { get; set; }
+
+    /// <summary>
     /// Resumes after the batch that supplied the token. The interval must be the same as that of the original watch, or
     /// a part of it.
     /// </summary>

@@ -195,6 +195,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         End = UnsafeByteOperations.UnsafeWrap(_interval.End.Memory),
         Route = new Route { RangeId = route.RangeId, Epoch = route.Epoch },
         FromRevision = _revision is { } told ? told + 1 : 0,
+        AllowFuture = session.Options.AllowFutureRevision,
         Previous = session.Options.Previous == KvWatchPrevious.Include,
         NoPuts = (session.Options.Kinds & KvWatchKinds.Puts) == 0,
         NoDeletes = (session.Options.Kinds & KvWatchKinds.Deletes) == 0,
