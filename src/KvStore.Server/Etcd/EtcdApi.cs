@@ -42,7 +42,7 @@ internal sealed class EtcdApi
         [
             inner.Add(relay.Wrap(KV.BindService(new EtcdKvService(native, keyspaces, headers, options.ValueBytesMax)))),
             inner.Add(relay.Wrap(Lease.BindService(new EtcdLeaseService(native, keyspaces, revisions, headers)))),
-            inner.Add(access.Calls.Wrap(relay.Wrap(Watch.BindService(
+            inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
                 new EtcdWatchService(node, keyspaces, revisions, headers, access.ForWatches, stopping))))),
             access.Calls.Wrap(Maintenance.BindService(maintenance)),
             Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges))),

@@ -53,14 +53,16 @@ internal static class EtcdErrors
         ErrorCode.Unavailable => EtcdError.NoLeader,
         ErrorCode.NotLeader => error.LeaderNode == 0 ? EtcdError.NoLeader : EtcdError.LeaderChanged,
         ErrorCode.EpochNotMatch => EtcdError.LeaderChanged,
-        ErrorCode.DeadlineExceeded =>
-            context.Deadline == DateTime.MaxValue ? EtcdError.TimedOut : EtcdError.DeadlineExceeded,
+        ErrorCode.DeadlineExceeded => HasOwnDeadline(context) ? EtcdError.DeadlineExceeded : EtcdError.TimedOut,
         ErrorCode.PermissionDenied => EtcdError.PermissionDenied,
         ErrorCode.Unauthenticated =>
             Says(error, "is not a user of this cluster") ? EtcdError.PermissionDenied : EtcdError.UserNameEmpty,
         ErrorCode.TokenExpired => EtcdError.InvalidAuthToken,
         _ => null,
     };
+
+    private static bool HasOwnDeadline(ServerCallContext context) =>
+        context.Deadline != DateTime.MaxValue || context.GetHttpContext().Request.Headers.ContainsKey("grpc-timeout");
 
     private static bool Says(Error error, string text) => error.Message.Contains(text, StringComparison.Ordinal);
 

@@ -13,10 +13,19 @@ namespace KvStore.Server.Etcd;
 /// </summary>
 internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspaces, CancellationToken stopping)
 {
+    /// <summary>Relays the unary calls of a service.</summary>
     public ServerServiceDefinition Wrap(ServerServiceDefinition service)
     {
         var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new Binder(builder, this));
+        service.BindService(new UnaryBinder(builder, this));
+        return builder.Build();
+    }
+
+    /// <summary>Relays the bidirectional streams of a service to any replica. They must not need the leader.</summary>
+    public ServerServiceDefinition WrapStreams(ServerServiceDefinition service)
+    {
+        var builder = ServerServiceDefinition.CreateBuilder();
+        service.BindService(new StreamBinder(builder, this));
         return builder.Build();
     }
 
@@ -90,7 +99,7 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         return options;
     }
 
-    private sealed class Binder(ServerServiceDefinition.Builder builder, EtcdRelay relay) : PassingBinder(builder)
+    private sealed class UnaryBinder(ServerServiceDefinition.Builder builder, EtcdRelay relay) : PassingBinder(builder)
     {
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
             UnaryServerMethod<TRequest, TResponse>? handler)
@@ -104,7 +113,10 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
             Builder.AddMethod(method, (TRequest request, ServerCallContext context) =>
                 relay.ServeAsync(request, context, effect, here, there));
         }
+    }
 
+    private sealed class StreamBinder(ServerServiceDefinition.Builder builder, EtcdRelay relay) : PassingBinder(builder)
+    {
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
             DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
             Builder.AddMethod(method,

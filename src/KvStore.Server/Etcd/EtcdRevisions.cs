@@ -16,13 +16,6 @@ internal sealed class EtcdRevisions(KvNode node)
     /// <exception cref="NodeException">This node has no replica.</exception>
     public long Applied(EtcdKeyspace keyspace) => (long)StoreOf(keyspace).Revision.Value;
 
-    /// <summary>
-    /// Returns the compaction revision in etcd's terms: the oldest revision at which a read or a watch may start. An
-    /// etcd watch can start at that revision, so the engine keeps one more than etcd clients may read.
-    /// </summary>
-    /// <exception cref="NodeException">This node has no replica.</exception>
-    public long Oldest(EtcdKeyspace keyspace) => (long)StoreOf(keyspace).CompactRevision.Value + 1;
-
     /// <exception cref="NodeException">This node has no replica.</exception>
     public RangeReader StoreOf(EtcdKeyspace keyspace) =>
         node.Applied(keyspace.Group).Find(keyspace.Range.Id)?.Store

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Etcd.V3;
+using KvStore.Node;
 using KvStore.Server.Grpc;
 using Native = KvStore.Protocol.V1;
 
@@ -23,6 +24,8 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
         native.Unary<Native.LeaseTimeToLiveRequest, Native.LeaseTimeToLiveResponse>(Service, "TimeToLive");
     private readonly UnaryServerMethod<Native.LeaseListRequest, Native.LeaseListResponse> _list =
         native.Unary<Native.LeaseListRequest, Native.LeaseListResponse>(Service, "List");
+    private readonly UnaryServerMethod<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse> _history =
+        native.Unary<Native.DescribeHistoryRequest, Native.DescribeHistoryResponse>("kvstore.v1.Kv", "DescribeHistory");
     private readonly NativeRenewals _renewals = new(native);
 
     public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
@@ -90,10 +93,11 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
             var leases = await Task.WhenAll(ids.Select(id => renewed.Contains(id)
                 ? FindAsync(keyspace, new LeaseTimeToLiveRequest { ID = id }, context)
                 : Task.FromResult<Native.LeaseTimeToLiveResponse?>(null))).ConfigureAwait(false);
+            var header = await RecentAsync(keyspace, context).ConfigureAwait(false);
             foreach (var (id, lease) in ids.Zip(leases))
                 await responseStream.WriteAsync(new LeaseKeepAliveResponse
                 {
-                    Header = headers.Of(keyspace), ID = id, TTL = (long)(lease?.TtlMs ?? 0) / 1000,
+                    Header = header, ID = id, TTL = (long)(lease?.TtlMs ?? 0) / 1000,
                 }).ConfigureAwait(false);
         }
     }
@@ -112,6 +116,27 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
         }
     }
 
-    private async ValueTask<ResponseHeader> NewestAsync(EtcdKeyspace keyspace, ServerCallContext context) =>
-        headers.Of(keyspace, await revisions.ReadAsync(keyspace, context.CancellationToken).ConfigureAwait(false));
+    /// <summary>Returns a header that includes a change which the leader has just applied.</summary>
+    private async ValueTask<ResponseHeader> NewestAsync(EtcdKeyspace keyspace, ServerCallContext context)
+    {
+        try
+        {
+            return headers.Of(keyspace,
+                await revisions.ReadAsync(keyspace, context.CancellationToken).ConfigureAwait(false));
+        }
+        catch (NodeException)
+        {
+            // The change has been made, so an error that invites a retry would be wrong.
+            return headers.Of(keyspace);
+        }
+    }
+
+    /// <summary>Keep-alive streams are not relayed, so a node without a replica asks one for the revision.</summary>
+    private async ValueTask<ResponseHeader> RecentAsync(EtcdKeyspace keyspace, ServerCallContext context)
+    {
+        if (headers.Of(keyspace) is { Revision: > 0 } local) return local;
+        var history = await _history(new() { Keyspace = keyspace.Name, Consistency = Native.Consistency.Stale },
+            context).ConfigureAwait(false);
+        return headers.Of(keyspace, (long)history.Header.Revision);
+    }
 }

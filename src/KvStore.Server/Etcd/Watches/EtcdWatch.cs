@@ -23,8 +23,8 @@ internal sealed class EtcdWatch(WatchCreateRequest request, Action<EtcdWatch> ha
     /// <summary>Null until the node has opened the watch.</summary>
     public SequencedWatch? Sequenced { get; private set; }
 
-    /// <summary>The revision after which an open watch without a start revision begins, and otherwise null.</summary>
-    public long? BeginsAfter => request.StartRevision == 0 ? (long?)_source?.First.Value - 1 : null;
+    /// <summary>The newest revision when the watch was opened, or null if it was not.</summary>
+    public long? OpenedAt => (long?)_source?.NewestAtStart.Value;
 
     public void Attach(Watch source)
     {

@@ -135,7 +135,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
         watch.Id = watch.Request.WatchId != 0 ? watch.Request.WatchId : NextId();
         _watches.Add(watch.Id, watch);
         // A client resumes a watch without a start revision after the revision of this header.
-        var header = watch.BeginsAfter is { } revision ? headers.Of(keyspace, revision) : headers.Of(keyspace);
+        var header = watch.OpenedAt is { } revision ? headers.Of(keyspace, revision) : headers.Of(keyspace);
         if (watch.Sequenced is { } sequenced) _sequencer.Add(sequenced, new Revision((ulong)header.Revision));
         await responses.WriteAsync(new WatchResponse { Header = header, WatchId = watch.Id, Created = true })
             .ConfigureAwait(false);

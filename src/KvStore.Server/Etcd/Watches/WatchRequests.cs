@@ -80,6 +80,9 @@ internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevi
         return new WatchQuery(keyspace.Route, interval.Key.Memory,
             interval.IsSingleKey ? (byte[])[.. interval.Key.Span, 0] : interval.End.Memory,
             request.StartRevision == 0 ? null : new Revision((ulong)request.StartRevision), kinds,
-            request.PrevKv ? WatchPrevious.Included : WatchPrevious.Omitted);
+            request.PrevKv ? WatchPrevious.Included : WatchPrevious.Omitted)
+        {
+            AllowsFuture = true, AllowsNoEvents = true,
+        };
     }
 }

@@ -1,0 +1,143 @@
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using KvStore.Client;
+using KvStore.Client.Users;
+using KvStore.Etcd.V3;
+using KvStore.Server.Tests.Access;
+using static KvStore.Server.Tests.Etcd.Data.EtcdCaller;
+
+namespace KvStore.Server.Tests.Etcd.Data;
+
+/// <summary>
+/// The etcd API has the permissions of the native one. Only one of the two nodes has a replica of the keyspace, so each
+/// test also passes through the relay.
+/// </summary>
+public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserCluster>
+{
+    public static TheoryData<int> Nodes => [0, 1];
+
+    [Theory]
+    [MemberData(nameof(Nodes))]
+    public async Task Every_node_serves_every_call(int node)
+    {
+        var etcd = await AddAsync("all", node, On("all/"));
+        using var watch = etcd.Watch();
+        await watch.CreateAsync(EtcdWatchCall.Of(Key($"all/{node}")));
+        await watch.HalfCloseAsync();
+
+        var lease = (await etcd.GrantAsync()).ID;
+        var written = await etcd.PutAsync($"all/{node}", lease: lease);
+        Assert.Equal(written, (await etcd.RangeAsync(Folder("all"))).Kvs[0].ModRevision);
+        Assert.Equal([(lease, 3600)], await etcd.KeepAliveAsync(lease));
+        Assert.Single((await etcd.TimeToLiveAsync(lease)).Keys);
+        Assert.Equal(written + 1, (await etcd.RevokeAsync(lease)).Header.Revision);
+        Assert.Equal([written, written + 1], (await watch.EventsAsync(2)).Select(change => change.Kv.ModRevision));
+        Assert.Equal((ulong)node + 1, (await etcd.Maintenance.StatusAsync(new(), Patient)).Header.MemberId);
+        await FailsAsync(StatusCode.NotFound, "requested lease not found", etcd.RevokeAsync(lease));
+    }
+
+    [Theory]
+    [MemberData(nameof(Nodes))]
+    public async Task Nested_operations_and_previous_entries_need_their_permissions(int node)
+    {
+        var etcd = await AddAsync("writer", node, On("own/"), On("blind/", KvAccess.Write));
+        var blind = Bytes("blind/a");
+        await etcd.PutAsync("blind/a");
+
+        Task[] calls =
+        [
+            etcd.RangeAsync(Key("blind/a")),
+            etcd.RangeAsync(new() { Key = Bytes("own/"), RangeEnd = Bytes("\0"), CountOnly = true }),
+            etcd.PutAsync(new PutRequest { Key = blind, PrevKv = true }),
+            etcd.DeleteAsync(new() { Key = blind, PrevKv = true }),
+            etcd.TxnAsync(new TxnRequest { Compare = { new Compare { Key = blind, Version = -1 } } }),
+            etcd.TxnAsync(Put("own/a"), new RequestOp { RequestTxn = new() { Failure = { Put("other") } } }),
+            etcd.TxnAsync(new RequestOp { RequestTxn = new() { Success = { Get(Key("blind/a")) } } }),
+            etcd.CompactAsync(1),
+        ];
+        foreach (var call in calls) await DeniedAsync(call);
+        Assert.Empty((await etcd.RangeAsync(Folder("own"))).Kvs);
+    }
+
+    [Theory]
+    [MemberData(nameof(Nodes))]
+    public async Task A_watch_needs_its_whole_interval_for_as_long_as_it_runs(int node)
+    {
+        const string denied = "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
+        var etcd = await AddAsync("watcher", node, On("seen/", KvAccess.Read));
+        using var watch = etcd.Watch();
+
+        var refusal = await watch.CreateAsync(new() { Key = Bytes("seen/"), RangeEnd = Bytes("\0") });
+        Assert.Equal((-1, true, denied), (refusal.WatchId, refusal.Canceled, refusal.CancelReason));
+        Assert.False((await watch.CreateAsync(EtcdWatchCall.Of(Folder("seen")))).Canceled);
+        await cluster.Root.Roles.RevokeAsync($"watcher{node}", On("seen/", KvAccess.Read));
+        var withdrawal = await watch.NextAsync();
+        Assert.Equal((0, true, denied), (withdrawal.WatchId, withdrawal.Canceled, withdrawal.CancelReason));
+    }
+
+    [Theory]
+    [MemberData(nameof(Nodes))]
+    public async Task Only_its_granter_renews_or_revokes_a_lease(int node)
+    {
+        var (owner, other) = (await AddAsync("owner", node, On("l/")), await AddAsync("other", node, On("l/")));
+        var lease = (await owner.GrantAsync()).ID;
+
+        await DeniedAsync(other.KeepAliveAsync(lease));
+        await DeniedAsync(other.RevokeAsync(lease));
+    }
+
+    [Theory]
+    [MemberData(nameof(Nodes))]
+    public async Task A_caller_without_a_user_is_refused(int node)
+    {
+        var etcd = new EtcdCaller(cluster.Dial(null, node));
+        using var watch = etcd.Watch();
+        Task[] calls =
+        [
+            etcd.RangeAsync(Key("a")), etcd.TxnAsync(), etcd.GrantAsync(), etcd.TimeToLiveAsync(1), watch.NextAsync(),
+            etcd.KeepAliveAsync(1), etcd.Leases.LeaseLeasesAsync(new(), Patient).ResponseAsync,
+            etcd.Maintenance.StatusAsync(new(), Patient).ResponseAsync,
+        ];
+        foreach (var call in calls) await FailsAsync(StatusCode.InvalidArgument, "user name is empty", call);
+        await DeniedAsync(new EtcdCaller(cluster.Dial(cluster.Authority.MakeClient("stranger"), node)).PutAsync("a"));
+    }
+
+    [Theory]
+    [InlineData(0, "token")]
+    [InlineData(1, "authorization")]
+    public async Task A_bare_token_identifies_the_user(int node, string header)
+    {
+        await AddAsync("signer", node, On("signed/"));
+        await cluster.Root.Users.AddAsync(header, UserCluster.Password, [$"signer{node}"]);
+        var anonymous = cluster.Dial(null, node);
+        var signedIn = await new Protocol.V1.Users.UsersClient(anonymous)
+            .SignInAsync(new() { Name = header, Password = UserCluster.Password }, Patient);
+
+        await With(signedIn.Token).PutAsync("signed/a");
+        await DeniedAsync(With(signedIn.Token).PutAsync("other"));
+        await FailsAsync(StatusCode.Unauthenticated, "invalid auth token", With("wrong").PutAsync("signed/a"));
+
+        EtcdCaller With(string token) => new(anonymous.Intercept(_ => new Metadata { { header, token } }));
+    }
+
+    [Theory]
+    [MemberData(nameof(Nodes))]
+    public async Task The_rate_limit_applies_to_direct_and_relayed_calls(int node)
+    {
+        var etcd = await AddAsync("greedy", node, On("greedy/"));
+        foreach (var (server, home) in cluster.Servers.Zip(cluster.Homes))
+            server.Change(home.Options with { SharesOfUsers = $"greedy{node}=0/500" });
+
+        // One large value exceeds the limit for longer than the test runs.
+        await etcd.PutAsync("greedy/a", new string('x', 1_000_000));
+        await FailsAsync(StatusCode.ResourceExhausted, "too many requests", etcd.PutAsync("greedy/a"));
+    }
+
+    private static KvPermission On(string prefix, KvAccess access = KvAccess.ReadWrite) =>
+        new(access, KvRange.Prefix(prefix), "etcd");
+
+    private static Task DeniedAsync(Task call) => FailsAsync(StatusCode.PermissionDenied, "permission denied", call);
+
+    private async Task<EtcdCaller> AddAsync(string name, int node, params KvPermission[] permissions) =>
+        new(cluster.Dial(await cluster.AddAsync($"{name}{node}", permissions), node));
+}
