@@ -88,6 +88,7 @@ internal static class Kvctl
         root.Add(NodeCommand.Build(builder));
         root.Add(ReplicaCommand.Build(builder));
         root.Add(GroupCommand.Build(builder));
+        root.Add(KeyspaceCommand.Build(builder));
         root.Add(RangeCommand.Build(builder));
         root.Add(TransferCommand.Build(builder));
         root.Add(BenchCommand.Build(builder));

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client;
@@ -18,9 +17,8 @@ public sealed record KvKeyspaceInfo(ulong Id, string Name, KvSharding Sharding)
     /// <summary>When the keyspace was created, or null for a built-in keyspace.</summary>
     public DateTimeOffset? Created { get; init; }
 
-    /// <summary>The revision of the cluster map that created the keyspace, or 0 for a built-in keyspace.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public ulong CreatedMapRevision { get; init; }
+    /// <summary>The prefixes inside which the keyspace may be cut, in key order.</summary>
+    public IReadOnlyList<KvBytes> SpreadPrefixes { get; init; } = [];
 
     /// <summary>
     /// The revision of the keyspace before its first write. It is above the revisions of any dropped keyspace with the
@@ -39,6 +37,8 @@ public sealed record KvKeyspaceInfo(ulong Id, string Name, KvSharding Sharding)
         QuotaBytes = keyspace.QuotaBytes == 0 ? null : (long)keyspace.QuotaBytes, IsDropping = keyspace.Dropping,
         Created = keyspace.CreatedMapRevision == 0
             ? null : DateTimeOffset.FromUnixTimeMilliseconds(keyspace.CreatedUnixTimeMs),
-        CreatedMapRevision = keyspace.CreatedMapRevision, FirstRevision = keyspace.FirstRevision,
+        FirstRevision = keyspace.FirstRevision,
+        SpreadPrefixes = keyspace.SpreadPrefixes.Count == 0 ? []
+            : [.. keyspace.SpreadPrefixes.Select(prefix => new KvBytes(prefix.Memory))],
     };
 }

@@ -7,6 +7,7 @@ using KvStore.Server.Configuration;
 using KvStore.Server.Etcd;
 using KvStore.Server.Grpc;
 using KvStore.Server.Keys;
+using KvStore.Server.Keyspaces;
 using KvStore.Server.Leases;
 using KvStore.Server.Locks;
 using KvStore.Server.Membership;
@@ -78,6 +79,7 @@ internal sealed class ClientApi(
             NamedNodeCalls.Wrap(Protocol.V1.Monitoring.BindService(monitoring), node.Id, router),
             Protocol.V1.Members.BindService(new MembersService(node, router, time)),
             Protocol.V1.Ranges.BindService(new RangesService(node, ranges, router, time)),
+            Protocol.V1.Keyspaces.BindService(new KeyspacesService(node, ranges, router, time)),
             Protocol.V1.Recovery.BindService(new RecoveryService(node, time)),
             Protocol.V1.Users.BindService(access.Users),
             .. Reflection.Services(),

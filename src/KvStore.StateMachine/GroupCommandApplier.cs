@@ -6,6 +6,7 @@ using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.History;
+using KvStore.StateMachine.Keyspaces;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Placement;
@@ -53,6 +54,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     public required Reconciler Reconciler { get; init; }
     public required HandOffCommands HandOffs { get; init; }
     public required EtcdRevisions EtcdRevisions { get; init; }
+    public required KeyspaceCommands Keyspaces { get; init; }
     public required PartTable Parts { get; init; }
     public required PartCommands PartCommands { get; init; }
     public required DecisionCommands DecisionCommands { get; init; }
@@ -104,6 +106,10 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
                 return Reconciler.Apply(command.Reconcile, _index);
             case GroupCommand.CommandOneofCase.HandOffStep:
                 return HandOffs.Apply(command.HandOffStep, SessionBase + _index.Value, new Revision(SessionBase));
+            case GroupCommand.CommandOneofCase.SetKeyspaceQuota:
+                return Keyspaces.SetQuota(command.SetKeyspaceQuota);
+            case GroupCommand.CommandOneofCase.DropRanges:
+                return Keyspaces.Drop(command.DropRanges);
             case GroupCommand.CommandOneofCase.CompareHash:
                 _hashComparison = true;
                 return Unchanged;
@@ -166,10 +172,13 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (command.Range is null) return Refused;
         var range = RangeRecords.FromRecord(command.Range);
         if (ranges.Contains(range.Id)) return Unchanged;
+        if (Keyspaces.IsDropped(range.Keyspace)) return Refused;
         // A leader with an old map must not create a range again that has left.
         var stay = new Stay(_index.Value);
         if (!ranges.IsUnused(stay) || ranges.IsRetired(range.Id) || !ranges.MayCreate(range)) return Refused;
         ranges.Create(range, stay, EtcdRevisions.FirstOf(range));
+        if (command.Origin is { } origin)
+            Keyspaces.Begin(ranges.Find(new RangeRoute(range.Id, range.Epoch))!, origin, SessionBase + _index.Value);
         hash.Change(EffectKind.RangeCreated, range.Id.Value, range.Epoch, _index.Value);
         return Changed;
     }

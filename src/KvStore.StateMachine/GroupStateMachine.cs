@@ -7,6 +7,7 @@ using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.History;
+using KvStore.StateMachine.Keyspaces;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Placement;
@@ -93,12 +94,15 @@ public sealed class GroupStateMachine
                 new RangeMerge(_ranges, sessionTransfer, _entry)),
             new HandOffTarget(group, _ranges, _leases, sessionTransfer, _hash, _entry));
         _handOffs.Restore(state.HandOffs);
+        Keyspaces.Restore(state);
         _groupCommands =
             new GroupCommandApplier(group, _ranges, _sessions, leaseCommands, _lockCommands, _hash,
                 state.ClusterMap is null ? null : ClusterMapRecords.FromRecord(state.ClusterMap), state.SessionBase,
                 state.Users is null ? UserTable.Empty : new UserTable(state.Users), expiry)
             {
                 Reconciler = _reconciler, Parts = Parts, HandOffs = _handOffs,
+                Keyspaces = new KeyspaceCommands(group, Keyspaces, _ranges, _leases, Parts, Expiries, sessionTransfer,
+                    _handOffs, _hash),
                 EtcdRevisions = new EtcdRevisions(_ranges, _hash, _entry),
                 PartCommands = new PartCommands(_ranges, Parts, shares, _rangeCommands, expiry, leaseCommands, _entry),
                 DecisionCommands = new DecisionCommands(_ranges, Parts, Commits, shares, _sessions, fenceGuard,
@@ -127,6 +131,7 @@ public sealed class GroupStateMachine
     internal LockTable Locks => _locks;
     /// <summary>Only on the apply worker, but for what is known.</summary>
     internal FenceTable Fences => _fences;
+    internal KeyspaceTable Keyspaces => _entry.Keyspaces;
     /// <summary>The hand-off that the group takes part in. Immutable; safe to read from any thread.</summary>
     internal HandOffStatus HandOffs => _handOffs.Status;
     /// <summary>What remains to be reconciled after a recovery. Immutable; safe to read from any thread.</summary>
@@ -202,6 +207,7 @@ public sealed class GroupStateMachine
         _fences.Capture(state);
         Parts.Capture(state);
         Commits.Capture(state);
+        Keyspaces.Capture(state);
         state.Reconciliation = _reconciler.Capture();
         state.HandOffs = _handOffs.Capture();
         state.RetiredRanges.AddRange(_ranges.Retired.Select(id => id.Value));

@@ -12,5 +12,6 @@ namespace KvStore.Client.History;
 public sealed record KvDroppedKeyspace(ulong Id, string Name, DateTimeOffset Time, IReadOnlyList<string> UnsavedHolds)
 {
     internal static KvDroppedKeyspace From(DroppedKeyspace drop) =>
-        new(drop.KeyspaceId, drop.Name, DateTimeOffset.FromUnixTimeMilliseconds(drop.UnixTimeMs), [.. drop.UnsavedHolds]);
+        new(drop.KeyspaceId, drop.Name, DateTimeOffset.FromUnixTimeMilliseconds(drop.UnixTimeMs),
+            [.. drop.UnsavedHolds]);
 }

@@ -15,7 +15,7 @@ internal static class FailureTranslation
         // An answer that apply gave is exact even for a repeated write, because the repetition has the same id.
         var fromApply = !failure.IsVersionRefusal
             && failure.Code is ErrorCode.FailedPrecondition or ErrorCode.Fenced or ErrorCode.LockNotFound
-                or ErrorCode.NotColocated or ErrorCode.LeaseNotFound;
+                or ErrorCode.NotColocated or ErrorCode.QuotaExceeded or ErrorCode.LeaseNotFound;
         var unknown = operation.IsWrite
             && (failure.OutcomeUnknown || (operation.MayBeApplied && !fromApply) || failure.Code == ErrorCode.Internal);
         return ToException(failure, $"{Name(operation)}: {failure.Message}",
@@ -39,6 +39,7 @@ internal static class FailureTranslation
             ErrorCode.FailedPrecondition => new KvPreconditionFailedException(message, outcome, cause),
             ErrorCode.FutureRevision => new KvFutureRevisionException(message, outcome, cause),
             ErrorCode.NotFound => new KvNotFoundException(message, outcome, cause),
+            ErrorCode.QuotaExceeded => new KvQuotaExceededException(message, outcome, cause),
             ErrorCode.Fenced => new KvFencedException(message, outcome, cause),
             ErrorCode.LeaseNotFound => new KvLeaseNotFoundException(message, outcome, cause),
             ErrorCode.LockNotFound => new KvLockNotFoundException(message, outcome, cause),

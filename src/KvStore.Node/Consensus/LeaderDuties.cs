@@ -1,3 +1,4 @@
+using KvStore.Node.Keyspaces;
 using KvStore.Node.Membership;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
@@ -82,6 +83,7 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
         foreach (var range in map.Ranges)
         {
             if (range.Group != replica.Group || range.Epoch != FirstEpoch) continue;
+            if (replica.Machine?.Keyspaces.Dropped.ContainsKey(range.Keyspace) == true) continue;
             // A range that has left the group stays in this node's map for a moment.
             if (owned.Find(range.Id) is not null || map.HandOffs.Any(handOff =>
                 handOff.Id <= replica.Machine?.HandOffs.LastEnded && handOff.Source.Id == range.Id))
@@ -91,8 +93,7 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
             }
             if (_creating.TryGetValue(range.Id, out var until) && now < until) continue;
             _creating[range.Id] = now + Patience;
-            Propose(proposals,
-                new GroupCommand { CreateRange = new CreateRange { Range = RangeRecords.ToRecord(range) } }, now);
+            Propose(proposals, KeyspaceProposals.CreateRange(map, range), now);
         }
     }
 

@@ -1,4 +1,5 @@
 using KvStore.Node.Expiry;
+using KvStore.Node.Keyspaces;
 using KvStore.Node.Leases;
 using KvStore.Node.Locks;
 using KvStore.Node.Membership;
@@ -36,6 +37,7 @@ internal sealed class LeaderTasks
     private readonly FenceRemovals _fences;
     private readonly ReconciliationDuties _reconciliation;
     private readonly TransactionDuties _transactions;
+    private readonly KeyspaceDuties _keyspaces;
     private MonotonicTime _nextLook;
 
     public LeaderTasks(GroupReplica replica, RaftNode raft, GroupClock clock, ProposalQueue proposals,
@@ -51,6 +53,7 @@ internal sealed class LeaderTasks
         _fences = new FenceRemovals(replica, services.Calls);
         _reconciliation = new ReconciliationDuties(replica, services.Calls, services.Map);
         _transactions = new TransactionDuties(replica, services.SweepTransactions);
+        _keyspaces = new KeyspaceDuties(replica, services.Calls, services.Map, services.WallClock);
     }
 
     public void Run(MonotonicTime now)
@@ -63,6 +66,7 @@ internal sealed class LeaderTasks
         if (_raft.Role == RaftRole.Leader && _replica.Machine is { } machine) _fences.Run(machine.Locks.Removals, now);
         _reconciliation.Run(_raft, now);
         _transactions.Run(_raft, now);
+        _keyspaces.Run(_raft, now);
         if (now < _nextLook) return;
         _nextLook = now + LookInterval;
         _services.DriveHandOffs(_replica);

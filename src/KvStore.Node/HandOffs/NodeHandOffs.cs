@@ -16,6 +16,8 @@ public sealed class NodeHandOffs
     internal NodeHandOffs(HandOffServices services, HandOffLeaders leaders) =>
         (_services, _leaders) = (services, leaders);
 
+    internal HandOffServices Services => _services;
+
     internal HandOffCounts Counts => _services.Counts;
 
     private ClusterMap? Map => _services.View().Map;

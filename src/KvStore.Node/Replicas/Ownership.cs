@@ -13,6 +13,9 @@ internal static class Ownership
         if (owned is null && map is not null && MovingRoutes.FindDeparted(map, replica, route) is { } moved)
             return Replaced(map, route, moved);
         if (owned is null && known is null && map is not null) return Unknown(map, route);
+        if (known is not null && replica.Machine?.Keyspaces.Dropped.ContainsKey(known.Keyspace) == true)
+            return new NodeError(NodeErrorCode.NotFound,
+                $"the keyspace '{map!.Find(known.Keyspace)?.Name}' has been dropped");
         if (owned is null && known is not null && known.Group == replica.Group && known.Epoch == route.Epoch)
             return new NodeError(NodeErrorCode.Unavailable,
                 $"group {replica.Group} does not hold range {route.Range} yet")

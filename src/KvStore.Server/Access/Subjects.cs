@@ -29,6 +29,9 @@ internal static class Subjects
         SpreadPrefixRequest r => $"keyspace {RangeResolver.OrDefault(r.Keyspace)}",
         MoveRangeRequest r => $"range {r.RangeId} to group {r.TargetGroup}",
         MergeRangesRequest r => $"ranges {r.RangeId} and {r.OtherRangeId}",
+        CreateKeyspaceRequest r => $"keyspace {r.Name}",
+        SetKeyspaceQuotaRequest r => $"keyspace {r.Name}, quota {r.QuotaBytes} bytes",
+        DropKeyspaceRequest r => $"keyspace {r.Name}",
         ReadRangeRequest r => $"range {r.Route?.RangeId}",
         _ => "",
     };

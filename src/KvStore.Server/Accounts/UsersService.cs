@@ -86,7 +86,7 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
         ChangeAsync(context, edits => edits.DeleteRole(request.Name));
 
     public override Task<UsersChanged> GrantRights(Role request, ServerCallContext context) =>
-        ChangeAsync(context, edits => edits.GrantRights(RecordOf(request)));
+        ChangeAsync(context, edits => edits.GrantRights(RequireKeyspaces(RecordOf(request))));
 
     public override Task<UsersChanged> RevokeRights(Role request, ServerCallContext context) =>
         ChangeAsync(context, edits => edits.RevokeRights(RecordOf(request)));
@@ -124,7 +124,13 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
         Password = request.HasPassword ? await HashAsync(request.Password, context).ConfigureAwait(false) : null,
     };
 
-    private RoleRecord RecordOf(Role role)
+    /// <summary>Only a grant needs this. A permission can be revoked after its keyspace has been dropped.</summary>
+    private RoleRecord RequireKeyspaces(RoleRecord role) =>
+        role.Permissions.Select(each => each.Keyspace)
+            .FirstOrDefault(name => name != UserTable.AllKeyspaces && node.Map?.FindKeyspace(name) is null)
+            is { } missing ? throw UserRules.Missing("keyspace", missing) : role;
+
+    private static RoleRecord RecordOf(Role role)
     {
         if (role is { Admin: 0, Permissions.Count: 0 })
             throw UserRules.Invalid("the request must contain at least one permission");
@@ -132,8 +138,6 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
         foreach (var each in role.Permissions)
         {
             var keyspace = RangeResolver.OrDefault(each.Keyspace);
-            if (keyspace != UserTable.AllKeyspaces && node.Map?.FindKeyspace(keyspace) is null)
-                throw UserRules.Missing("keyspace", keyspace);
             record.Permissions.Add(
                 new PermissionRecord { Keyspace = keyspace, Start = each.Start, End = each.End, Rights = each.Rights });
         }

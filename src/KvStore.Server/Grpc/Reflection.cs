@@ -18,7 +18,7 @@ internal static class Reflection
         KvReflection.Descriptor, WatchReflection.Descriptor, LeaseReflection.Descriptor, LockReflection.Descriptor,
         ClusterReflection.Descriptor, MembersReflection.Descriptor, RecoveryReflection.Descriptor,
         BackupReflection.Descriptor, UsersReflection.Descriptor, MonitoringReflection.Descriptor,
-        RangesReflection.Descriptor, HealthReflection.Descriptor,
+        RangesReflection.Descriptor, KeyspacesReflection.Descriptor, HealthReflection.Descriptor,
         global::Grpc.Reflection.V1.ReflectionReflection.Descriptor,
         global::Grpc.Reflection.V1Alpha.ReflectionReflection.Descriptor,
     ];

@@ -62,6 +62,10 @@ internal static class CommandResponses
             {
                 RetryAfter = TimeSpan.FromSeconds(1),
             },
+        CommandStatus.QuotaExceeded =>
+            new NodeError(NodeErrorCode.QuotaExceeded,
+                "the write would exceed the keyspace's storage quota; nothing changed. Delete keys, or raise the quota "
+                + "with kvctl keyspace quota"),
         CommandStatus.NotColocated =>
             new NodeError(NodeErrorCode.NotColocated,
                 ReasonOr(result, "the keys are in different colocation units; nothing changed")),

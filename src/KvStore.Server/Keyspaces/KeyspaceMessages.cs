@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using KvStore.Server.Requests;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -13,7 +14,8 @@ internal static class KeyspaceMessages
         KeyspaceId = keyspace.Id.Value, Name = keyspace.Name, Sharding = ShardingModes.ToProto(keyspace.Colocation),
         QuotaBytes = keyspace.Quota?.Bytes ?? 0, Dropping = keyspace.Drop is not null,
         CreatedUnixTimeMs = keyspace.Origin?.UnixTimeMs ?? 0, CreatedMapRevision = KeyspaceRules.CreatedAt(keyspace.Id),
-        FirstRevision = keyspace.Origin?.RevisionFloor ?? 0,
+        FirstRevision = keyspace.Origin?.RevisionFloor + (keyspace.IsEtcd ? 1UL : 0) ?? 0,
+        SpreadPrefixes = { keyspace.SpreadPrefixes.Select(UnsafeByteOperations.UnsafeWrap) },
     };
 
     public static V1.DroppedKeyspace ToProto(KeyspaceDrop drop) => new()

@@ -49,6 +49,8 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
     private CommandResult Put(HostedRange range, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, TtlRequest ttl,
         ulong lease = LeaseAttachments.None, bool flag = false, long number = 0, ulong version = 0)
     {
+        if (!entry.Keyspaces.AllowsPut(range, key, value.Length))
+            return new CommandResult(CommandStatus.QuotaExceeded, range.Revision);
         var revision = range.Revision.Next;
         var before = ttl.Keep && range.Store.TryGetNewest(key, out var state) ? state.Deadline : 0;
         records.Put(range, key, value, revision, OnlyRecord, lease, version, ttl.Deadline(before, entry.Now));

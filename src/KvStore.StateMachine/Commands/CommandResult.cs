@@ -46,6 +46,8 @@ public enum CommandStatus : byte
     /// The lock's group grants no lock until it has been reconciled after a recovery: not applied and not kept.
     /// </summary>
     Reconciling = 23,
+    /// <summary>The write would enlarge the keyspace beyond its storage quota: nothing was applied.</summary>
+    QuotaExceeded = 30,
     /// <summary>
     /// A prepared part holds a conflicting key lock. The command is not applied and not kept, and can be proposed again
     /// when the part numbered <see cref="CommandResult.Number"/> has been released.

@@ -77,6 +77,7 @@ internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWrit
             try
             {
                 result.Responses.Add(run.Execute(share, path));
+                entry.Keyspaces.RequireRoom(range, staged);
             }
             catch (TransactionRefusedException e)
             {

@@ -23,6 +23,9 @@ internal sealed class EntryContext
     /// <summary>The cluster version that the entry names, which is 0 below version 3.</summary>
     public uint ClusterVersion { get; private set; }
 
+    /// <summary>The quotas under which the entry's writes are applied.</summary>
+    public Keyspaces.KeyspaceTable Keyspaces { get; } = new();
+
     public void Begin(Entry entry, ulong groupTime, uint clusterVersion)
     {
         (Index, Term, Now) = (entry.Index, entry.Term, groupTime);

@@ -88,10 +88,9 @@ internal static class KeyspaceChanges
         if (wanted.Version != 0 && wanted.Version != current.Version) return MapChange.None(keyspace.Id.Value);
         var (bytes, isExceeded) = wanted.Version != 0 ? (current.Bytes, wanted.Exceeded)
             : (wanted.Bytes, current.Exceeded && wanted.Bytes != 0 && wanted.Bytes <= current.Bytes);
-        return (bytes, isExceeded) == (current.Bytes, current.Exceeded) ? MapChange.None(keyspace.Id.Value)
-            : MapChange.To(
-                map.Next(keyspaces: Replace(map, keyspace with { Quota = NextQuota(map, keyspace.Id, bytes, isExceeded) })),
-                keyspace.Id.Value);
+        if ((bytes, isExceeded) == (current.Bytes, current.Exceeded)) return MapChange.None(keyspace.Id.Value);
+        var changed = keyspace with { Quota = NextQuota(map, keyspace.Id, bytes, isExceeded) };
+        return MapChange.To(map.Next(keyspaces: Replace(map, changed)), keyspace.Id.Value);
     }
 
     private static KeyspaceQuota NextQuota(ClusterMap map, KeyspaceId id, ulong bytes, bool isExceeded) =>

@@ -41,8 +41,8 @@ internal static class KeyspaceRules
             not null => $"the keyspace '{wanted.Name}' is being dropped; wait until kvctl keyspace drop has finished",
             _ when map.Keyspaces.Count >= KeyspacesMax =>
                 $"the cluster has reached its limit of {KeyspacesMax} keyspaces; drop a keyspace first",
-            _ when map.Ranges.Count + map.HandOffs.Count(each => each is { Phase: HandOffPhase.Copying, Kept: not null })
-                >= HandOffRules.RangesMax =>
+            _ when map.HandOffs.Count(each => each is { Phase: HandOffPhase.Copying, Kept: not null })
+                + map.Ranges.Count >= HandOffRules.RangesMax =>
                 $"the cluster has reached its limit of {HandOffRules.RangesMax} ranges; merge ranges first",
             _ => null,
         };

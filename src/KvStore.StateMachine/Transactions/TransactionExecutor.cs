@@ -55,6 +55,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
     {
         var staged = new StagedWrites();
         var response = Run(range, transaction, staged);
+        entry.Keyspaces.RequireRoom(range, staged);
         staged.WriteTo(range, records);
         return response;
     }

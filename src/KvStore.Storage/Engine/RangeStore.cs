@@ -50,6 +50,11 @@ public sealed class RangeStore : RangeReader
         return isThere;
     }
 
+    /// <summary>The size of a key and its newest value, or 0 if the key does not exist. Reads no record.</summary>
+    public long NewestBytesOf(ReadOnlySpan<byte> key) =>
+        _index.TryGetNewest(_index.Find(key), out var version) && !version.IsTombstone
+            ? key.Length + version.ValueLength : 0;
+
     /// <summary>The newest value, for compares inside apply. May wait for the disk.</summary>
     /// <exception cref="RecordDamagedException">The record is not what was written.</exception>
     public bool TryReadNewest(ReadOnlySpan<byte> key, out KeyValue value)

@@ -8,6 +8,9 @@ internal static class NamedRanges
     public static KvRangePlace Follow(this Topology topology, KvRangePlace range)
     {
         var known = topology.Find(range.Keyspace, range.Keys.Start.Span);
+        // A keyspace that has replaced a dropped one starts again at the first epoch, but with a greater range id.
+        if (known?.RangeId > range.Id && known.Epoch <= range.Epoch)
+            throw new KvNotFoundException($"the keyspace '{range.Keyspace}' of range {range.Id} has been dropped");
         if (known is null || known.Epoch <= range.Epoch) return range;
         return known.RangeId == range.Id ? range with { Epoch = known.Epoch, Group = known.Group.GroupId }
             : throw new KvUnavailableException($"range {range.Id} has been split or merged; read the cluster map again")

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Node.Keyspaces;
 using KvStore.Node.Peer;
 using KvStore.Node.Transactions;
 using KvStore.Raft;
@@ -25,6 +26,7 @@ internal sealed class RangeChecks(KvNode node, ReadPath reads)
         try
         {
             result = check.HasStatisticsOfGroup ? node.RangeReports.Answer(new GroupId(check.StatisticsOfGroup))
+                : KeyspaceChecks.Handles(check) ? await KeyspaceChecks.AnswerAsync(check, new(node), reads)
                 : await (check.HasRangesOfGroup ? ListAsync(new GroupId(check.RangesOfGroup)) : CheckAsync(check));
         }
         catch (Exception e)

@@ -1,0 +1,154 @@
+using System.CommandLine;
+using KvStore.Cli.Output;
+using KvStore.Client;
+
+namespace KvStore.Cli.Commands;
+
+internal static class KeyspaceCommand
+{
+    private const string NoQuota = "none";
+
+    private static readonly (string Name, KvSharding Mode)[] Modes =
+        [("anywhere", KvSharding.Anywhere), ("prefix", KvSharding.ByPrefix), ("never", KvSharding.Never)];
+
+    public static Command Build(CommandBuilder builder)
+    {
+        var command = CommandBuilder.New("keyspace", "Creates, lists and drops keyspaces, and sets their quotas.",
+            "kvctl keyspace list");
+        command.Add(Create(builder));
+        command.Add(List(builder));
+        command.Add(Quota(builder));
+        command.Add(Drop(builder));
+        return command;
+    }
+
+    private static Command Create(CommandBuilder builder)
+    {
+        var name = new Argument<string>("NAME") { Description = "1 to 63 lowercase letters, digits, - and _" };
+        var sharding = new Option<string?>("--sharding")
+        {
+            Description = "Where the keyspace may be cut into ranges: at any key, between prefixes that end with the "
+                + "first /, or never. It cannot be changed later. Default: anywhere",
+            HelpName = "anywhere|prefix|never",
+        };
+        var quota = new Option<string?>("--quota")
+        {
+            Description = "The limit on the size of all keys and values, such as 10GiB. Default: none",
+            HelpName = "SIZE",
+        };
+        var ifNotExists = new Option<bool>("--if-not-exists")
+        {
+            Description = "Succeed if the keyspace already exists with the same sharding",
+        };
+        var command = CommandBuilder.New("create",
+            "Creates an empty keyspace. Other commands use it with --keyspace NAME.", "kvctl keyspace create orders");
+        command.Add(name);
+        command.Add(sharding);
+        command.Add(quota);
+        command.Add(ifNotExists);
+        return builder.Runs(command, async (parsed, context, token) =>
+        {
+            var options = new KvKeyspaceOptions
+            {
+                Sharding = ParseSharding(parsed.GetValue(sharding) ?? Modes[0].Name),
+                QuotaBytes = ParseQuota(parsed.GetValue(quota) ?? NoQuota, quota.Name),
+                IfNotExists = parsed.GetValue(ifNotExists),
+            };
+            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            context.Print(Describe(
+                await client.Keyspaces.CreateAsync(parsed.GetValue(name)!, options, token).ConfigureAwait(false)));
+            return ExitCode.Ok;
+        });
+    }
+
+    private static Command List(CommandBuilder builder) => builder.Runs(
+        CommandBuilder.New("list",
+            "Lists the keyspaces with their sharding, ranges, keys, size and quota. Sizes are the bytes of the keys "
+            + "and values in one replica.", "kvctl keyspace list"),
+        async (_, context, token) =>
+        {
+            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            var keyspaces = await client.Keyspaces.ListAsync(token).ConfigureAwait(false);
+            context.Print(CommandResult.List(["keyspace", "sharding", "ranges", "keys", "bytes", "quota", "state"],
+                keyspaces.Select(status => (object?[])
+                [
+                    status.Keyspace.Name, NameOf(status.Keyspace.Sharding), status.Ranges, status.Keys, status.Bytes,
+                    status.Keyspace.QuotaBytes,
+                    status.Keyspace.IsDropping ? "dropping"
+                        : status.Bytes >= status.Keyspace.QuotaBytes ? "full" : "ok",
+                ])));
+            return ExitCode.Ok;
+        });
+
+    private static Command Quota(CommandBuilder builder)
+    {
+        var name = new Argument<string>("NAME") { Description = "The keyspace" };
+        var size = new Argument<string>("SIZE") { Description = "A size such as 500MiB or 10GiB, or none" };
+        var command = CommandBuilder.New("quota",
+            "Sets or removes the storage quota of a keyspace. At the quota, writes that would enlarge the keyspace "
+            + "fail, and deletes still work.", "kvctl keyspace quota orders 10GiB");
+        command.Add(name);
+        command.Add(size);
+        return builder.Runs(command, async (parsed, context, token) =>
+        {
+            var bytes = ParseQuota(parsed.GetValue(size)!, size.Name);
+            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            context.Print(Describe(
+                await client.Keyspaces.SetQuotaAsync(parsed.GetValue(name)!, bytes, token).ConfigureAwait(false)));
+            return ExitCode.Ok;
+        });
+    }
+
+    private static Command Drop(CommandBuilder builder)
+    {
+        var name = new Argument<string>("NAME") { Description = "The keyspace" };
+        var yes = new Option<bool>("--yes") { Description = "Do not ask for confirmation" };
+        var command = CommandBuilder.New("drop",
+            "Deletes a keyspace with all its keys, and waits until that is complete. Only a backup can bring the keys "
+            + "back. Roles keep their permissions for the name.", "kvctl keyspace drop orders --yes");
+        command.Add(name);
+        command.Add(yes);
+        return builder.Runs(command, async (parsed, context, token) =>
+        {
+            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            var wanted = parsed.GetValue(name)!;
+            if (parsed.GetValue(yes)) await client.Keyspaces.DropAsync(wanted, token).ConfigureAwait(false);
+            else
+                await client.Keyspaces
+                    .DropAsync(await ConfirmAsync(client, wanted, context.Console, token).ConfigureAwait(false), token)
+                    .ConfigureAwait(false);
+            context.Print(CommandResult.One(("keyspace", wanted), ("state", "dropped")));
+            return ExitCode.Ok;
+        });
+    }
+
+    /// <summary>Returns the keyspace that the user has seen, because the name may mean another one by now.</summary>
+    private static async Task<KvKeyspaceInfo> ConfirmAsync(KvClient client, string name, CliConsole console,
+        CancellationToken cancellationToken)
+    {
+        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var keyspace = map.Keyspaces.FirstOrDefault(each => each.Name == name)
+            ?? throw new CommandException(ExitCode.NotFound, $"there is no keyspace '{name}'");
+        if (keyspace.Created is null)
+            throw new CommandException(ExitCode.Error, $"the keyspace '{name}' is built in and cannot be dropped");
+        return keyspace.IsDropping || await console
+            .ConfirmsAsync($"Delete the keyspace '{name}' with all its keys?", cancellationToken).ConfigureAwait(false)
+            ? keyspace
+            : throw new CommandException(ExitCode.Error,
+                "nothing has changed; pass --yes to drop the keyspace without confirmation");
+    }
+
+    private static CommandResult Describe(KvKeyspaceInfo keyspace) => CommandResult.One(
+        ("keyspace", keyspace.Name), ("sharding", NameOf(keyspace.Sharding)), ("quota", keyspace.QuotaBytes));
+
+    private static string NameOf(KvSharding mode) => Modes.First(each => each.Mode == mode).Name;
+
+    private static KvSharding ParseSharding(string text) => Array.FindIndex(Modes, each => each.Name == text) switch
+    {
+        >= 0 and var found => Modes[found].Mode,
+        _ => throw new CommandException(ExitCode.Usage,
+            $"--sharding: '{text}' is not a sharding mode; expected anywhere, prefix or never"),
+    };
+
+    private static long? ParseQuota(string text, string name) => text == NoQuota ? null : ByteSizes.Parse(text, name);
+}

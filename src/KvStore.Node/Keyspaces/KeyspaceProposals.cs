@@ -1,0 +1,15 @@
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Keyspaces;
+
+/// <summary>Builds the commands that several parts of a node propose for keyspaces.</summary>
+internal static class KeyspaceProposals
+{
+    public static GroupCommand CreateRange(ClusterMap map, RangeDescriptor range) => new()
+    {
+        CreateRange = new CreateRange { Range = range.ToRecord(), Origin = map.Find(range.Keyspace)?.Origin },
+    };
+
+    public static GroupCommand ForMap(ChangeClusterMap change) => new() { ChangeClusterMap = change };
+}

@@ -1,0 +1,156 @@
+using System.Text;
+using KvStore.Node.Calls;
+using KvStore.Node.HandOffs;
+using KvStore.Node.Peer;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Keyspaces;
+
+/// <summary>
+/// Creates and drops keyspaces and sets their quotas. Any node can do so. Once the meta group has recorded a change,
+/// the leaders complete it even if the caller is gone. Thread-safe.
+/// </summary>
+public sealed class NodeKeyspaces
+{
+    /// <summary>How long a change waits for a node that does not confirm that it has the new map.</summary>
+    private static readonly TimeSpan NodePatience = TimeSpan.FromSeconds(1.5);
+
+    private readonly Func<NodeView> _view;
+    private readonly GroupCalls _calls;
+    private readonly HandOffWaits _waits;
+    private readonly HandOffWorker _time;
+
+    public NodeKeyspaces(KvNode node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        var services = node.HandOffs.Services;
+        (_view, _calls, _waits, _time) = (services.View, services.Calls, services.Waits, services.Worker);
+    }
+
+    private ClusterMap Map => _view().Map
+        ?? throw Error(NodeErrorCode.Unavailable, "the cluster is still bootstrapping; retry shortly");
+
+    /// <summary>Creates a keyspace, and returns when its range exists and every reachable node knows it.</summary>
+    /// <param name="wanted">The keyspace without an id. It needs a request id, because it may be sent twice.</param>
+    /// <param name="deadline">The time by which the groups must have answered.</param>
+    /// <exception cref="NodeException">The name is invalid or in use, or a group did not answer.</exception>
+    public async Task<KeyspaceDescriptor> CreateAsync(KeyspaceRecord wanted, MonotonicTime deadline)
+    {
+        ArgumentNullException.ThrowIfNull(wanted);
+        if (KeyspaceRules.NameRefusal(wanted.Name) is { } reason) throw Error(NodeErrorCode.InvalidArgument, reason);
+        var system = RequireVersion().Resolve(KeyspaceId.System, default)!.Group;
+        var holds = await AskAsync(completed =>
+            _calls.Check(system, new RangeCheck { InheritedHoldsOfGroup = system.Value }, deadline, completed));
+        wanted = wanted.Clone();
+        (wanted.Origin ??= new()).Holds.Add(KeyspaceOrigin.Parser.ParseFrom(holds.Response ?? []).Holds);
+        return await AwaitUsableAsync(await ChangeAsync(new() { CreateKeyspace = wanted }, deadline), deadline);
+    }
+
+    /// <summary>Returns when the keyspace's range exists and every reachable node knows the keyspace.</summary>
+    /// <exception cref="NodeException">The keyspace has been dropped, or its group did not answer.</exception>
+    public async Task<KeyspaceDescriptor> AwaitUsableAsync(KeyspaceId id, MonotonicTime deadline)
+    {
+        var (map, keyspace) = FindLive(id);
+        var announced = AnnounceAsync(map);
+        await SendQuotaAsync(map, keyspace, deadline);
+        // The group ignores the command if it has the range already, or if the range has left it.
+        if (map.Resolve(id, default) is { Epoch: 1 } range)
+            await CallAsync(range.Group, KeyspaceProposals.CreateRange(map, range), deadline);
+        await announced;
+        return keyspace;
+    }
+
+    /// <summary>Sets a quota, or removes it for 0 bytes, and returns when all groups enforce it.</summary>
+    /// <exception cref="NodeException">The keyspace cannot have a quota, or a group did not answer.</exception>
+    public async Task<KeyspaceDescriptor> SetQuotaAsync(KeyspaceId id, ulong bytes, MonotonicTime deadline)
+    {
+        await ChangeAsync(new() { SetKeyspaceQuota = new() { KeyspaceId = id.Value, Bytes = bytes } }, deadline);
+        var (map, keyspace) = FindLive(id);
+        await Task.WhenAll(SendQuotaAsync(map, keyspace, deadline), AnnounceAsync(map));
+        return keyspace;
+    }
+
+    /// <summary>Begins a drop unless it has begun already, and waits for its end.</summary>
+    /// <param name="drop">The keyspace's id, the request id and the time.</param>
+    /// <param name="until">The time at which to stop waiting.</param>
+    /// <param name="deadline">The time by which the meta group must have answered.</param>
+    /// <returns>Whether the keyspace is gone.</returns>
+    /// <exception cref="NodeException">The keyspace is built in, or the meta group did not answer.</exception>
+    public async Task<bool> DropAsync(KeyspaceDrop drop, MonotonicTime until, MonotonicTime deadline)
+    {
+        ArgumentNullException.ThrowIfNull(drop);
+        var id = new KeyspaceId(drop.KeyspaceId);
+        if (Map.Find(id)?.Drop is null) await ChangeAsync(new() { DropKeyspace = drop }, deadline);
+        if (!await _waits.WaitAsync(() => _view().Map?.Find(id) is null, until)) return false;
+        await AnnounceAsync(Map);
+        return true;
+    }
+
+    /// <summary>Answers another node when this node's map has reached a revision.</summary>
+    internal async ValueTask<CommandResult> ConfirmMapAsync(ulong revision) => new(CommandStatus.Ok, default,
+        await _waits.WaitAsync(() => _view().Map?.Revision >= revision, _time.Now + NodePatience));
+
+    /// <summary>Returns when this node's map has the change.</summary>
+    private async Task<KeyspaceId> ChangeAsync(ChangeClusterMap change, MonotonicTime deadline)
+    {
+        RequireVersion();
+        var result = await CallAsync(GroupId.Meta, KeyspaceProposals.ForMap(change), deadline);
+        if (result.Status != CommandStatus.Ok)
+            throw Error(NodeErrorCode.FailedPrecondition, Encoding.UTF8.GetString(result.Response ?? []));
+        var revision = (await AskAsync(completed =>
+            _calls.Check(GroupId.Meta, new RangeCheck { MapRevisionOfLeader = true }, deadline, completed))).Revision;
+        return await _waits.WaitAsync(() => _view().Map?.Revision >= revision.Value, deadline)
+            ? new KeyspaceId((ulong)result.Number)
+            : throw new NodeException(
+                new NodeError(NodeErrorCode.Unavailable, "this node has not received the new cluster map in time")
+                {
+                    OutcomeUnknown = true,
+                });
+    }
+
+    private ClusterMap RequireVersion() => Map is { ClusterVersion: >= ClusterVersions.MovingRanges } map ? map
+        : throw Error(NodeErrorCode.FailedPrecondition, KeyspaceRules.UpgradeRequired(Map.ClusterVersion));
+
+    private (ClusterMap, KeyspaceDescriptor) FindLive(KeyspaceId id) =>
+        Map is var map && map.Find(id) is { Drop: null } keyspace ? (map, keyspace)
+            : throw Error(NodeErrorCode.FailedPrecondition, "the keyspace has been dropped meanwhile");
+
+    private Task SendQuotaAsync(ClusterMap map, KeyspaceDescriptor keyspace, MonotonicTime deadline) =>
+        keyspace.Quota is not { } quota ? Task.CompletedTask : Task.WhenAll(
+            map.Ranges.Where(range => range.Keyspace == keyspace.Id).Select(range => range.Group).Distinct()
+                .Select(group => CallAsync(group, new GroupCommand { SetKeyspaceQuota = quota }, deadline)));
+
+    /// <summary>
+    /// Waits until every node has the map. A client takes its map from any node, and gives up on a keyspace that is
+    /// not in it. A node that does not answer cannot mislead clients, so its failure is not an error.
+    /// </summary>
+    private Task AnnounceAsync(ClusterMap map) => Task.WhenAll(
+        map.Nodes.Where(node => node is { IsExpected: false, IsGivenUp: false }).Select(node =>
+        {
+            var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _calls.CheckAt(node.Id, new RangeCheck { AwaitedMapRevision = map.Revision }, _time.Now + NodePatience,
+                (_, _, _) => done.SetResult());
+            return done.Task;
+        }));
+
+    private Task<CommandResult> CallAsync(GroupId group, GroupCommand command, MonotonicTime deadline) =>
+        AskAsync(completed => _calls.Call(group, command, deadline, CallRetry.UntilAnswered, completed));
+
+    private static Task<CommandResult> AskAsync(Action<Action<LogIndex, CommandResult, NodeError?>> send)
+    {
+        var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        send((_, result, error) =>
+        {
+            if (error is null) done.SetResult(result);
+            else done.SetException(new NodeException(error));
+        });
+        return done.Task;
+    }
+
+    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
+}

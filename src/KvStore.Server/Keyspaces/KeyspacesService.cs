@@ -1,0 +1,142 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Keyspaces;
+using KvStore.Node.Measures;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Raft;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
+using KeyspaceDescriptor = KvStore.StateMachine.Placement.KeyspaceDescriptor;
+using V1 = KvStore.Protocol.V1;
+
+namespace KvStore.Server.Keyspaces;
+
+/// <summary>
+/// Implements kvstore.v1.Keyspaces. The meta group's leader serves the changes, because it has the newest map.
+/// </summary>
+internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router router, ITimeSource time)
+    : V1.Keyspaces.KeyspacesBase
+{
+    /// <summary>How long a call waits for the end of a drop, or for the statistics of a group.</summary>
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(1);
+
+    private readonly NodeKeyspaces _keyspaces = new(node);
+
+    public override Task<V1.KeyspaceDescriptor> Create(CreateKeyspaceRequest request, ServerCallContext context) =>
+        ServeAsync(context, request.RequestId != 0 ? CallEffect.Reads : CallEffect.Writes,
+            (leader, options) => leader.CreateAsync(request, options),
+            async _ => KeyspaceMessages.ToProto(await CreateAsync(request, CallTime.Deadline(context, time))
+                .ConfigureAwait(false)));
+
+    public override async Task<ListKeyspacesResponse> List(ListKeyspacesRequest request, ServerCallContext context)
+    {
+        try
+        {
+            var map = ranges.Map;
+            var reports = await node.RangeReports.ReadAsync(WaitUntil(context)).ConfigureAwait(false);
+            var listed = map.Keyspaces.OrderBy(keyspace => keyspace.Name, StringComparer.Ordinal);
+            return new ListKeyspacesResponse { Keyspaces = { listed.Select(each => StatusOf(each, map, reports)) } };
+        }
+        catch (NodeException e)
+        {
+            throw Errors.ToRpc(e.Error);
+        }
+    }
+
+    public override Task<V1.KeyspaceDescriptor> SetQuota(SetKeyspaceQuotaRequest request, ServerCallContext context) =>
+        ServeAsync(context, CallEffect.Reads, (leader, options) => leader.SetQuotaAsync(request, options), async map =>
+            KeyspaceMessages.ToProto(await _keyspaces
+                .SetQuotaAsync(Find(map, request.Name).Id, Checked(request.QuotaBytes),
+                    CallTime.Deadline(context, time))
+                .ConfigureAwait(false)));
+
+    public override Task<DropKeyspaceResponse> Drop(DropKeyspaceRequest request, ServerCallContext context) =>
+        ServeAsync(context, request.RequestId != 0 ? CallEffect.Reads : CallEffect.Writes,
+            (leader, options) => leader.DropAsync(request, options), async map =>
+            {
+                var drop = new KeyspaceDrop
+                {
+                    KeyspaceId = FindDropped(map, request), RequestId = request.RequestId, UnixTimeMs = Now,
+                };
+                var isDone = await _keyspaces.DropAsync(drop, WaitUntil(context), CallTime.Deadline(context, time))
+                    .ConfigureAwait(false);
+                return new DropKeyspaceResponse { KeyspaceId = drop.KeyspaceId, Done = isDone };
+            });
+
+    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+    private async Task<KeyspaceDescriptor> CreateAsync(CreateKeyspaceRequest request, MonotonicTime deadline)
+    {
+        var colocation = request.Sharding == Sharding.Unspecified ? Colocation.Anywhere
+            : ShardingModes.FromProto(request.Sharding)
+                ?? throw Error(NodeErrorCode.InvalidArgument, $"sharding: {request.Sharding} is not a sharding mode");
+        var wanted = new KeyspaceRecord
+        {
+            Name = request.Name, SplitNever = colocation == Colocation.Keyspace,
+            SplitAnywhere = colocation == Colocation.Anywhere, Quota = new() { Bytes = Checked(request.QuotaBytes) },
+            Origin = new()
+            {
+                RequestId = request.RequestId != 0
+                    ? request.RequestId : (ulong)Random.Shared.NextInt64(1, long.MaxValue),
+                UnixTimeMs = Now,
+            },
+        };
+        try
+        {
+            return await _keyspaces.CreateAsync(wanted, deadline).ConfigureAwait(false);
+        }
+        catch (NodeException e) when (e.Error.Code == NodeErrorCode.FailedPrecondition && request.IfNotExists
+            && ranges.Map.FindKeyspace(request.Name) is { Drop: null } existing)
+        {
+            return existing.Colocation == colocation
+                ? await _keyspaces.AwaitUsableAsync(existing.Id, deadline).ConfigureAwait(false)
+                : throw Error(NodeErrorCode.FailedPrecondition,
+                    $"the keyspace '{request.Name}' already exists with another sharding mode, which cannot change");
+        }
+    }
+
+    /// <summary>Finds the keyspace that a drop means, which is never a later keyspace of the same name.</summary>
+    private static ulong FindDropped(ClusterMap map, DropKeyspaceRequest request)
+    {
+        if (request.RequestId != 0
+            && map.Dropped.Recent.FirstOrDefault(drop => drop.RequestId == request.RequestId) is { } earlier)
+            return earlier.KeyspaceId;
+        var id = new KeyspaceId(request.KeyspaceId);
+        if (id.Value == 0) return Find(map, request.Name).Id.Value;
+        return KeyspaceRules.IsGone(map, id) || map.Find(id)?.Name == request.Name ? id.Value
+            : throw Error(NodeErrorCode.NotFound, $"there is no keyspace '{request.Name}' with the id {id}");
+    }
+
+    private static KeyspaceStatus StatusOf(KeyspaceDescriptor keyspace, ClusterMap map,
+        IReadOnlyDictionary<RangeId, RangeReport> reports)
+    {
+        var parts = map.Ranges.Where(range => range.Keyspace == keyspace.Id)
+            .Select(range => reports.GetValueOrDefault(range.Id)).ToList();
+        var status = new KeyspaceStatus { Keyspace = KeyspaceMessages.ToProto(keyspace), Ranges = (uint)parts.Count };
+        if (!parts.Contains(null))
+            (status.Keys, status.Bytes) = ((ulong)parts.Sum(part => part!.Keys), (ulong)parts.Sum(part => part!.Bytes));
+        return status;
+    }
+
+    private Task<T> ServeAsync<T>(ServerCallContext context, CallEffect effect,
+        Func<V1.Keyspaces.KeyspacesClient, CallOptions, AsyncUnaryCall<T>> forward, Func<ClusterMap, Task<T>> here) =>
+        router.ServeAsync(context, new Routing(ReplicaWanted.Leader, effect), () => ranges.Map, _ => GroupId.Meta, here,
+            (channel, options) => forward(new V1.Keyspaces.KeyspacesClient(channel), options).ResponseAsync);
+
+    private MonotonicTime WaitUntil(ServerCallContext context) =>
+        time.Now + (CallTime.Left(context) / 2 is var half && half < WaitMax ? half : WaitMax);
+
+    private static ulong Checked(ulong quotaBytes) => quotaBytes <= long.MaxValue ? quotaBytes
+        : throw Error(NodeErrorCode.InvalidArgument, $"quota_bytes: the limit is {long.MaxValue}");
+
+    private static KeyspaceDescriptor Find(ClusterMap map, string name) => map.FindKeyspace(name)
+        ?? throw Error(NodeErrorCode.NotFound,
+            $"there is no keyspace '{name}'; kvctl keyspace list shows the keyspaces");
+
+    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
+}

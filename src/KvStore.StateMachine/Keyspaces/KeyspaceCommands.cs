@@ -1,0 +1,97 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Expiry;
+using KvStore.StateMachine.HandOffs;
+using KvStore.StateMachine.History;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Sessions;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.Keyspaces;
+
+/// <summary>
+/// Applies a data group's share of creating and dropping a keyspace and of changing its quota. Each command may arrive
+/// twice, and late (docs/internals/keyspaces.md).
+/// </summary>
+internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, RangeTable ranges, LeaseTable leases,
+    PartTable parts, ExpirySchedule expiries, SessionTransfer sessions, HandOffCommands handOffs, EffectHash hash)
+{
+    private static readonly CommandResult Done = new(CommandStatus.Ok, default);
+    private static readonly CommandResult NotYet = new(CommandStatus.ResourceExhausted, default);
+
+    public bool IsDropped(KeyspaceId keyspace) => table.Dropped.ContainsKey(keyspace);
+
+    /// <summary>Prepares the first range of a keyspace, which has just been created.</summary>
+    /// <param name="range">The empty range.</param>
+    /// <param name="origin">The keyspace's record in the cluster map.</param>
+    /// <param name="sessionIndex">The index that a client session has if this entry opens it.</param>
+    public void Begin(HostedRange range, KeyspaceOrigin origin, ulong sessionIndex)
+    {
+        range.StartAbove(new Revision(origin.RevisionFloor));
+        // An etcd keyspace is always ahead of its compaction.
+        if (range.Descriptor.IsEtcd) range.RaiseTo(new Revision(origin.RevisionFloor).Next);
+        // A write that may have been applied in an earlier keyspace of this name must not be retried in this one.
+        if (origin.RevisionFloor > 0) range.SessionFloor = sessionIndex;
+        foreach (var hold in origin.Holds.Take(HeldHistory.HoldsMax))
+            ranges.Hold(range, range.Held.With(
+                new HistoryHold(hold.Name, hold.Log, hold.Run, range.Revision, hold.SavedSecond, IsLost: false)
+                {
+                    FollowsMoves = true, FollowsKeyspaces = true,
+                }));
+        hash.Change(EffectKind.KeyspaceBegun, origin.RevisionFloor, (ulong)origin.Holds.Count, range.SessionFloor);
+    }
+
+    public CommandResult SetQuota(KeyspaceQuota quota)
+    {
+        var id = new KeyspaceId(quota.KeyspaceId);
+        if (IsDropped(id) || table.Quotas.GetValueOrDefault(id)?.Version >= quota.Version) return Done;
+        table.Set(quota);
+        hash.Change(EffectKind.KeyspaceQuotaSet, quota.KeyspaceId, quota.Version, quota.Bytes);
+        return Done with { Flag = true };
+    }
+
+    public CommandResult Drop(DropRanges command)
+    {
+        var id = new KeyspaceId(command.KeyspaceId);
+        if (KeyspaceRules.IsBuiltIn(id)) return new CommandResult(CommandStatus.InvalidArgument, default);
+        if ((handOffs.Status.Outgoing?.HandOff ?? handOffs.Status.Incoming)?.Source.Keyspace == id) return NotYet;
+        var owned = ranges.All.Where(range => range.Descriptor.Keyspace == id).ToArray();
+        var unsaved = owned.SelectMany(range => UnsavedHolds(range, command.UnixSecond)).ToList();
+        if (command.WaitsForBackups && unsaved.Exists(hold => !hold.IsLost)) return NotYet;
+        var dropped = table.Dropped.GetValueOrDefault(id)?.Clone()
+            ?? new RangesDropped { KeyspaceId = id.Value, Group = group.Value };
+        dropped.UnsavedHolds.Add([.. unsaved.Select(hold => hold.Name).Except(dropped.UnsavedHolds)]);
+        dropped.LastRevision = owned.Select(range => range.Revision.Value).Append(dropped.LastRevision).Max();
+        Remove(id, owned);
+        table.Set(dropped);
+        hash.Change(EffectKind.KeyspaceDropped, id.Value, dropped.LastRevision, (ulong)owned.Length);
+        return Done with { Flag = owned.Length > 0, Response = dropped.ToByteArray() };
+    }
+
+    /// <summary>The holds whose backups may lack a write from before the given second.</summary>
+    private IEnumerable<HistoryHold> UnsavedHolds(HostedRange range, ulong second)
+    {
+        var hasWriter = parts.All.Any(part => part.IsWriterIn(range.Descriptor.Keyspace));
+        return range.Held.Holds.Where(hold =>
+            hold.IsLost || ((hasWriter || hold.Saved < range.Revision) && hold.SavedSecond < second));
+    }
+
+    /// <summary>A transaction stays within one keyspace, so releasing its parts tears nothing that remains.</summary>
+    private void Remove(KeyspaceId id, HostedRange[] owned)
+    {
+        foreach (var part in parts.All.Where(part => part.Command.KeyspaceId == id.Value).ToList()) parts.Release(part);
+        foreach (var range in owned)
+        {
+            foreach (var (lease, key) in leases.AttachedIn(range.Descriptor, static _ => true))
+                leases.Detach(lease.Id, key);
+            sessions.Forget(range.Descriptor.Id);
+        }
+        ranges.Remove(owned);
+        expiries.RangesChanged();
+    }
+}

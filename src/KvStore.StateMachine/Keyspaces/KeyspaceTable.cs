@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Protos.State;
+using KvStore.StateMachine.Ranges;
+using KvStore.StateMachine.Transactions;
+
+namespace KvStore.StateMachine.Keyspaces;
+
+/// <summary>
+/// The quotas that a group enforces, and the keyspaces that it has dropped. Only the apply worker changes the table,
+/// and any thread may read the two dictionaries.
+/// </summary>
+internal sealed class KeyspaceTable
+{
+    private volatile ImmutableSortedDictionary<KeyspaceId, KeyspaceQuota> _quotas =
+        ImmutableSortedDictionary<KeyspaceId, KeyspaceQuota>.Empty;
+    private volatile ImmutableSortedDictionary<KeyspaceId, RangesDropped> _dropped =
+        ImmutableSortedDictionary<KeyspaceId, RangesDropped>.Empty;
+
+    public ImmutableSortedDictionary<KeyspaceId, KeyspaceQuota> Quotas => _quotas;
+
+    public ImmutableSortedDictionary<KeyspaceId, RangesDropped> Dropped => _dropped;
+
+    public void Set(KeyspaceQuota quota) => _quotas = _quotas.SetItem(new KeyspaceId(quota.KeyspaceId), quota);
+
+    public void Set(RangesDropped dropped)
+    {
+        var id = new KeyspaceId(dropped.KeyspaceId);
+        (_dropped, _quotas) = (_dropped.SetItem(id, dropped), _quotas.Remove(id));
+    }
+
+    /// <summary>Whether the quota allows a put. It always allows one that does not enlarge the range.</summary>
+    public bool AllowsPut(HostedRange range, ReadOnlySpan<byte> key, int valueBytes) =>
+        _quotas.IsEmpty || RoomIn(range) is var room && key.Length + valueBytes is var bytes
+        && (bytes <= room || bytes - range.Store.NewestBytesOf(key) <= room);
+
+    /// <summary>Checks the net growth of a range, so a transaction may make room with its own deletes.</summary>
+    /// <exception cref="TransactionRefusedException">The writes would exceed the quota.</exception>
+    public void RequireRoom(HostedRange range, StagedWrites staged)
+    {
+        if (_quotas.IsEmpty) return;
+        var (room, growth) = (RoomIn(range), 0L);
+        for (var i = 0; i < staged.InOrder.Count; i++)
+            if (staged.InOrder[i].Put is { Value: var put }) growth += put.Key.Length + put.Value.Length;
+        for (var i = 0; i < staged.InOrder.Count && growth > room; i++)
+            growth -= range.Store.NewestBytesOf(staged.InOrder[i].Key.Span);
+        if (growth > room) throw new TransactionRefusedException(CommandStatus.QuotaExceeded, "quota exceeded");
+    }
+
+    public void Capture(GroupState state)
+    {
+        state.KeyspaceQuotas.AddRange(_quotas.Values);
+        state.DroppedKeyspaces.AddRange(_dropped.Values);
+    }
+
+    public void Restore(GroupState state)
+    {
+        foreach (var dropped in state.DroppedKeyspaces) Set(dropped);
+        foreach (var quota in state.KeyspaceQuotas) Set(quota);
+    }
+
+    /// <summary>The bytes by which the range may grow.</summary>
+    private long RoomIn(HostedRange range) =>
+        !_quotas.TryGetValue(range.Descriptor.Keyspace, out var quota) || quota.Bytes == 0 ? long.MaxValue
+        : quota.Exceeded ? 0 : Math.Max(0, (long)Math.Min(quota.Bytes, long.MaxValue) - range.Store.Bytes);
+}
