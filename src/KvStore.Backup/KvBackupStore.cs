@@ -186,7 +186,9 @@ public sealed class KvBackupStore : IDisposable
         if (options.Users == KvRestoreUsers.Only) _notices.Inform($"restoring the users of {source.Describe()}");
         var result = options.Users == KvRestoreUsers.Only ? source.ToResult(0)
             : await new Restorer(cluster, target, _time, _notices)
-                .RunAsync(source, options.Progress, cancellationToken).ConfigureAwait(false);
+            {
+                Keyspaces = new KeyspaceRestorer(client, target, _time, _notices),
+            }.RunAsync(source, options.Progress, cancellationToken).ConfigureAwait(false);
         if (target.IsWholeCluster && options.Users != KvRestoreUsers.Without)
             await UserRestorer.RunAsync(client.Users, source, options.Users, cancellationToken).ConfigureAwait(false);
         return result;

@@ -33,7 +33,8 @@ internal static class BackupListing
                 windows.Add(window);
         return RecoveryWindow.Merge(windows).ConvertAll(window => new KvRecoveryWindow(
             DateTimeOffset.FromUnixTimeSeconds(window.From), DateTimeOffset.FromUnixTimeSeconds(window.Until),
-            [.. window.Base.Manifest.Keyspaces], window.Last.Name));
+            [.. window.Base.Manifest.Keyspaces.Union(window.Last.Ranges.Select(range => range.Keyspace))],
+            window.Last.Name));
     }
 
     private static async Task<bool> HasAllFilesAsync(StoredBackup backup, Notices notices,

@@ -62,8 +62,11 @@ internal sealed class Pruner(IBackupStorage storage, KvPruneOptions options, Dat
 
     private bool IsOldEnough(BackupManifest manifest) => now - manifest.Started >= options.KeepFor;
 
+    /// <summary>A backup of all keyspaces also replaces one with a keyspace that has since been dropped.</summary>
     private static bool Replaces(BackupManifest newer, BackupManifest older) =>
-        newer.ClusterId == older.ClusterId && !older.Keyspaces.Except(newer.Keyspaces).Any() && !newer.IsBehind(older);
+        newer.ClusterId == older.ClusterId && !newer.IsBehind(older)
+        && (KeyspaceSet.AreComplete(newer.Definitions, older.Definitions)
+            || !older.Keyspaces.Except(newer.Keyspaces).Any());
 
     /// <summary>
     /// Finds interrupted backups that can no longer be resumed, and the remains of interrupted deletions. A running

@@ -22,6 +22,7 @@ internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long Fir
     /// <summary>Whether the log, up to this segment, contains every write that the full backup contains.</summary>
     public static bool HasReached(LogSegment segment, BackupManifest full) =>
         segment.Written >= full.Started && segment.Written >= full.Finished
+        && !(segment.Definitions?.LastId < full.Definitions?.LastId)
         && Pairs(segment, full).All(pair => pair.Log.Through >= pair.Full.Revision && pair.Log.Second > 0);
 
     /// <summary>Returns null if the consecutive segments from first to last do not continue the backup.</summary>
@@ -32,17 +33,19 @@ internal sealed record RecoveryWindow(StoredBackup Base, LogFolder Log, long Fir
         // Revisions alone are not enough, because a cluster that is rebuilt with the same settings has the same id.
         if (full.ClusterId != last.ClusterId || full.Started < last.Started || !HasReached(last, full)) return null;
         var needed = await log.SearchAsync(first, last, IsNeeded, cancellationToken).ConfigureAwait(false);
-        if (!RangeLayouts.AreComparable(needed.Ranges, full.Ranges)
+        if (!needed.Continues(full.Definitions, full.Ranges)
             || Pairs(needed, full).Any(pair => pair.Log.After > pair.Full.Revision))
             return null;
         var reached =
             await log.SearchAsync(needed.Number, last, segment => HasReached(segment, full), cancellationToken)
                 .ConfigureAwait(false);
-        return RangeLayouts.AreComparable(reached.Ranges, full.Ranges)
+        return KeyspaceSet.AreComplete(reached.Definitions, full.Definitions)
+            || RangeLayouts.AreComparable(reached.Ranges, full.Ranges)
             ? new RecoveryWindow(backup, log, needed.Number, last, reached.Latest + 1) : null;
 
         bool IsNeeded(LogSegment segment) =>
-            segment.Written >= full.Started || Pairs(segment, full).Any(pair => pair.Log.Through > pair.Full.Revision);
+            segment.Written >= full.Started || segment.Definitions?.LastId > full.Definitions?.LastId
+            || Pairs(segment, full).Any(pair => pair.Log.Through > pair.Full.Revision);
     }
 
     private static IEnumerable<(LogRange Log, BackupRange Full)> Pairs(LogSegment segment, BackupManifest full) =>

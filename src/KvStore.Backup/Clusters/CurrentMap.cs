@@ -17,8 +17,7 @@ internal static class CurrentMap
         {
             try
             {
-                var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-                return await step(map).ConfigureAwait(false);
+                return await UntilNoDropAsync(cluster, step, cancellationToken).ConfigureAwait(false);
             }
             catch (KvUnavailableException e) when (e.IsRangeReplaced && attempt < AttemptsMax)
             {
@@ -26,4 +25,27 @@ internal static class CurrentMap
             }
         }
     }
+
+    /// <summary>Repeats a step with a new map if it has failed because one of the keyspaces was dropped.</summary>
+    public static async Task<T> UntilNoDropAsync<T>(IBackupCluster cluster, Func<KvClusterMap, Task<T>> step,
+        CancellationToken cancellationToken)
+    {
+        var map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await step(map).ConfigureAwait(false);
+            }
+            catch (KvException) when (attempt < AttemptsMax && map.Keyspaces.Any(each => each.Created is not null))
+            {
+                var before = map;
+                map = await cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+                if (LiveIds(before).IsSubsetOf(LiveIds(map))) throw;
+            }
+        }
+    }
+
+    public static HashSet<ulong> LiveIds(KvClusterMap map) =>
+        [.. map.Keyspaces.Where(keyspace => !keyspace.IsDropping).Select(keyspace => keyspace.Id)];
 }

@@ -11,4 +11,10 @@ internal static class RangeSelection
         keyspaces?.FirstOrDefault(name => map.Ranges.All(range => range.Keyspace != name)) is { } unknown
             ? throw new KvBackupException(KvBackupError.NotFound, $"there is no keyspace '{unknown}'")
             : [.. map.Ranges.Where(range => keyspaces is null || keyspaces.Contains(range.Keyspace))];
+
+    /// <summary>Leaves out the keyspaces that are being dropped, because some of their ranges may be gone.</summary>
+    public static KvClusterMap WithoutDropping(KvClusterMap map) =>
+        map.Keyspaces.Where(keyspace => keyspace.IsDropping).Select(keyspace => keyspace.Name).ToHashSet() is
+            { Count: > 0 } dropping
+            ? map with { Ranges = [.. map.Ranges.Where(range => !dropping.Contains(range.Keyspace))] } : map;
 }

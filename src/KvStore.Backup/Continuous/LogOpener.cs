@@ -28,7 +28,7 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
         CancellationToken cancellationToken)
     {
         RequiredClusterVersion.Require(map, "continuous backup");
-        var ranges = RangeSelection.Of(map, keyspaces);
+        var ranges = RangeSelection.Of(RangeSelection.WithoutDropping(map), keyspaces);
         var logs = await CheckLocationAsync(map, ranges, cancellationToken).ConfigureAwait(false);
         var run = (ulong)(time.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMicroseconds;
         if (abandoned is not null)
@@ -44,7 +44,7 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
             RequireSameOptions(stopped, ranges);
             await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
             var obstacle = found.CorruptSegments.Values.FirstOrDefault()?.Message
-                ?? await TakeOverHoldAsync(stopped, ranges, cancellationToken).ConfigureAwait(false);
+                ?? await TakeOverHoldAsync(stopped, cancellationToken).ConfigureAwait(false);
             if (obstacle is null) return stopped;
             notices.Warn($"{folder.Files.Path} ends at {RecoveryPoints.Format(last.Written)}, and a new log begins "
                 + $"after a gap: {obstacle}");
@@ -74,22 +74,26 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
         ulong run, CancellationToken cancellationToken)
     {
         await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
+        var definitions = KeyspaceSet.Of(map, ranges, isComplete: keyspaces is null);
         var hold = new KvHistoryHold(previous?.Name ?? RetentionHoldName.Derive(storage), run, run)
         {
-            FollowsMoves = true,
+            FollowsMoves = true, FollowsKeyspaces = definitions is { IsComplete: true },
         };
         var starts = new List<LogRange>();
         foreach (var range in ranges)
         {
             var mark = await cluster.History.BeginAsync(range, hold, cancellationToken).ConfigureAwait(false);
-            starts.Add(new LogRange(range.Id, range.Keyspace, mark.Revision, mark.Revision, mark.Second)
+            starts.Add(LogPositions.Unwritten(range, definitions) with
             {
-                Keys = RangeBounds.Of(range), LatestSecond = mark.LatestSecond,
+                After = mark.Revision, Through = mark.Revision, Second = mark.Second, LatestSecond = mark.LatestSecond,
             });
         }
         var (now, key) = (time.GetUtcNow(), userKey is null ? null : BackupKey.Generate(userKey));
         var origin = new LogSegment(BackupFormat.Current, map.ClusterId, hold.Name, hold.Log, now, key?.Wrapped,
-            previous?.PromisedSeconds ?? 0, Number: 0, now, starts, new BackupFile("", 0, 0, 0, ""));
+            previous?.PromisedSeconds ?? 0, Number: 0, now, starts, new BackupFile("", 0, 0, 0, ""))
+        {
+            Definitions = definitions,
+        };
         return new OpenedLog(new LogFolder(storage, BackupFolder.NameAt(now), userKey), origin, key, hold, map)
         {
             Keyspaces = keyspaces,
@@ -109,14 +113,15 @@ internal sealed class LogOpener(IBackupCluster cluster, IBackupStorage storage, 
     }
 
     /// <returns>The reason why the log cannot be resumed, or null if the cluster has every missing write.</returns>
-    private async Task<string?> TakeOverHoldAsync(OpenedLog log, List<KvRangePlace> ranges,
-        CancellationToken cancellationToken)
+    private async Task<string?> TakeOverHoldAsync(OpenedLog log, CancellationToken cancellationToken)
     {
-        if (LogPositions.Continue(log.Last.Ranges, ranges) is not { } positions)
+        // The first step of the log repeats this, and gives the warnings.
+        if (LogLayout.After(log.Last).Follow(log.Map, keyspaces, log.Last, static _ => { }) is not { } layout)
             return "the keyspaces of the cluster have changed";
         try
         {
-            foreach (var (range, saved) in ranges.Zip(positions))
+            foreach (var (range, saved) in RangeSelection.WithoutDropping(log.Map).Ranges
+                .Join(layout.Ranges, range => range.Id, saved => saved.Range, (range, saved) => (range, saved)))
             {
                 var mark =
                     await cluster.History.AdvanceAsync(range, log.HoldAfter(log.Last), new(saved.Through, 0),

@@ -6,14 +6,17 @@ namespace KvStore.Backup.Continuous;
 /// <summary>Carries the positions of a log over to the ranges that have replaced its own.</summary>
 internal static class LogPositions
 {
-    public static LogRange Unwritten(KvRangePlace place) =>
-        new(place.Id, place.Keyspace, 0, 0, 0) { Keys = RangeBounds.Of(place) };
+    public static LogRange Unwritten(KvRangePlace place, KeyspaceSet? keyspaces) =>
+        new(place.Id, place.Keyspace, 0, 0, 0)
+        {
+            Keys = RangeBounds.Of(place), KeyspaceId = keyspaces?.IdOf(place.Keyspace) ?? 0,
+        };
 
     /// <summary>Returns the position of each range, or null if the ranges cannot continue the log.</summary>
     /// <exception cref="KvUnavailableException">The ranges come from an older map than the positions.</exception>
-    public static List<LogRange>? Continue(List<LogRange> saved, List<KvRangePlace> places)
+    public static List<LogRange>? Continue(List<LogRange> saved, List<KvRangePlace> places, KeyspaceSet? keyspaces)
     {
-        var ranges = places.ConvertAll(Unwritten);
+        var ranges = places.ConvertAll(place => Unwritten(place, keyspaces));
         if (!RangeLayouts.AreComparable(ranges, saved)) return null;
         return [.. RangeLayouts.Overlaps(ranges, saved).GroupBy(pair => pair.One, pair => pair.Other).Select(Inherit)];
     }

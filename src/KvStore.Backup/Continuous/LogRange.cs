@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using KvStore.Backup.Files;
 
 namespace KvStore.Backup.Continuous;
@@ -11,6 +12,9 @@ namespace KvStore.Backup.Continuous;
 internal sealed record LogRange(ulong Range, string Keyspace, ulong After, ulong Through, long Second) : IStoredRange
 {
     public RangeBounds? Keys { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public ulong KeyspaceId { get; init; }
 
     /// <summary>
     /// No write up to <see cref="Through"/> is later than the greater of this second and <see cref="Second"/>. Absent

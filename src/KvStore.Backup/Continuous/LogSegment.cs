@@ -23,13 +23,16 @@ internal sealed record LogSegment(int Format, string ClusterId, string Name, ulo
     : IManifest
 {
     /// <summary>The end of the year 9998, which leaves room to compute with the value as a date.</summary>
-    private const long SecondMax = 253_370_764_799;
+    public const long SecondMax = 253_370_764_799;
 
     /// <summary>Whether the file contains the users. It does whenever they may have changed.</summary>
     public bool HasUsers { get; init; }
 
     /// <summary>Whether the log is meant to cover every keyspace, including those that are created later.</summary>
     public bool AllKeyspaces { get; init; }
+
+    /// <summary>The definitions of the keyspaces, and the recent drops. Absent in format 1.</summary>
+    public KeyspaceSet? Definitions { get; init; }
 
     /// <summary>All writes before this second are in this segment or in earlier ones.</summary>
     [JsonIgnore]
@@ -41,7 +44,7 @@ internal sealed record LogSegment(int Format, string ClusterId, string Name, ulo
 
     public bool IsWellFormed() =>
         PromisedSeconds >= 0 && PromisedSeconds <= KvPruneOptions.KeepForMax.TotalSeconds && File.IsWellFormed()
-        && Ranges.Count > 0
+        && Ranges.Count > 0 && Definitions?.IsWellFormed() != false
         && Ranges.TrueForAll(range => range is
         {
             Second: >= 0 and <= SecondMax, LatestSecond: >= 0 and <= SecondMax, Through: <= long.MaxValue,
@@ -49,6 +52,15 @@ internal sealed record LogSegment(int Format, string ClusterId, string Name, ulo
         && RangeLayouts.IsWellFormed(Ranges);
 
     public bool Follows(LogSegment previous) =>
-        Log == previous.Log && RangeLayouts.AreComparable(Ranges, previous.Ranges)
+        Log == previous.Log && Continues(previous.Definitions, previous.Ranges)
         && RangeLayouts.Overlaps(Ranges, previous.Ranges).All(pair => pair.One.After == pair.Other.Through);
+
+    /// <summary>
+    /// Whether this segment has the same keyspaces as a full backup or an earlier segment. If both cover all keyspaces,
+    /// some may have been dropped, and others may begin here with their first write.
+    /// </summary>
+    public bool Continues(KeyspaceSet? keyspaces, IReadOnlyList<IStoredRange> ranges) =>
+        KeyspaceSet.AreComplete(Definitions, keyspaces)
+            ? Definitions!.StartsKeyspacesAfter(keyspaces!.LastId, Ranges.Select(each => (each.KeyspaceId, each.After)))
+            : RangeLayouts.AreComparable(Ranges, ranges);
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using KvStore.Backup.Catalog;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Files;
@@ -26,7 +27,9 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     /// <summary>The users as they were last stored, or null if that is unknown.</summary>
     private byte[]? _users;
     /// <summary>The ranges of <see cref="Last"/>, with the newest second at which each was seen unchanged.</summary>
-    private List<LogRange> _saved = log.Last.Ranges;
+    private LogLayout _saved = LogLayout.After(log.Last);
+    /// <summary>The keyspaces that lacked the retention hold in the last step, or were being dropped.</summary>
+    private readonly ConcurrentDictionary<ulong, bool> _unheld = [];
     private KvClusterMap _map = log.Map;
     private Dictionary<ulong, KvRangePlace> _places = [];
     private bool _hasWarnedOfClock;
@@ -42,7 +45,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     /// <summary>Whether the last segment was too small for all pending writes.</summary>
     public bool IsBehind { get; private set; }
 
-    /// <summary>Whether a keyspace was created or dropped. The log then ends with its last segment.</summary>
+    /// <summary>Whether the log cannot follow a change of the keyspaces, so it ends with its last segment.</summary>
     public bool HaveKeyspacesChanged { get; private set; }
 
     /// <inheritdoc cref="SegmentSchedule.Request"/>
@@ -64,12 +67,12 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         await FollowRangesAsync(cancellationToken).ConfigureAwait(false);
         if (HaveKeyspacesChanged) return;
         var marks =
-            await Task.WhenAll(_saved.Select(range => AdvanceAsync(range, cancellationToken)))
+            await Task.WhenAll(_saved.Ranges.Select(range => AdvanceAsync(range, cancellationToken)))
                 .ConfigureAwait(false);
-        if (marks.All(mark => mark is null)) return;
+        if (HaveKeyspacesChanged || marks.All(mark => mark is null)) return;
         using var file = new BackupFileWriter(Folder.Files, log.Key);
         var (ranges, writes, isBehind) = (new List<LogRange>(), 0L, false);
-        foreach (var (saved, mark) in _saved.Zip(marks))
+        foreach (var (saved, mark) in _saved.Ranges.Zip(marks))
         {
             var copy = new RangeCopier(saved, file, _leases, time);
             if (mark is { Second: > 0 } end)
@@ -84,13 +87,15 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
             Number = Last.Number + 1, Written = now > Last.Written ? now : Last.Written, Ranges = ranges,
             PromisedSeconds = retention is { } age ? (long)Math.Ceiling(age.TotalSeconds) : Last.PromisedSeconds,
             Format = BackupFormat.Current, HasUsers = users is not null, AllKeyspaces = log.Keyspaces is null,
+            Definitions = _saved.Keyspaces,
         };
         // A split or a merge can advance a revision without a write, and the hold must not pass the stored segments.
-        var isUnchanged = ranges.Select(Position).SequenceEqual(Last.Ranges.Select(Position));
+        var isUnchanged = ranges.Select(Position).SequenceEqual(Last.Ranges.Select(Position))
+            && KeyspaceSet.AreEqual(_saved.Keyspaces, LogLayout.After(Last).Keyspaces);
         if (isUnchanged && recorded.Count == 0 && users is null && !schedule.IsDue(Last, segment))
         {
             // The stored segments already contain every write before these seconds, so the nodes may report them.
-            _saved = ranges;
+            _saved = _saved with { Ranges = ranges };
             return;
         }
         segment = segment with
@@ -119,16 +124,20 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
         {
             warn("a node has not returned the cluster map in time; continuing with the known ranges");
         }
-        var places = RangeSelection.Of(_map, log.Keyspaces);
-        var positions = LogPositions.Continue(_saved, places);
-        HaveKeyspacesChanged = positions is null;
-        (_saved, _places) = (positions ?? _saved, places.ToDictionary(place => place.Id));
+        var layout = _saved.Follow(_map, log.Keyspaces, Last, warn);
+        (_saved, _places) = (layout ?? _saved, _map.Ranges.ToDictionary(place => place.Id));
+        // A keyspace that was created just as the log began may not have inherited the hold.
+        var unheld =
+            _map.Keyspaces.FirstOrDefault(keyspace => !keyspace.IsDropping && _unheld.ContainsKey(keyspace.Id));
+        if (unheld is not null) warn($"the keyspace '{unheld.Name}' has no retention hold, so a new log begins");
+        HaveKeyspacesChanged = layout is null || unheld is not null;
+        _unheld.Clear();
     }
 
     private void Adopt(LogSegment stored)
     {
         schedule.RecordStored(Last, stored);
-        (Last, _saved) = (stored, stored.Ranges);
+        (Last, _saved) = (stored, LogLayout.After(stored));
     }
 
     private async Task<KvHistoryMark?> AdvanceAsync(LogRange saved, CancellationToken cancellationToken)
@@ -146,6 +155,12 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
                 warn($"range {saved.Range} dates its writes {RecoveryPoints.Format(dated)}, which differs from "
                     + $"this machine's clock by {off} s. Recovery points are only as accurate as the nodes' clocks.");
             return mark;
+        }
+        catch (KvNotFoundException) when (saved.KeyspaceId != 0)
+        {
+            // The next map shows whether the keyspace has been dropped.
+            _unheld[saved.KeyspaceId] = true;
+            return null;
         }
         catch (KvException e) when (e.IsTransient && e is not KvFutureRevisionException)
         {
@@ -167,6 +182,10 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
                 if (copy.Bytes + copy.Writes * LineBytes >= RangeBytesMax) return true;
             }
             copy.End(end);
+        }
+        catch (KvNotFoundException) when (copy.Range.KeyspaceId != 0)
+        {
+            _unheld[copy.Range.KeyspaceId] = true;
         }
         catch (KvException e) when (e.IsTransient)
         {
@@ -199,7 +218,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     /// <returns>The users, or null if they were not written.</returns>
     private async Task<byte[]?> WriteUsersAsync(BackupFileWriter file, CancellationToken cancellationToken)
     {
-        if (_places.Count != _map.Ranges.Count) return null;
+        if (log.Keyspaces is not null && _saved.Ranges.Count != _map.Ranges.Count) return null;
         try
         {
             var users = await cluster.ExportUsersAsync(cancellationToken).ConfigureAwait(false);

@@ -18,5 +18,8 @@ internal sealed record OpenedLog(LogFolder Folder, LogSegment Last, BackupKey? K
     public IReadOnlyList<string>? Keyspaces { get; init; }
 
     /// <summary>A log of format 1 can follow a split only after it has stored the bounds of its ranges.</summary>
-    public KvHistoryHold HoldAfter(LogSegment last) => Hold with { FollowsMoves = RangeLayouts.HasBounds(last.Ranges) };
+    public KvHistoryHold HoldAfter(LogSegment last) => Hold with
+    {
+        FollowsMoves = RangeLayouts.HasBounds(last.Ranges), FollowsKeyspaces = last.Definitions is { IsComplete: true },
+    };
 }

@@ -47,19 +47,20 @@ internal sealed class SegmentLines
     /// <summary>Reads the writes of a cut that follow a full backup, and the users before the given second.</summary>
     /// <exception cref="KvBackupException">The content is invalid.</exception>
     public static SegmentLines Read(BackupFileContent content, BackupKey? key, LogSegment segment, BackupManifest full,
-        RecoveryCut cut, long usersBefore)
+        Func<LogRange, RecoveryCut> cutOf, long usersBefore)
     {
         var bases = RangeLayouts.Overlaps(segment.Ranges, full.Ranges).ToLookup(pair => pair.One, pair => pair.Other);
         var ranges = segment.Ranges.DistinctBy(range => range.Range)
-            .ToDictionary(range => range.Range, range => new BaseRevisions(range.Keyspace, bases[range]));
+            .ToDictionary(range => range.Range,
+                range => (new BaseRevisions(range.Keyspace, bases[range]), cutOf(range)));
         var lines = new SegmentLines();
-        foreach (var write in content.ReadLines(key, json => lines.ReadLine(json, ranges, cut, usersBefore)))
+        foreach (var write in content.ReadLines(key, json => lines.ReadLine(json, ranges, usersBefore)))
             if (write is { } entry) lines.Writes[(entry.Keyspace, entry.Key)] = entry;
         return lines;
     }
 
     /// <summary>Returns the line's write if it applies. Lines with leases and users are recorded directly.</summary>
-    private BackupEntry? ReadLine(JsonElement json, Dictionary<ulong, BaseRevisions> ranges, RecoveryCut cut,
+    private BackupEntry? ReadLine(JsonElement json, Dictionary<ulong, (BaseRevisions, RecoveryCut)> ranges,
         long usersBefore)
     {
         if (json.TryGetProperty("alive", out var lease)) Leases.Add(BackupLease.Read(lease));
@@ -67,9 +68,10 @@ internal sealed class SegmentLines
         {
             if (json.GetProperty("second").GetInt64() < usersBefore) Users = users.GetBytesFromBase64();
         }
-        else if (cut.Includes(json.GetProperty("second").GetInt64()))
+        else
         {
-            var range = ranges[json.GetProperty("range").GetUInt64()];
+            var (range, cut) = ranges[json.GetProperty("range").GetUInt64()];
+            if (!cut.Includes(json.GetProperty("second").GetInt64())) return null;
             var entry = BackupEntry.Read(json, range.Keyspace);
             if (json.GetProperty("revision").GetUInt64() > range.Of(entry.Key)) return entry;
         }

@@ -1,3 +1,5 @@
+using KvStore.Backup.Files;
+
 namespace KvStore.Backup.Continuous;
 
 /// <summary>
@@ -30,7 +32,8 @@ internal sealed class SegmentSchedule(TimeSpan idleInterval, TimeProvider time)
     {
         var hasWrites = stored.File.Keys > 0;
         // A window begins only after a segment in which every range has a date.
-        if (hasWrites || stored.HasUsers || _isRequested || previous.Until == 0)
+        if (hasWrites || stored.HasUsers || _isRequested || previous.Until == 0
+            || !KeyspaceSet.AreEqual(stored.Definitions, LogLayout.After(previous).Keyspaces))
             _wantedRecoveryPoint = Math.Max(_wantedRecoveryPoint,
                 stored.Latest + (hasWrites ? SecondsAfterWrites : 1));
         (_isRequested, _lastStored) = (false, time.GetTimestamp());

@@ -8,5 +8,6 @@ namespace KvStore.Backup.Files;
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(BackupManifest))]
 [JsonSerializable(typeof(BackupLease))]
+[JsonSerializable(typeof(KeyspaceSet))]
 [JsonSerializable(typeof(LogSegment))]
 internal sealed partial class BackupJson : JsonSerializerContext;

@@ -27,6 +27,9 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
     /// </summary>
     public ulong? Snapshot { get; init; }
 
+    /// <summary>The definitions of the keyspaces. Absent in format 1.</summary>
+    public KeyspaceSet? Definitions { get; init; }
+
     /// <summary>The nodes accept the lease counter of format 1 in place of an id.</summary>
     [JsonIgnore]
     public IEnumerable<KvLeaseId> KnownLeases => (NewestLeases ?? [LeaseNumber]).Select(id => new KvLeaseId(id));
@@ -47,7 +50,7 @@ internal sealed record BackupManifest(int Format, string ClusterId, DateTimeOffs
     public BackupFile? UsersFile => Files.Find(file => file.Name is BackupFormat.UsersFile or "users.gz");
 
     public bool IsWellFormed() =>
-        LeaseNumber <= long.MaxValue && Ranges.Count > 0
+        LeaseNumber <= long.MaxValue && Ranges.Count > 0 && Definitions?.IsWellFormed() != false
         && Ranges.TrueForAll(range => range is { Range: > 0, Revision: <= long.MaxValue })
         && Ranges.DistinctBy(range => range.Range).Count() == Ranges.Count && RangeLayouts.IsWellFormed(Ranges)
         && Files.TrueForAll(file => file is not null && file.IsWellFormed()

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace KvStore.Backup.Files;
 
 /// <summary>The snapshot of one range in a full backup.</summary>
@@ -10,4 +12,7 @@ internal sealed record BackupRange(ulong Range, string Keyspace, ulong Revision,
     : IStoredRange
 {
     public RangeBounds? Keys { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public ulong KeyspaceId { get; init; }
 }

@@ -8,6 +8,9 @@ internal interface IStoredRange
 
     string Keyspace { get; }
 
+    /// <summary>Distinguishes keyspaces that had the same name. It is 0 for a built-in keyspace.</summary>
+    ulong KeyspaceId { get; }
+
     /// <summary>Null in format 1.</summary>
     RangeBounds? Keys { get; }
 }

@@ -17,7 +17,7 @@ internal static class RangeLayouts
     /// <summary>Whether both lists cover the same keys, and <see cref="Overlaps"/> finds all their pairs.</summary>
     public static bool AreComparable(IReadOnlyList<IStoredRange> one, IReadOnlyList<IStoredRange> other) =>
         HasBounds(one) && HasBounds(other)
-            ? one.Select(range => range.Keyspace).ToHashSet().SetEquals(other.Select(range => range.Keyspace))
+            ? one.Select(KeyspaceOf).ToHashSet().SetEquals(other.Select(KeyspaceOf))
             : one.Select(range => range.Range).ToHashSet().SetEquals(other.Select(range => range.Range));
 
     /// <summary>Returns the pairs of ranges that are known to have a key in common.</summary>
@@ -26,7 +26,9 @@ internal static class RangeLayouts
     {
         var byId = others.ToLookup(other => other.Range);
         return ones.SelectMany(one => byId.Contains(one.Range) ? byId[one.Range]
-            : others.Where(other => other.Keyspace == one.Keyspace && one.Keys is { } keys
+            : others.Where(other => KeyspaceOf(other) == KeyspaceOf(one) && one.Keys is { } keys
                 && other.Keys is { } theirs && keys.Overlaps(theirs)), (one, other) => (one, other));
     }
+
+    public static (string Name, ulong Id) KeyspaceOf(IStoredRange range) => (range.Keyspace, range.KeyspaceId);
 }

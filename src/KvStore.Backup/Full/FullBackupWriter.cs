@@ -20,13 +20,45 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     private const int LeasesPerBatch = 64;
     private const int SnapshotsClusterVersion = 3;
     private const int SnapshotsMax = 3;
+    private const int DropsMax = 10;
 
     /// <summary>The time for which the cluster retains history for a backup that was interrupted.</summary>
     public static readonly TimeSpan HoldTimeToLive = TimeSpan.FromMinutes(10);
 
+    /// <summary>The keyspaces of the current attempt that can be dropped.</summary>
+    private List<ulong> _created = [];
+
     /// <summary>Takes a backup on a user's request, after checking that the location suits the cluster.</summary>
     /// <exception cref="KvBackupException">The location belongs to another cluster, or an option is wrong.</exception>
-    public async Task<StoredBackup> CreateAsync(CancellationToken cancellationToken)
+    public Task<StoredBackup> CreateAsync(CancellationToken cancellationToken) =>
+        RepeatAfterDropsAsync(() => TryCreateAsync(cancellationToken), cancellationToken);
+
+    /// <summary>Takes a backup for a log. A backup that started before the log cannot be its base.</summary>
+    public Task<StoredBackup> CreateBaseAsync(DateTimeOffset logStarted, CancellationToken cancellationToken) =>
+        RepeatAfterDropsAsync(() => TryCreateBaseAsync(logStarted, cancellationToken), cancellationToken);
+
+    /// <summary>A drop does not wait for a full backup, which then starts again without the keyspace.</summary>
+    private async Task<StoredBackup> RepeatAfterDropsAsync(Func<Task<StoredBackup>> create,
+        CancellationToken cancellationToken)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await create().ConfigureAwait(false);
+            }
+            catch (KvException) when (attempt < DropsMax && _created.Count > 0)
+            {
+                if (await AreKeyspacesLiveAsync(cancellationToken).ConfigureAwait(false)) throw;
+                notices.Warn("a keyspace was dropped during the backup, which starts again");
+            }
+        }
+    }
+
+    private async Task<bool> AreKeyspacesLiveAsync(CancellationToken cancellationToken) => _created.Count == 0
+        || CurrentMap.LiveIds(await cluster.MapAsync(cancellationToken).ConfigureAwait(false)).IsSupersetOf(_created);
+
+    private async Task<StoredBackup> TryCreateAsync(CancellationToken cancellationToken)
     {
         var root = new BackupFolder(storage, "");
         if (await root.HasAsync(BackupFolder.ManifestName, cancellationToken).ConfigureAwait(false))
@@ -40,8 +72,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         return await WriteAsync(map, survey, catalog.Unfinished, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Takes a backup for a log. A backup that started before the log cannot be its base.</summary>
-    public async Task<StoredBackup> CreateBaseAsync(DateTimeOffset logStarted, CancellationToken cancellationToken)
+    private async Task<StoredBackup> TryCreateBaseAsync(DateTimeOffset logStarted, CancellationToken cancellationToken)
     {
         var catalog = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
         var (map, survey) = await SurveyAsync(cancellationToken).ConfigureAwait(false);
@@ -50,21 +81,26 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     }
 
     private Task<(KvClusterMap Map, ClusterSurvey Survey)> SurveyAsync(CancellationToken cancellationToken) =>
-        CurrentMap.UseAsync(cluster, time, async map => (map,
-            await ClusterSurvey.TakeAsync(cluster, map.ClusterId, map.Ranges, cancellationToken).ConfigureAwait(false)),
-            cancellationToken);
+        CurrentMap.UseAsync(cluster, time, async current =>
+        {
+            var map = RangeSelection.WithoutDropping(current);
+            return (map, await ClusterSurvey.TakeAsync(cluster, map.ClusterId, map.Ranges, cancellationToken)
+                .ConfigureAwait(false));
+        }, cancellationToken);
 
     private async Task<StoredBackup> WriteAsync(KvClusterMap map, ClusterSurvey survey,
         IEnumerable<StoredBackup> unfinished, CancellationToken cancellationToken)
     {
         var ranges = RangeSelection.Of(map, options.Keyspaces);
+        var definitions = KeyspaceSet.Of(map, ranges, isComplete: ranges.Count == map.Ranges.Count);
+        _created = [.. definitions?.Live.Select(keyspace => keyspace.Id).Where(id => id != 0) ?? []];
         await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
         // A backup that is ahead of the cluster was taken before the cluster was rebuilt with the same id.
         var resumable = unfinished.Where(stopped => stopped.Manifest.Ranges.TrueForAll(range =>
             range.Revision <= survey.Ranges.GetValueOrDefault(range.Range)?.Revision));
         await using var backup =
-            await PendingBackup.OpenAsync(storage, resumable, map.ClusterId, ranges, userKey, time, notices,
-                cancellationToken).ConfigureAwait(false);
+            await PendingBackup.OpenAsync(storage, resumable, map.ClusterId, ranges, definitions, userKey, time,
+                notices, cancellationToken).ConfigureAwait(false);
         if (backup.Manifest.Files.Count > 0) notices.Inform($"resuming {backup.Folder.Path}");
         try
         {
@@ -122,6 +158,9 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
             if (resumed is null)
             {
                 var snapshot = await cluster.History.SnapshotAsync(scope, cancellationToken).ConfigureAwait(false);
+                // The snapshot goes by name, and must not contain a keyspace that has replaced one of the manifest.
+                if (!await AreKeyspacesLiveAsync(cancellationToken).ConfigureAwait(false))
+                    throw new KvUnavailableException("a keyspace was dropped during the backup");
                 await backup.BeginSnapshotAsync(id, snapshot, cancellationToken).ConfigureAwait(false);
                 var places = snapshot.ToDictionary(taken => taken.Range.Id, taken => taken.Range);
                 ranges = backup.Manifest.Ranges.ConvertAll(range => places[range.Range]);

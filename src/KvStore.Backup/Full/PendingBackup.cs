@@ -56,8 +56,8 @@ internal sealed class PendingBackup : IAsyncDisposable
     /// <summary>Resumes one of the candidates if it matches the request, and otherwise starts a new backup.</summary>
     /// <exception cref="KvBackupException">The key is wrong, or another process is writing the backup.</exception>
     public static async Task<PendingBackup> OpenAsync(IBackupStorage storage, IEnumerable<StoredBackup> candidates,
-        string clusterId, List<KvRangePlace> ranges, byte[]? userKey, TimeProvider time, Notices notices,
-        CancellationToken cancellationToken)
+        string clusterId, List<KvRangePlace> ranges, KeyspaceSet? definitions, byte[]? userKey, TimeProvider time,
+        Notices notices, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
         foreach (var stopped in candidates)
@@ -84,7 +84,10 @@ internal sealed class PendingBackup : IAsyncDisposable
         }
         var key = userKey is null ? null : BackupKey.Generate(userKey);
         var manifest = new BackupManifest(BackupFormat.Current, clusterId, now, null, key?.Wrapped, 0,
-            ranges.ConvertAll(Unread), []);
+            ranges.ConvertAll(range => Unread(range, definitions)), [])
+        {
+            Definitions = definitions,
+        };
         return await LockAsync(new StoredBackup(new BackupFolder(storage, BackupFolder.NameAt(now)), manifest), key)
             .ConfigureAwait(false);
 
@@ -122,7 +125,10 @@ internal sealed class PendingBackup : IAsyncDisposable
             Snapshot = hold, Files = [], Updated = now,
             // A range that was never written is empty, and a read at revision 0 would return its newest state.
             Ranges = [.. _manifest.Keyspaces.SelectMany(name => keyspaces[name]).Select(taken =>
-                Unread(taken.Range) with { Revision = taken.Revision, At = now, Complete = taken.Revision == 0 })],
+                Unread(taken.Range, _manifest.Definitions) with
+                {
+                    Revision = taken.Revision, At = now, Complete = taken.Revision == 0,
+                })],
         };
         if (!manifest.IsWellFormed() || !manifest.Keyspaces.SequenceEqual(_manifest.Keyspaces))
             throw new KvBackupException(KvBackupError.Failed,
@@ -165,8 +171,11 @@ internal sealed class PendingBackup : IAsyncDisposable
         return _lock.DisposeAsync();
     }
 
-    private static BackupRange Unread(KvRangePlace range) =>
-        new(range.Id, range.Keyspace, 0, default, false) { Keys = RangeBounds.Of(range) };
+    private static BackupRange Unread(KvRangePlace range, KeyspaceSet? keyspaces) =>
+        new(range.Id, range.Keyspace, 0, default, false)
+        {
+            Keys = RangeBounds.Of(range), KeyspaceId = keyspaces?.IdOf(range.Keyspace) ?? 0,
+        };
 
     /// <summary>Returns 0 for a file that does not hold the keys of a range.</summary>
     private static int NumberOf(string file) =>

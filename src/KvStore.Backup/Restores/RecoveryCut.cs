@@ -14,6 +14,8 @@ internal readonly record struct RecoveryCut(long Before)
 {
     public static readonly RecoveryCut Everything = new(long.MaxValue);
 
+    public static readonly RecoveryCut Nothing = new(long.MinValue);
+
     public bool Includes(long second) => second < Before;
 
     /// <summary>

@@ -39,7 +39,7 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
                     $"a different restore into this target is unfinished ({started}). Run that restore again, or "
                     + $"delete its keys and then its marker: kvctl del --keyspace {Keyspace} {_key}");
             notices.Inform("resuming an unfinished restore");
-            return source with { Segments = source.Segments[..segments] };
+            return source.Through(source.Segments[..segments], source.At);
         }
         await RequireEmptyAsync(map, cancellationToken).ConfigureAwait(false);
         if (target.IsWholeCluster)
@@ -58,17 +58,18 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
             throw new KvBackupException(KvBackupError.Failed,
                 "the backup comes from this cluster or from one with the same id, whose nodes could join this one. "
                 + "Bootstrap the new cluster with a different Token, or restore only a prefix (kvctl: --prefix).");
-        RangeSelection.Of(map, target.IsWholeCluster ? [.. source.Full.Keyspaces] : [target.Into!]);
-        var omitted = map.Ranges.Select(range => range.Keyspace).Except(source.Full.Keyspaces).ToList();
-        if (target.IsWholeCluster && omitted.Count > 0)
+        var needed = target.IsWholeCluster ? source.KeyspaceNames : [target.Into!];
+        RangeSelection.Of(map, [.. needed.Except(KeyspaceRestorer.FindMissing(source, target, map))]);
+        var omitted = map.Ranges.Select(range => range.Keyspace).Except(source.KeyspaceNames).ToList();
+        if (target.IsWholeCluster && omitted.Count > 0 && source.Full.Definitions is not { IsComplete: true })
             notices.Warn($"the backup is partial: it has neither the keyspaces {string.Join(',', omitted)} nor users. "
                 + "To choose another backup, restore from its folder.");
     }
 
     private async Task RequireEmptyAsync(KvClusterMap map, CancellationToken cancellationToken)
     {
-        var keyspaces = target.IsWholeCluster ? map.Ranges.Select(range => range.Keyspace).Distinct() : [target.Into!];
-        foreach (var name in keyspaces)
+        var keyspaces = map.Ranges.Select(range => range.Keyspace).Distinct();
+        foreach (var name in keyspaces.Where(name => target.IsWholeCluster || name == target.Into))
         {
             var count = await cluster.CountAsync(name, target.As, cancellationToken).ConfigureAwait(false);
             if (count == 0) continue;

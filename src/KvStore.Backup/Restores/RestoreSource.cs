@@ -21,10 +21,16 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     public BackupKey? LogKey { get; init; }
 
     /// <summary>The segments to apply, oldest first.</summary>
-    public List<LogSegment> Segments { get; init; } = [];
+    public List<LogSegment> Segments { get; private init; } = [];
+
+    /// <summary>The keyspaces that exist at the recovery point. It is empty if the backup has no definitions.</summary>
+    public List<RestoredKeyspace> Keyspaces { get; private init; } = RestoredKeyspace.At(null, Full, []);
+
+    public IEnumerable<string> KeyspaceNames => Full.Ranges.Where(Restores).Select(range => range.Keyspace)
+        .Union(Keyspaces.Select(keyspace => keyspace.Definition.Name));
 
     /// <summary>The recovery point: writes before this second are restored. Null selects the newest data.</summary>
-    public long? At { get; init; }
+    public long? At { get; private init; }
 
     /// <summary>The highest revision that the source cluster is known to have issued, at any time.</summary>
     public required ulong Revision { get; init; }
@@ -39,9 +45,22 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
     public RecoveryCut Cut => At is { } at ? new RecoveryCut(at) : RecoveryCut.Newest(Segments[^1].Ranges);
 
     /// <summary>Reads what one of the segments adds to the full backup, up to the recovery point.</summary>
-    public async Task<SegmentLines> ReadAsync(LogSegment segment, CancellationToken cancellationToken) =>
-        SegmentLines.Read(await Log!.Files.ReadFileAsync(segment.File, cancellationToken).ConfigureAwait(false), LogKey,
-            segment, Full, Cut, At ?? long.MaxValue);
+    public async Task<SegmentLines> ReadAsync(LogSegment segment, CancellationToken cancellationToken)
+    {
+        var cut = Cut;
+        return SegmentLines.Read(await Log!.Files.ReadFileAsync(segment.File, cancellationToken).ConfigureAwait(false),
+            LogKey, segment, Full, CutOf, At ?? long.MaxValue);
+
+        RecoveryCut CutOf(LogRange range) => !Restores(range) ? RecoveryCut.Nothing
+            : Find(range)?.SavedSecond is { } saved ? new RecoveryCut(Math.Min(saved, cut.Before)) : cut;
+    }
+
+    /// <summary>Whether the range belongs to a keyspace that exists at the recovery point.</summary>
+    public bool Restores(IStoredRange range) => range.KeyspaceId == 0 || Find(range) is not null;
+
+    /// <summary>Returns the source with the log's segments up to a recovery point.</summary>
+    public RestoreSource Through(List<LogSegment> segments, long? at) =>
+        this with { Segments = segments, At = at, Keyspaces = RestoredKeyspace.At(at, Full, segments) };
 
     /// <summary>Reads the users and roles as of the recovery point. The result is empty if there were none.</summary>
     public async Task<byte[]> ReadUsersAsync(CancellationToken cancellationToken)
@@ -57,6 +76,9 @@ internal sealed record RestoreSource(BackupFolder Folder, BackupManifest Full, B
 
     public string Describe() =>
         $"backup {Folder.Path} of cluster {Full.ClusterId}, taken at {RecoveryPoints.Format(Full.Started)}, with "
-        + $"keyspaces {string.Join(',', Full.Keyspaces)}"
+        + $"keyspaces {string.Join(',', KeyspaceNames)}"
         + (RecoveryPoint is { } point ? $", and the logged writes before {RecoveryPoints.Format(point)}" : "");
+
+    private RestoredKeyspace? Find(IStoredRange range) =>
+        range.KeyspaceId == 0 ? null : Keyspaces.Find(keyspace => keyspace.Definition.Id == range.KeyspaceId);
 }

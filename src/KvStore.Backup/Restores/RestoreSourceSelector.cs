@@ -38,15 +38,20 @@ internal sealed class RestoreSourceSelector
         var backups = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
         var newest = backups.RequireNewest();
         backups.WarnOfUnreadable(notices);
-        var eligible = backups.Finished.FindAll(backup => backup.Manifest.Keyspaces.Any(target.Includes));
-        if (eligible.Count == 0)
-            throw new KvBackupException(KvBackupError.NotFound,
-                $"{newest.Folder.Path} has no keyspace '{target.Keyspace}'");
+        // The log after a backup of all keyspaces also has those that were created later.
+        var eligible = backups.Finished.FindAll(backup =>
+            backup.Manifest.Definitions is { IsComplete: true } || backup.Manifest.Keyspaces.Any(target.Includes));
+        var unknown =
+            new KvBackupException(KvBackupError.NotFound, $"{newest.Folder.Path} has no keyspace '{target.Keyspace}'");
+        if (eligible.Count == 0) throw unknown;
         var logs = await LogCatalog.ReadAsync(storage, eligible, cancellationToken).ConfigureAwait(false);
         logs.WarnOfCorruption(notices);
-        var candidates = at is { } point ? Covering(logs, point, storage) : NewestFirst(eligible, logs);
+        var candidates = at is { } point ? Covering(logs, point, storage)
+            : NewestFirst(eligible, logs).FindAll(candidate => candidate.Keyspaces.Any(target.Includes));
+        if (candidates.Count == 0) throw unknown;
         var selector = new RestoreSourceSelector(backups, logs, userKey, notices);
         var source = await selector.OpenFirstIntactAsync(candidates, at, cancellationToken).ConfigureAwait(false);
+        selector.CheckKeyspaces(source, target);
         if (at is null) selector.CheckForLaterWrites(source);
         if (at is null) selector.WarnOfOmittedWrites(source);
         selector.WarnOfDoubts(source, now);
@@ -126,7 +131,21 @@ internal sealed class RestoreSourceSelector
             : (await log.SearchAsync(window.First, window.Last, segment => segment.Until >= at, cancellationToken)
                 .ConfigureAwait(false)).Number;
         var segments = await log.CheckAsync(window.First, last, cancellationToken).ConfigureAwait(false);
-        return source with { Log = log, LogKey = key, At = at, Segments = segments };
+        return source.Through(segments, at) with { Log = log, LogKey = key };
+    }
+
+    private void CheckKeyspaces(RestoreSource source, RestoreTarget target)
+    {
+        var drops = source.Segments.SelectMany(segment => segment.Definitions?.Dropped ?? [])
+            .Where(drop => target.Includes(drop.Name)).ToList();
+        if (!source.KeyspaceNames.Any(target.Includes))
+            throw new KvBackupException(KvBackupError.NotFound,
+                $"{source.Folder.Path} has no keyspace '{target.Keyspace}' at the recovery point"
+                + (drops is [.., var last] ? ". It was dropped; choose a recovery point (kvctl: --at) no later than "
+                    + RecoveryPoints.Format(last.Second) : ""));
+        foreach (var drop in drops.Where(drop => drop.SavedSecond < source.At && source.At <= drop.Second))
+            _notices.Warn($"the keyspace '{drop.Name}' lacks its writes from {RecoveryPoints.Format(drop.SavedSecond)} "
+                + "on, because it was dropped before they were saved");
     }
 
     /// <summary>Looks for logs whose writes are newer than the source but cannot be applied to it.</summary>
@@ -166,5 +185,9 @@ internal sealed class RestoreSourceSelector
             _notices.Warn($"{source.Folder.Path} is dated in the future, so it may not be the newest backup");
     }
 
-    private sealed record Candidate(StoredBackup Backup, RecoveryWindow? Window);
+    private sealed record Candidate(StoredBackup Backup, RecoveryWindow? Window)
+    {
+        public IEnumerable<string> Keyspaces =>
+            Backup.Manifest.Keyspaces.Concat(Window?.Last.Ranges.Select(range => range.Keyspace) ?? []);
+    }
 }

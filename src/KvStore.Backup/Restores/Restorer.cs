@@ -42,6 +42,9 @@ internal sealed class Restorer
         _batcher = new EntryBatcher(PutAsync);
     }
 
+    /// <summary>Restores the definitions of the keyspaces. Without it, the keyspaces must exist.</summary>
+    public KeyspaceRestorer? Keyspaces { get; init; }
+
     /// <exception cref="KvBackupException">The target is not suitable, or a key could not be written.</exception>
     public async Task<KvRestoreResult> RunAsync(RestoreSource source, IProgress<KvBackupProgress>? progress,
         CancellationToken cancellationToken)
@@ -52,7 +55,9 @@ internal sealed class Restorer
             ? DateTimeOffset.FromUnixTimeSeconds(at) : source.Segments.LastOrDefault()?.Written;
         try
         {
+            if (Keyspaces is not null) await Keyspaces.PrepareAsync(source, cancellationToken).ConfigureAwait(false);
             await RestoreAsync(source, progress, cancellationToken).ConfigureAwait(false);
+            if (Keyspaces is not null) await Keyspaces.FinishAsync(source, cancellationToken).ConfigureAwait(false);
             await _marker.EndAsync(cancellationToken).ConfigureAwait(false);
         }
         catch
@@ -69,8 +74,9 @@ internal sealed class Restorer
     private async Task RestoreAsync(RestoreSource source, IProgress<KvBackupProgress>? progress,
         CancellationToken cancellationToken)
     {
-        var keyspaces = source.Full.Ranges.ToDictionary(range => range.Range, range => range.Keyspace);
-        var files = source.Full.Files.FindAll(file => file.Range != 0 && _target.Includes(keyspaces[file.Range]));
+        var keyspaces = source.Full.Ranges.Where(range => source.Restores(range) && _target.Includes(range.Keyspace))
+            .ToDictionary(range => range.Range, range => range.Keyspace);
+        var files = source.Full.Files.FindAll(file => keyspaces.ContainsKey(file.Range));
         var bytes = files.Sum(file => file.Bytes) + source.Segments.Sum(segment => segment.File.Bytes);
         var meter = new ProgressMeter(_time, bytes, bytesPerSecondMax: 0, progress);
         if (source.Full.LeasesFile is { } leases)

@@ -150,7 +150,7 @@ public sealed class BackupLossTests
         scene.Pass(1);
         var stale = finished with { Manifest = finished.Manifest with { Finished = null } };
         var pending = Done(PendingBackup.OpenAsync(scene.Storage, [stale], stale.Manifest.ClusterId,
-            scene.Cluster.Ranges, null, scene, scene.Notices, default));
+            scene.Cluster.Ranges, null, null, scene, scene.Notices, default));
         Assert.NotEqual(finished.Folder.Name, pending.Folder.Name);
         Done(pending.DisposeAsync().AsTask());
     }

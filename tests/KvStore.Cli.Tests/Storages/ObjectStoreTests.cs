@@ -165,7 +165,7 @@ public sealed class ObjectStoreTests : IAsyncLifetime
     {
         using var storage = new DirectoryStorage(_home);
         await using var backup = await PendingBackup.OpenAsync(storage, [], "cluster",
-            [new KvRangePlace(1, 1, 1, "default", KvRange.All)], null, _time,
+            [new KvRangePlace(1, 1, 1, "default", KvRange.All)], null, null, _time,
             new Notices(Assert.Fail, Assert.Fail), default);
         foreach (var (second, saved) in ((int, ulong)[])[(1, 1), (2, 1), (6, 6)])
         {
@@ -194,7 +194,7 @@ public sealed class ObjectStoreTests : IAsyncLifetime
         var clock = new ManualTimeProvider();
         var warnings = new List<string>();
         var place = new KvRangePlace(1, 1, 1, "default", KvRange.Prefix("a"));
-        await using var backup = await PendingBackup.OpenAsync(storage, [], "cluster", [place], null, clock,
+        await using var backup = await PendingBackup.OpenAsync(storage, [], "cluster", [place], null, null, clock,
             new Notices(static _ => { }, warnings.Add), default);
         var range = backup.Manifest.Ranges[0];
         for (var i = 0; i < 3; i++) await backup.RecordAsync(range, null, default);

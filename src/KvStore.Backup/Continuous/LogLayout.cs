@@ -1,0 +1,87 @@
+using KvStore.Backup.Catalog;
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Files;
+using KvStore.Client;
+
+namespace KvStore.Backup.Continuous;
+
+/// <summary>The ranges and keyspaces that a log follows, and how far it has saved them.</summary>
+/// <param name="Ranges">The position of each range.</param>
+/// <param name="Keyspaces">The keyspaces, with the drops that no segment has recorded yet.</param>
+internal sealed record LogLayout(List<LogRange> Ranges, KeyspaceSet? Keyspaces)
+{
+    public static LogLayout After(LogSegment stored) =>
+        new(stored.Ranges, stored.Definitions is { } set ? set with { Dropped = [] } : null);
+
+    /// <summary>
+    /// Carries the positions over to a newer map. A log of all keyspaces takes up a new keyspace before its first
+    /// write, because the keyspace has inherited the log's retention hold.
+    /// </summary>
+    /// <param name="map">The cluster map.</param>
+    /// <param name="selected">The keyspaces that the user has selected, or null for all.</param>
+    /// <param name="last">The last stored segment.</param>
+    /// <param name="warn">Receives a warning for each dropped keyspace whose last writes are lost.</param>
+    /// <returns>Null if the ranges of the map cannot continue the log.</returns>
+    /// <exception cref="KvUnavailableException">The map is older than the positions.</exception>
+    public LogLayout? Follow(KvClusterMap map, IReadOnlyList<string>? selected, LogSegment last, Action<string> warn)
+    {
+        var (places, saved) = (RangeSelection.Of(map, selected), Ranges);
+        var next = KeyspaceSet.Of(map, places, isComplete: selected is null);
+        if (KeyspaceSet.AreComplete(Keyspaces, next))
+        {
+            RequireCurrent(map, next!);
+            // A log that began during a drop has never had that keyspace.
+            var live = next!.Live.FindAll(keyspace =>
+                keyspace.Id > Keyspaces!.LastId || Keyspaces.Live.Exists(known => known.Id == keyspace.Id));
+            places.RemoveAll(place => !live.Exists(keyspace => keyspace.Name == place.Keyspace));
+            saved =
+            [
+                .. Ranges.Where(range => live.Exists(keyspace => keyspace.Id == range.KeyspaceId)),
+                .. live.Where(keyspace => keyspace.Id > Keyspaces!.LastId).Select(Unsaved),
+            ];
+            next = new KeyspaceSet(true, Math.Max(next.LastId, Keyspaces!.LastId), live,
+                [.. Keyspaces.Dropped, .. FindDrops(map, live, last)]);
+        }
+        if (LogPositions.Continue(saved, places, next) is not { } positions) return null;
+        foreach (var drop in next?.Dropped.Except(Keyspaces?.Dropped ?? []) ?? [])
+            if (drop.SavedSecond < drop.Second)
+                warn($"the keyspace '{drop.Name}' was dropped before its writes from "
+                    + $"{RecoveryPoints.Format(drop.SavedSecond)} on were saved");
+        return new LogLayout(positions, next);
+    }
+
+    /// <summary>A missing keyspace that is newer than all that the map knows has not been dropped.</summary>
+    private void RequireCurrent(KvClusterMap map, KeyspaceSet next)
+    {
+        if (map.Recoveries.Count == 0 && Keyspaces!.Live.Find(known => known.Id > next.LastId) is { } newer)
+            throw new KvUnavailableException($"a node's cluster map does not have the keyspace '{newer.Name}' yet")
+            {
+                IsRangeReplaced = true,
+            };
+    }
+
+    /// <summary>The keyspace did not exist when the other ranges were saved, so it lacks no earlier write.</summary>
+    private LogRange Unsaved(StoredKeyspace keyspace) =>
+        new(0, keyspace.Name, keyspace.FirstRevision, keyspace.FirstRevision, Ranges.Min(range => range.Second))
+        {
+            Keys = new RangeBounds("", ""), KeyspaceId = keyspace.Id,
+        };
+
+    /// <summary>Includes the keyspaces that were both created and dropped since the last map.</summary>
+    private IEnumerable<StoredDrop> FindDrops(KvClusterMap map, List<StoredKeyspace> live, LogSegment last)
+    {
+        var gone = Keyspaces!.Live.Where(known => !live.Exists(keyspace => keyspace.Id == known.Id))
+            .Select(known => (known.Id, known.Name))
+            .Concat(map.DroppedKeyspaces.Where(drop => drop.Id > Keyspaces.LastId)
+                .Select(drop => (drop.Id, drop.Name)));
+        foreach (var (id, name) in gone)
+        {
+            var saved = Ranges.Where(range => range.KeyspaceId == id).Min(range => (long?)range.Second) ?? last.Until;
+            // The map forgets old drops, and a recovery from quorum loss may lose a creation.
+            var drop = map.DroppedKeyspaces.FirstOrDefault(each => each.Id == id);
+            var second = drop?.Time.ToUnixTimeSeconds() ?? saved;
+            yield return new StoredDrop(id, name, second,
+                drop?.UnsavedHolds.Contains(last.Name) == false ? second : Math.Min(saved, second));
+        }
+    }
+}

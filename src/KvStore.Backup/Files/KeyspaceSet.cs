@@ -1,0 +1,41 @@
+using System.Text.Json;
+using KvStore.Client;
+
+namespace KvStore.Backup.Files;
+
+/// <summary>The keyspaces of a full backup or of a log segment. Persisted: fields are only added.</summary>
+/// <param name="IsComplete">Whether these are all keyspaces of the cluster, and not a selection.</param>
+/// <param name="LastId">The greatest id that the cluster had assigned. A greater id means a later keyspace.</param>
+/// <param name="Live">The keyspaces whose ranges the manifest lists.</param>
+/// <param name="Dropped">In a segment, the keyspaces that were dropped since the previous segment.</param>
+internal sealed record KeyspaceSet(bool IsComplete, ulong LastId, List<StoredKeyspace> Live, List<StoredDrop> Dropped)
+{
+    /// <summary>Describes the keyspaces of some ranges. Returns null if the map has no definitions.</summary>
+    public static KeyspaceSet? Of(KvClusterMap map, IEnumerable<KvRangePlace> ranges, bool isComplete)
+    {
+        if (map.Keyspaces.Count == 0) return null;
+        var names = ranges.Select(range => range.Keyspace).ToHashSet();
+        return new KeyspaceSet(isComplete,
+            map.Keyspaces.Select(StoredKeyspace.IdOf).Concat(map.DroppedKeyspaces.Select(drop => drop.Id)).Max(),
+            [.. map.Keyspaces.Where(keyspace => names.Contains(keyspace.Name)).Select(StoredKeyspace.Of)], []);
+    }
+
+    public static bool AreEqual(KeyspaceSet? one, KeyspaceSet? other) => one is null || other is null ? one == other
+        : JsonSerializer.Serialize(one, BackupJson.Default.KeyspaceSet)
+            == JsonSerializer.Serialize(other, BackupJson.Default.KeyspaceSet);
+
+    /// <summary>Whether both describe every keyspace, so that their differences are creations and drops.</summary>
+    public static bool AreComplete(KeyspaceSet? one, KeyspaceSet? other) =>
+        one is { IsComplete: true } && other is { IsComplete: true };
+
+    public ulong IdOf(string name) => Live.Find(keyspace => keyspace.Name == name)?.Id ?? 0;
+
+    /// <summary>Whether the ranges of each keyspace that is newer than an id begin before its first write.</summary>
+    public bool StartsKeyspacesAfter(ulong lastId, IEnumerable<(ulong Keyspace, ulong After)> ranges) =>
+        ranges.All(range => range.Keyspace <= lastId
+            || Live.Exists(keyspace => keyspace.Id == range.Keyspace && keyspace.FirstRevision == range.After));
+
+    public bool IsWellFormed() => Live.TrueForAll(keyspace => keyspace is not null && keyspace.IsWellFormed())
+        && Dropped.TrueForAll(drop => drop is { SavedSecond: >= 0, Second: <= Continuous.LogSegment.SecondMax }
+            && drop.SavedSecond <= drop.Second);
+}

@@ -1,0 +1,45 @@
+using KvStore.Client;
+
+namespace KvStore.Backup.Files;
+
+/// <summary>The definition of a keyspace in a backup. Persisted: fields are only added.</summary>
+/// <param name="Id">The id in the source cluster, or 0 if it is built in. Later keyspaces have greater ids.</param>
+/// <param name="Name">The name, which a later keyspace may have too.</param>
+/// <param name="Sharding">One of <c>anywhere</c>, <c>prefix</c> and <c>never</c>.</param>
+internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
+{
+    /// <summary>In the order of <see cref="KvSharding"/>.</summary>
+    private static readonly string[] Modes = ["anywhere", "prefix", "never"];
+
+    /// <summary>0 if there is no quota.</summary>
+    public long QuotaBytes { get; init; }
+
+    /// <summary>The Unix second of the creation, or 0 for a built-in keyspace.</summary>
+    public long CreatedSecond { get; init; }
+
+    /// <summary>The revision before the first write.</summary>
+    public ulong FirstRevision { get; init; }
+
+    /// <summary>In lowercase hexadecimal and in key order. Absent if there are none.</summary>
+    public List<string>? SpreadPrefixes { get; init; }
+
+    public static ulong IdOf(KvKeyspaceInfo? keyspace) => keyspace?.Created is null ? 0 : keyspace.Id;
+
+    public static StoredKeyspace Of(KvKeyspaceInfo keyspace) =>
+        new(IdOf(keyspace), keyspace.Name, Modes[(int)keyspace.Sharding])
+        {
+            QuotaBytes = keyspace.QuotaBytes ?? 0, CreatedSecond = keyspace.Created?.ToUnixTimeSeconds() ?? 0,
+            FirstRevision = keyspace.FirstRevision,
+            SpreadPrefixes = keyspace.SpreadPrefixes.Count == 0 ? null
+                : [.. keyspace.SpreadPrefixes.Select(prefix => Convert.ToHexStringLower(prefix.Span))],
+        };
+
+    public KvKeyspaceOptions ToOptions() => new()
+    {
+        Sharding = (KvSharding)Array.IndexOf(Modes, Sharding), QuotaBytes = QuotaBytes == 0 ? null : QuotaBytes,
+    };
+
+    public bool IsWellFormed() => Modes.Contains(Sharding) && QuotaBytes >= 0 && FirstRevision <= long.MaxValue
+        && (SpreadPrefixes ?? []).TrueForAll(prefix =>
+            prefix is not null && prefix.Length % 2 == 0 && prefix.All(char.IsAsciiHexDigitLower));
+}

@@ -1,0 +1,114 @@
+using KvStore.Backup.Progress;
+using KvStore.Client;
+
+namespace KvStore.Backup.Restores;
+
+/// <summary>
+/// Gives the target of a restore the keyspaces of the backup, with their spread prefixes, cuts and quotas. The ranges
+/// are cut while they are empty, so that the keys go to all groups from the start. Every step can be repeated.
+/// </summary>
+internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, TimeProvider time, Notices notices)
+{
+    private const int ClusterVersion = 3;
+    private const int SplitAttemptsMax = 10;
+
+    private static readonly TimeSpan SplitPause = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Returns the keyspaces that a restore creates because the target lacks them.</summary>
+    /// <exception cref="KvBackupException">The target's cluster version does not allow new keyspaces.</exception>
+    public static List<string> FindMissing(RestoreSource source, RestoreTarget target, KvClusterMap map)
+    {
+        List<string> missing =
+        [
+            .. Selected(source, target).Select(keyspace => keyspace.Definition.Name)
+                .Except(map.Ranges.Select(range => range.Keyspace)),
+        ];
+        if (missing.Count > 0 && map.ClusterVersion < ClusterVersion)
+            throw new KvBackupException(KvBackupError.Failed,
+                $"restoring the keyspace '{missing[0]}' requires cluster version {ClusterVersion}, but the cluster has "
+                + $"version {map.ClusterVersion}. Run kvctl cluster upgrade.");
+        return missing;
+    }
+
+    /// <summary>The restore of a prefix leaves a keyspace that already exists as it is.</summary>
+    public async Task PrepareAsync(RestoreSource source, CancellationToken cancellationToken)
+    {
+        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        if (map.ClusterVersion < ClusterVersion) return;
+        foreach (var keyspace in Selected(source, target))
+        {
+            var (name, options) = (keyspace.Definition.Name, keyspace.Definition.ToOptions());
+            var existing = map.Keyspaces.FirstOrDefault(other => other.Name == name);
+            if (existing is not null && !target.IsWholeCluster) continue;
+            if (existing is not null && existing.Sharding != options.Sharding)
+            {
+                notices.Warn($"the keyspace '{name}' keeps its sharding mode, which differs from the backup's");
+                continue;
+            }
+            if (existing is null)
+            {
+                notices.Inform($"creating the keyspace '{name}'");
+                // The saved keys may exceed their quota, so a complete restore sets it last.
+                options = options with { QuotaBytes = target.IsWholeCluster ? null : options.QuotaBytes };
+                await client.Keyspaces.CreateAsync(name, options with { IfNotExists = true }, cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            foreach (var prefix in keyspace.Definition.SpreadPrefixes ?? [])
+                await client.Cluster.SpreadPrefixAsync(Convert.FromHexString(prefix), name, cancellationToken)
+                    .ConfigureAwait(false);
+            if (target.Prefix.Length == 0 && target.As.Length == 0)
+                await CutAsync(keyspace, map, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    public async Task FinishAsync(RestoreSource source, CancellationToken cancellationToken)
+    {
+        var limited =
+            source.Keyspaces.Select(keyspace => keyspace.Definition).Where(each => each.QuotaBytes > 0).ToList();
+        if (!target.IsWholeCluster || limited.Count == 0) return;
+        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var keyspace in limited)
+        {
+            if (map.ClusterVersion < ClusterVersion)
+                notices.Warn($"the quota of '{keyspace.Name}' is not restored below cluster version {ClusterVersion}");
+            else
+                await client.Keyspaces.SetQuotaAsync(keyspace.Name, keyspace.QuotaBytes, cancellationToken)
+                    .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A keyspace with another name is never created, because that name may be a typing error.</summary>
+    private static IEnumerable<RestoredKeyspace> Selected(RestoreSource source, RestoreTarget target) =>
+        source.Keyspaces.Where(keyspace => target.Includes(keyspace.Definition.Name) && target.Into == target.Keyspace);
+
+    /// <summary>The cuts only affect speed, so the restore continues without those that the cluster refuses.</summary>
+    private async Task CutAsync(RestoredKeyspace keyspace, KvClusterMap map, CancellationToken cancellationToken)
+    {
+        var options = new KvSplitOptions { Keyspace = keyspace.Definition.Name };
+        var cuts = keyspace.Ranges.Select(range => range.Keys?.Start ?? "").Except(
+            map.Ranges.Where(range => range.Keyspace == options.Keyspace)
+                .Select(range => Convert.ToHexStringLower(range.Keys.Start.Span)).Append("")).ToList();
+        // A split needs a second data group besides the meta group.
+        if (cuts.Count == 0 || map.Groups.Count < 3) return;
+        notices.Inform($"splitting the keyspace '{options.Keyspace}' at {cuts.Count} keys");
+        for (var (next, attempt) = (0, 1); next < cuts.Count;)
+        {
+            try
+            {
+                await client.Cluster.SplitRangeAsync(Convert.FromHexString(cuts[next]), options, cancellationToken)
+                    .ConfigureAwait(false);
+                (next, attempt) = (next + 1, 1);
+            }
+            catch (KvPreconditionFailedException e)
+            {
+                if (attempt++ == SplitAttemptsMax)
+                {
+                    notices.Warn($"the keyspace '{options.Keyspace}' gets fewer ranges than it had: {e.Message}");
+                    return;
+                }
+                // A group may be busy with another hand-off.
+                await Task.Delay(SplitPause, time, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+}
