@@ -164,6 +164,13 @@ groups:
           summary: "The nodes run {{ $value }} different versions, so a rolling upgrade is incomplete."
           runbook: docs/operating/monitoring.md#kvstoremixedversions
 
+      - alert: KvStorePrefixTooLarge
+        expr: max by (keyspace, prefix, command) (kvstore_large_prefix_bytes) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The prefix {{ $labels.prefix }} holds {{ $value | humanize1024 }}B in one group. Consider: {{ $labels.command }}"
+          runbook: docs/operating/monitoring.md#kvstoreprefixtoolarge
       - alert: KvStoreBackupBehind
         # Every replica of a range reports the age. A lagging replica overstates it, so the minimum is used.
         expr: max by (backup) (min by (backup, range) (kvstore_backup_age_seconds)) > 10 * 60

@@ -55,6 +55,18 @@ public interface IKvCluster
     Task SpreadPrefixAsync(KvBytes prefix, string? keyspace = null, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException();
 
+    /// <inheritdoc cref="KvCluster.GetBalanceAsync"/>
+    Task<KvBalance> GetBalanceAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <inheritdoc cref="KvCluster.EnableBalancingAsync"/>
+    Task EnableBalancingAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <inheritdoc cref="KvCluster.PauseBalancingAsync"/>
+    Task PauseBalancingAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <inheritdoc cref="KvCluster.ResumeBalancingAsync"/>
+    Task ResumeBalancingAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
     /// <inheritdoc cref="KvCluster.AddNodeAsync"/>
     Task<ulong> AddNodeAsync(string clientAddress, string peerAddress,
         CancellationToken cancellationToken = default) => throw new NotSupportedException();

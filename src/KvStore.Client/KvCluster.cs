@@ -225,6 +225,28 @@ public sealed class KvCluster : IKvCluster
     public Task SpreadPrefixAsync(KvBytes prefix, string? keyspace = null,
         CancellationToken cancellationToken = default) => _ranges.SpreadAsync(prefix, keyspace, cancellationToken);
 
+    /// <summary>Returns what automatic balancing is doing and why, based on fresh statistics.</summary>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public Task<KvBalance> GetBalanceAsync(CancellationToken cancellationToken = default) =>
+        _ranges.GetBalanceAsync(cancellationToken);
+
+    /// <summary>Turns automatic balancing on, whether it is paused or has never been enabled.</summary>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
+    public Task EnableBalancingAsync(CancellationToken cancellationToken = default) =>
+        _ranges.SetBalancingAsync(BalancingAction.Enable, cancellationToken);
+
+    /// <summary>Pauses automatic balancing. Running hand-offs and repairs continue.</summary>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public Task PauseBalancingAsync(CancellationToken cancellationToken = default) =>
+        _ranges.SetBalancingAsync(BalancingAction.Pause, cancellationToken);
+
+    /// <summary>Continues automatic balancing after a pause.</summary>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvPreconditionFailedException">Balancing has never been enabled.</exception>
+    public Task ResumeBalancingAsync(CancellationToken cancellationToken = default) =>
+        _ranges.SetBalancingAsync(BalancingAction.Resume, cancellationToken);
+
     /// <summary>Asks a group's leader to transfer its leadership to another node.</summary>
     /// <param name="group">The group's id.</param>
     /// <param name="targetNode">The id of a node that has a replica of the group.</param>

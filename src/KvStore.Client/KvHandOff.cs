@@ -2,7 +2,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client;
 
-/// <summary>A running split, move or merge of ranges.</summary>
+/// <summary>A split, move or merge of ranges.</summary>
 /// <param name="Id">The id of the hand-off, which the nodes' logs also show.</param>
 /// <param name="Kind">What happens to the range.</param>
 /// <param name="SourceGroup">The group that owned the range at the beginning.</param>
@@ -19,10 +19,14 @@ public sealed record KvHandOff(ulong Id, KvHandOffKind Kind, ulong SourceGroup, 
     /// <summary>Why the hand-off was begun.</summary>
     public string Reason { get; init; } = "";
 
+    /// <summary>Why the hand-off was aborted, or empty.</summary>
+    public string AbortReason { get; init; } = "";
+
     internal static KvHandOff From(HandOffStatus status) =>
         new(status.HandOffId, (KvHandOffKind)status.Kind, status.SourceGroup, status.TargetGroup,
             (KvHandOffStage)status.Stage)
         {
             BytesCopied = (long)status.BytesCopied, BytesTotal = (long)status.BytesTotal, Reason = status.Reason,
+            AbortReason = status.AbortReason,
         };
 }

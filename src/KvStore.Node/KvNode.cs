@@ -55,7 +55,6 @@ public sealed class KvNode : IDisposable
         _watches = new WatchPath(_replicas, runtime.Watches, _reads);
         _writes = runtime.Writes;
         Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, _reads);
-        RangeReports = new RangeReports(() => _replicas.View, runtime.Calls, runtime.HandOffs);
         runtime.Calls.Checks = new RangeChecks(this, _reads);
         runtime.LeaseAdmissions.Groups = Groups = new KnownGroups(_replicas, _reads);
         Users = new KnownUsers(_replicas, _reads, services.Time);
@@ -189,7 +188,9 @@ public sealed class KvNode : IDisposable
     public NodeHandOffs HandOffs => _runtime.HandOffs;
 
     /// <summary>The size and load of the cluster's ranges.</summary>
-    public RangeReports RangeReports { get; }
+    public RangeReports RangeReports => _runtime.RangeReports;
+
+    internal Balancing.Balancer Balancer => _runtime.Balancer;
 
     internal TransactionCounts TransactionCounts => _runtime.Transactions.Counts;
 

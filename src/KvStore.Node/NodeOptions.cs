@@ -21,6 +21,9 @@ public sealed record NodeOptions
     public int ReplicasPerGroup { get; init; } = 3;
     /// <summary>Whether a cluster that this node bootstraps starts with automatic balancing on.</summary>
     public bool BalanceNewCluster { get; init; }
+    /// <summary>Whether the meta group's leader looks for large prefixes even while balancing is off.</summary>
+    internal bool SurveysWhileOff { get; init; }
+    internal Balancing.BalancingPolicy BalancingPolicy { get; init; } = new();
     /// <summary>This node as its configuration has it; null when that does not say where it is.</summary>
     internal Founder? Own { get; init; }
 

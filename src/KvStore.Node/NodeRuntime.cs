@@ -1,4 +1,5 @@
 using KvStore.Node.Apply;
+using KvStore.Node.Balancing;
 using KvStore.Node.Calls;
 using KvStore.Node.Checkpoints;
 using KvStore.Node.Consensus;
@@ -6,6 +7,7 @@ using KvStore.Node.Disk;
 using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
 using KvStore.Node.Locks;
+using KvStore.Node.Measures;
 using KvStore.Node.Membership;
 using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
@@ -77,6 +79,8 @@ internal sealed class NodeRuntime
             Calls, pace, HandOffWaits, new HandOffCounts(), logger);
         _handOffLeaders = new HandOffLeaders(handOffs, failure);
         HandOffs = new NodeHandOffs(handOffs, _handOffLeaders);
+        RangeReports = new RangeReports(() => View, Calls, HandOffs);
+        Balancer = new Balancer(handOffs, RangeReports, services.WallClock);
         var moving =
             new MovingWrites(() => View, HandOffWaits, options.LeaderPatience, time, batch => Writes!.Propose(batch));
         Transactions = new NodeTransactions(options, services, () => View, Calls, LeaseAdmissions,
@@ -109,7 +113,8 @@ internal sealed class NodeRuntime
                 IndexToForget = wal.IndexToForget, Map = () => View.Map, Observer = services.Observer, Calls = Calls,
                 LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
                 WallClock = services.WallClock, FoundersVersion = () => Membership.InitialMembersVersion,
-                SweepTransactions = Transactions.Sweep, DriveHandOffs = _handOffLeaders.Look, Budgets = Budgets,
+                SweepTransactions = Transactions.Sweep, DriveHandOffs = _handOffLeaders.Look,
+                Balancer = Balancer, Budgets = Budgets,
             });
 
         (ApplyWorker, ApplierServices) NewApplyWorker(int number) => (
@@ -141,6 +146,10 @@ internal sealed class NodeRuntime
     public NodeHandOffs HandOffs { get; }
 
     public HandOffWaits HandOffWaits { get; }
+
+    public RangeReports RangeReports { get; }
+
+    public Balancer Balancer { get; }
 
     public WritePath Writes { get; }
 

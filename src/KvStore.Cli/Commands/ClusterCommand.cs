@@ -9,7 +9,8 @@ internal static class ClusterCommand
     public static Command Build(CommandBuilder builder)
     {
         var command =
-            CommandBuilder.New("cluster", "Inspects, upgrades and recovers the cluster.", "kvctl cluster status");
+            CommandBuilder.New("cluster", "Inspects, balances, upgrades and recovers the cluster.",
+                "kvctl cluster status");
         command.Add(
             builder.Runs(
                 CommandBuilder.New("status",
@@ -21,6 +22,7 @@ internal static class ClusterCommand
                 CommandBuilder.New("map",
                     "Shows each range (shard) with its key interval, its Raft group and the group's leader.",
                     "kvctl cluster map"), (_, context, token) => MapAsync(context, token)));
+        command.Add(BalanceCommand.Build(builder));
         command.Add(UpgradeCommand.Build(builder));
         command.Add(RecoverCommand.Build(builder));
         return command;

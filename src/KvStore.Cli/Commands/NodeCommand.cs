@@ -28,8 +28,8 @@ internal static class NodeCommand
         command.Add(
             builder.Runs(
                 CommandBuilder.New("list",
-                    "Lists the nodes with their addresses, zone, membership state, and numbers of replicas and "
-                    + "leaderships.",
+                    "Lists the nodes with their addresses, zone, membership state, numbers of replicas and "
+                    + "leaderships, and the bytes of keys and values that they hold.",
                     "kvctl node list -o json"), (_, context, token) => ListAsync(context, token)));
         command.Add(AddNodeCommand.Build(builder));
         command.Add(Waiting(builder, "drain", DoesDrain, DrainAsync));
@@ -47,16 +47,18 @@ internal static class NodeCommand
     internal static async Task<ExitCode> ListAsync(CommandContext context, CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        context.Print(Describe(await NodeStates.MapAsync(client, cancellationToken).ConfigureAwait(false)));
+        var map = await NodeStates.MapAsync(client, cancellationToken).ConfigureAwait(false);
+        context.Print(Describe(map, await NodeBytes.ReadAsync(client, map, cancellationToken).ConfigureAwait(false)));
         return ExitCode.Ok;
     }
 
-    internal static CommandResult Describe(KvClusterMap map) =>
-        CommandResult.List(["node", "client_address", "peer_address", "zone", "state", "replicas", "leaders"],
+    internal static CommandResult Describe(KvClusterMap map, IReadOnlyDictionary<ulong, long> bytes) =>
+        CommandResult.List(["node", "client_address", "peer_address", "zone", "state", "replicas", "leaders", "bytes"],
             map.Nodes.Select(n => new object?[]
         {
             n.Id, n.ClientAddress, n.PeerAddress, n.Zone, n.State.ToString().ToLowerInvariant(),
             map.Groups.Count(g => g.Replicas.Any(r => r.Node == n.Id)), map.Groups.Count(g => g.Leader == n.Id),
+            bytes.TryGetValue(n.Id, out var held) ? held : null,
         }));
 
     private static Command Waiting(CommandBuilder builder, string name, string does,

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using KvStore.Client;
 
 namespace KvStore.Cli.Output;
@@ -11,13 +12,15 @@ internal static class RangeTables
         CommandResult.List(PlaceColumns, ranges.Select(range => Cells(range, keys)));
 
     public static CommandResult Statuses(IEnumerable<KvRangeStatus> ranges, KeyEncoding keys, OutputFormat format) =>
-        CommandResult.List([.. PlaceColumns, "leader", "keys", "bytes", "ops_per_second", "hand_off"],
+        CommandResult.List([.. PlaceColumns, "leader", "keys", "bytes", "ops_per_second", "hand_off", "advice"],
             ranges.Select(status => (object?[])
             [
                 .. Cells(status.Range, keys), status.Leader == 0 ? null : status.Leader, status.Keys, status.Bytes,
                 status.OperationsPerSecond is { } rate ? Math.Round(rate, 1) : null,
                 status.HandOff is not { } running ? null
                     : format == OutputFormat.Json ? Fields(running) : Sentence(running),
+                format == OutputFormat.Json ? Fields(status.Advice, keys)
+                    : status.Advice.Count == 0 ? null : string.Join("; ", status.Advice.Select(Sentence)),
             ]));
 
     private static object?[] Cells(KvRangePlace range, KeyEncoding keys) =>
@@ -33,6 +36,22 @@ internal static class RangeTables
         + $": {Name(handOff.Stage)}"
         + (handOff is { Stage: KvHandOffStage.Copying, BytesTotal: > 0 }
             ? $", {100 * handOff.BytesCopied / handOff.BytesTotal} %" : "");
+
+    private static CommandResult Fields(IEnumerable<KvRangeAdvice> advice, KeyEncoding keys) =>
+        CommandResult.List(["kind", "prefix", "bytes", "command"], advice.Select(each => new object?[]
+        {
+            JsonNamingPolicy.SnakeCaseLower.ConvertName(each.Kind.ToString()), keys.Write(each.Prefix), each.Bytes,
+            each.Command,
+        }));
+
+    private static string Sentence(KvRangeAdvice advice) => advice.Kind switch
+    {
+        KvRangeAdviceKind.LargePrefix => $"one prefix holds {advice.Bytes >> 20} MiB: run {advice.Command}",
+        KvRangeAdviceKind.BusyPrefix => $"one prefix gets most requests: run {advice.Command}",
+        KvRangeAdviceKind.HotKey => "one key gets most requests, so no cut can help",
+        KvRangeAdviceKind.SequentialKeys => "the requests go to ascending or descending keys, so no cut can help",
+        _ => "upgrade kvctl to see this advice",
+    };
 
     private static string Name(Enum value) => value.ToString().ToLowerInvariant();
 }

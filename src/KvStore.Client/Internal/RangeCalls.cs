@@ -60,6 +60,14 @@ internal sealed class RangeCalls(KvClient client)
         await client.Dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
+    public async Task<KvBalance> GetBalanceAsync(CancellationToken cancellationToken) => KvBalance.From(
+        await CallAsync("balance", (ranges, options) => ranges.GetBalanceAsync(new GetBalanceRequest(), options),
+            cancellationToken).ConfigureAwait(false));
+
+    public Task SetBalancingAsync(BalancingAction action, CancellationToken cancellationToken) => CallAsync("balance",
+        (ranges, options) => ranges.SetBalancingAsync(new SetBalancingRequest { Action = action }, options),
+        cancellationToken);
+
     private static ulong NewRequestId() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1;
 
     /// <summary>Repeats the request until it is done. The node holds each call for a while.</summary>

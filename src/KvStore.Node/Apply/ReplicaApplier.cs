@@ -257,7 +257,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         foreach (var batch in waiting.Batches)
         {
             batch.Times = waiting.Times;
-            Replica.Load.Count(batch.Commands.Route.Range, batch.Commands.Count);
+            Replica.Load.CountWrites(batch.Commands);
             var own = results.Slice(next, batch.Commands.Count);
             if (MeetsKeyLock(own) && batch is not RepeatedBatch) services.Park(Replica, batch, own.ToArray());
             else if (!MeetsHandOff(own) || !services.TryRepeat(batch)) batch.Applied(own);

@@ -40,6 +40,8 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     /// <inheritdoc cref="HandOffs.HandOffLeaders.Look"/>
     public Action<GroupReplica> DriveHandOffs { get; init; } = static _ => { };
 
+    public Balancing.Balancer? Balancer { get; init; }
+
     /// <summary>Deletes removed replicas from this node.</summary>
     public required ReplicaRemoval Removal { get; init; }
 

@@ -9,4 +9,18 @@ namespace KvStore.Node.Measures;
 /// <param name="OperationsPerSecond">The leader's recent reads and writes, or null if they are not known.</param>
 /// <param name="Leader">The node that leads the range's group, or none.</param>
 /// <param name="Copy">The progress of the hand-off that the range is the source of, or null.</param>
-public sealed record RangeReport(long Keys, long Bytes, double? OperationsPerSecond, NodeId Leader, CopyProgress? Copy);
+public sealed record RangeReport(long Keys, long Bytes, double? OperationsPerSecond, NodeId Leader, CopyProgress? Copy)
+{
+    /// <summary>False if the leader did not answer, and the sizes are those of another replica.</summary>
+    internal bool IsFromLeader { get; init; }
+
+    internal ulong Revision { get; init; }
+
+    /// <summary>Whether the range still has history, which a merge would have to drop.</summary>
+    internal bool HasHistory { get; init; }
+
+    /// <summary>Whether the leader has yet to sample the range's keys or enough of its requests.</summary>
+    internal bool IsSampling { get; init; }
+
+    internal RangeProfile Profile { get; init; } = RangeProfile.Empty;
+}

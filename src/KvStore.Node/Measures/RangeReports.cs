@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Google.Protobuf;
 using KvStore.Node.Calls;
 using KvStore.Node.HandOffs;
@@ -16,6 +17,7 @@ public sealed class RangeReports
     private readonly Func<NodeView> _view;
     private readonly GroupCalls _calls;
     private readonly NodeHandOffs _handOffs;
+    private readonly ConcurrentDictionary<GroupId, RangeProfiles> _profiles = [];
 
     internal RangeReports(Func<NodeView> view, GroupCalls calls, NodeHandOffs handOffs) =>
         (_view, _calls, _handOffs) = (view, calls, handOffs);
@@ -24,27 +26,46 @@ public sealed class RangeReports
     /// Asks every group's leader. If one does not answer by the deadline, this node's own replica supplies the sizes,
     /// and without a replica the group's ranges are missing from the result.
     /// </summary>
-    public async Task<IReadOnlyDictionary<RangeId, RangeReport>> ReadAsync(MonotonicTime deadline)
+    public Task<IReadOnlyDictionary<RangeId, RangeReport>> ReadAsync(MonotonicTime deadline)
     {
-        var reports = new Dictionary<RangeId, RangeReport>();
-        if (_view().Map is not { } map) return reports;
-        foreach (var group in await Task.WhenAll(map.Groups.Select(group => AskAsync(group.Id, deadline))))
+        var reports = new TaskCompletionSource<IReadOnlyDictionary<RangeId, RangeReport>>(
+            TaskCreationOptions.RunContinuationsAsynchronously);
+        if (_view().Map is { } map) Collect(map, deadline, reports.SetResult);
+        else reports.SetResult(new Dictionary<RangeId, RangeReport>());
+        return reports.Task;
+    }
+
+    /// <summary>Does the same as <see cref="ReadAsync"/> for the ranges of this map, and calls back once.</summary>
+    internal void Collect(ClusterMap map, MonotonicTime deadline,
+        Action<IReadOnlyDictionary<RangeId, RangeReport>> completed)
+    {
+        var (answers, left) = (new GroupStatistics[map.Groups.Count], map.Groups.Count);
+        foreach (var (index, group) in map.Groups.Index())
         {
-            // During a move, two groups may report the range.
-            foreach (var range in group.Ranges.Where(each => map.Find(new RangeId(each.RangeId))?.Epoch == each.Epoch))
-                reports[new RangeId(range.RangeId)] = new RangeReport(range.Keys, range.Bytes,
-                    range.HasOperationsPerSecond ? range.OperationsPerSecond : null, new NodeId(group.LeaderNode),
-                    range.Copy is { } copy ? new CopyProgress(copy.BytesCopied, copy.BytesTotal, copy.Closed) : null);
+            // A node of an earlier release would take the question for a check of a range.
+            if (map.ClusterVersion < ClusterVersions.MovingRanges) Answered(index, null);
+            else _calls.Check(group.Id, new RangeCheck { StatisticsOfGroup = group.Id.Value }, deadline,
+                (_, result, error) => Answered(index, error is null ? result.Response : null));
         }
-        return reports;
+
+        void Answered(int index, byte[]? response)
+        {
+            answers[index] = response is not null ? GroupStatistics.Parser.ParseFrom(response)
+                : _view().Find(map.Groups[index].Id) is { } replica ? Describe(replica) : new GroupStatistics();
+            if (Interlocked.Decrement(ref left) > 0) return;
+            var reports = new Dictionary<RangeId, RangeReport>();
+            // During a move, two groups may report the range.
+            foreach (var group in answers)
+                foreach (var range in group.Ranges)
+                    if (map.Find(new RangeId(range.RangeId))?.Epoch == range.Epoch)
+                        reports[new RangeId(range.RangeId)] = RangeStatisticsRecords.ToReport(range, group);
+            completed(reports);
+        }
     }
 
     /// <summary>Adds reads that a caller has served in one batch to the load of their range.</summary>
-    public void CountReads(RangeDescriptor range, int reads)
-    {
-        ArgumentNullException.ThrowIfNull(range);
-        _view().Find(range.Group)?.Load.Count(range.Id, reads);
-    }
+    internal RequestSelection CountReads(RangeDescriptor range, int reads) =>
+        _view().Find(range.Group)?.Load.Count(range.Id, reads) ?? default;
 
     /// <summary>Answers another node's question, or this node's own.</summary>
     /// <exception cref="NodeException">This node does not lead the group.</exception>
@@ -55,21 +76,12 @@ public sealed class RangeReports
             ?? new NodeError(NodeErrorCode.NotLeader, $"this node has no replica of group {group}")),
     };
 
-    private async Task<GroupStatistics> AskAsync(GroupId group, MonotonicTime deadline)
-    {
-        var answer = new TaskCompletionSource<byte[]?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        // A node of an earlier release would take the question for a check of a range.
-        if (_view().Map!.ClusterVersion < ClusterVersions.MovingRanges) answer.SetResult(null);
-        else _calls.Check(group, new RangeCheck { StatisticsOfGroup = group.Value }, deadline,
-            (_, result, error) => answer.SetResult(error is null ? result.Response : null));
-        return await answer.Task is { } response ? GroupStatistics.Parser.ParseFrom(response)
-            : _view().Find(group) is { } replica ? Describe(replica) : new GroupStatistics();
-    }
-
     private GroupStatistics Describe(GroupReplica replica)
     {
         var (role, machine) = (replica.View, replica.Machine);
-        var group = new GroupStatistics { LeaderNode = role.Leader.Value };
+        var group = new GroupStatistics { LeaderNode = role.Leader.Value, FromLeader = role.IsLeader };
+        var profiles = role.IsLeader && machine is not null && _view().Map is { } map
+            ? _profiles.GetOrAdd(replica.Group, static _ => new()).Of(machine.Owned, map, replica.Load) : [];
         var moving = machine?.HandOffs.Outgoing?.HandOff;
         foreach (var owned in machine?.Owned.All ?? [])
         {
@@ -77,7 +89,10 @@ public sealed class RangeReports
             var range = new RangeStatistics
             {
                 RangeId = id.Value, Epoch = owned.Descriptor.Epoch, Keys = owned.Store.Keys, Bytes = owned.Store.Bytes,
+                Revision = owned.Store.Revision.Value, HasHistory = owned.Store.CompactRevision < owned.Store.Revision,
+                Sampling = !profiles.TryGetValue(id, out var profile) || replica.Load.IsSampling(id),
             };
+            if (profile is not null) RangeStatisticsRecords.Add(range, profile);
             if (role.IsLeader && replica.Load.RateOf(id) is { } rate) range.OperationsPerSecond = rate;
             if (moving?.Sources.Any(source => source.Id == id) == true && _handOffs.ProgressOf(moving.Id) is { } copy)
                 range.Copy = new()

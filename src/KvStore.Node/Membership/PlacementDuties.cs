@@ -1,3 +1,4 @@
+using KvStore.Node.Balancing;
 using KvStore.Node.Consensus;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
@@ -8,7 +9,8 @@ namespace KvStore.Node.Membership;
 
 /// <summary>
 /// Proposes the placement changes that <see cref="NextChange"/> selects, on the leader of the meta group. The leader of
-/// each affected group carries them out (<see cref="MemberDuties"/>).
+/// each affected group carries them out (<see cref="MemberDuties"/>). The placement of ranges runs alongside
+/// (<see cref="BalancingDuties"/>).
 /// </summary>
 internal sealed class PlacementDuties(GroupReplica replica, DriverServices services, FollowerProgress followers)
 {
@@ -16,11 +18,13 @@ internal sealed class PlacementDuties(GroupReplica replica, DriverServices servi
     /// <summary>The deadline of a proposal. A failed proposal is repeated, and apply makes that safe.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
+    private readonly BalancingDuties _balancing = new(replica, services, followers);
     private MonotonicTime _next;
     private ulong _proposedAt;
 
     public void Run(RaftNode raft, ProposalQueue proposals, MonotonicTime now)
     {
+        _balancing.Run(raft, now);
         if (replica.Group != GroupId.Meta || now < _next || raft.Role != RaftRole.Leader) return;
         _next = now + Interval;
         if (replica.Machine?.Map is not { ClusterVersion: >= ClusterVersions.ChangingMap } map

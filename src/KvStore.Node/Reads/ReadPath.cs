@@ -215,7 +215,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         var owned = Owned(replica, query.Route, query.Consistency);
         owned.RequireReadable(query.At);
         var store = owned.Store;
-        replica.Load.Count(query.Route.Range, 1);
+        replica.Load.CountRead(query.Route.Range, query.Key.Span);
         while (true)
         {
             // The answer names the revision that it was read at: that one is asked for exactly, whatever is published

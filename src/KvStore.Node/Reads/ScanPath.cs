@@ -75,7 +75,7 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTra
         using var snapshot = query is { At: null, Consistency: not (ReadConsistency.Stale or ReadConsistency.Bounded) }
             ? SnapshotWithoutWriters(owned, KeysOf(query)) : owned.Store.Snapshot(query.At);
         if (snapshot is null) return null;
-        replicas.View.Find(owned.Descriptor.Group)?.Load.Count(owned.Descriptor.Id, 1);
+        replicas.View.Find(owned.Descriptor.Group)?.Load.CountRead(owned.Descriptor.Id, query.Start.Span);
         return await ScanPage.ReadAsync(owned.Store, snapshot, query);
     }
 

@@ -22,7 +22,7 @@ internal static class Rules
             ("Cluster", "Status") or ("Monitoring", "Metrics") => new(Scope.Metrics, WhenCutOff.ByLastUsers),
             ("Cluster", "TransferLeadership") or ("Members", _) => new(Scope.Cluster),
             ("Backup", "StartAbove" or "PrepareRestore") => new(Scope.Cluster),
-            ("Ranges", "List") => new(Scope.Metrics, WhenCutOff.ByLastUsers),
+            ("Ranges", "List" or "GetBalance") => new(Scope.Metrics, WhenCutOff.ByLastUsers),
             ("Ranges", _) => new(Scope.Cluster),
             ("Cluster", "Verify") => new(Scope.Cluster),
             ("Recovery", _) => new(Scope.Cluster, WhenCutOff.OwnersOnly),

@@ -376,6 +376,7 @@ public sealed record KvStoreServerOptions
         DataGroups = DataGroups,
         ReplicasPerGroup = ReplicasPerGroup,
         BalanceNewCluster = BalanceNewCluster,
+        SurveysWhileOff = true,
         ReplaceSilentAfter = TimeSpan.FromSeconds(SilentNodeSecondsMax),
         CopyBytesPerSecondMax = (long)CopyRateMebibytesMax << 20,
         Scrub = new(TimeSpan.FromSeconds(ScrubIntervalSeconds), (long)ScrubRateMebibytesMax << 20),

@@ -23,6 +23,7 @@ internal static class HandOffMessages
                 _ => progress.IsClosed ? HandOffStage.Closed : HandOffStage.Copying,
             },
             BytesCopied = (ulong)progress.BytesCopied, BytesTotal = (ulong)progress.BytesTotal, Reason = handOff.Reason,
+            AbortReason = handOff.AbortReason,
             SplitKey = ResultsOf(handOff) is [_, var upper] ? ByteString.CopyFrom(upper.Start.Span) : ByteString.Empty,
         };
     }

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using KvStore.Node;
+using KvStore.Node.Balancing;
 using KvStore.Node.Measures;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
@@ -24,8 +25,9 @@ internal sealed class RangeStatuses(KvNode node, RangeResolver ranges, ITimeSour
             var first = request.Keyspace.Length == 0 ? null : ranges.Resolve(request.Keyspace, default, null);
             var wait = CallTime.Left(context) / 2 is var half && half < WaitMax ? half : WaitMax;
             var reports = await node.RangeReports.ReadAsync(time.Now + wait).ConfigureAwait(false);
+            var advice = RangeAdvisor.Advise(map, reports, node.Balancer.Policy);
             var listed = map.Ranges.Where(range => first is null || range.Keyspace == first.Keyspace)
-                .Select(range => StatusOf(range, map, reports.GetValueOrDefault(range.Id)));
+                .Select(range => StatusOf(range, map, reports.GetValueOrDefault(range.Id), advice[range.Id]));
             return new ListRangesResponse { Ranges = { listed } };
         }
         catch (NodeException e)
@@ -34,11 +36,13 @@ internal sealed class RangeStatuses(KvNode node, RangeResolver ranges, ITimeSour
         }
     }
 
-    private RangeStatus StatusOf(RangeDescriptor range, ClusterMap map, RangeReport? report)
+    private RangeStatus StatusOf(RangeDescriptor range, ClusterMap map, RangeReport? report,
+        IEnumerable<Node.Measures.RangeAdvice> advice)
     {
         var status = new RangeStatus
         {
             Range = Errors.ToProto(range, map), LeaderNode = (report?.Leader ?? node.LeaderOf(range.Group)).Value,
+            Advice = { advice.Select(each => AdviceMessages.ToProto(each, map.Find(range.Keyspace)!)) },
         };
         if (report is not null) (status.Keys, status.Bytes) = ((ulong)report.Keys, (ulong)report.Bytes);
         if (report?.OperationsPerSecond is { } rate) status.OperationsPerSecond = rate;

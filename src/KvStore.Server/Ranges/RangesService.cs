@@ -29,6 +29,12 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
     public override Task<ListRangesResponse> List(ListRangesRequest request, ServerCallContext context) =>
         new RangeStatuses(node, ranges, time).ListAsync(request, context);
 
+    public override Task<GetBalanceResponse> GetBalance(GetBalanceRequest request, ServerCallContext context) =>
+        new BalanceCalls(node, ranges, router, time).GetAsync(request, context);
+
+    public override Task<SetBalancingResponse> SetBalancing(SetBalancingRequest request, ServerCallContext context) =>
+        new BalanceCalls(node, ranges, router, time).SetAsync(request, context);
+
     public override Task<HandOffResponse> Split(SplitRangeRequest request, ServerCallContext context) =>
         ServeAsync(context, request.RequestId, (leader, options) => leader.SplitAsync(request, options), (map, id) =>
         {

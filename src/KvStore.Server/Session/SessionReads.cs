@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Node;
+using KvStore.Node.Measures;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions;
 using KvStore.Protocol.V1;
@@ -68,7 +69,8 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
 
                 var (buffer, gets) = piece.Take();
                 SessionWire.Require(gets > 0);
-                node.RangeReports.CountReads(range, gets);
+                if (node.RangeReports.CountReads(range, gets) is { IsEmpty: false } selection)
+                    SampleKeys(batch.Span, answered, gets, selection);
                 telemetry.End(answered, gets, error: null);
                 answered += gets;
                 if (answered < header.Count) output.PostPart(buffer);
@@ -105,6 +107,16 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
             new NodeError(NodeErrorCode.InvalidArgument, $"the batch is not well-formed protobuf: {malformed.Message}"),
         _ => new NodeError(NodeErrorCode.Internal, failure.Message),
     };
+
+    private static void SampleKeys(ReadOnlySpan<byte> batch, int skipped, int gets, RequestSelection selection)
+    {
+        var index = -skipped;
+        foreach (var get in new GetSequence(batch))
+        {
+            if (selection.Includes(index)) selection.Add(get.Key);
+            if (++index == gets) return;
+        }
+    }
 
     private async Task OneByOneAsync(Batch batch, RangeDescriptor range, BatchTelemetry telemetry,
         SessionOutput output, CancellationToken cancellationToken)

@@ -1,3 +1,4 @@
+using KvStore.Simulation.Balancing;
 using KvStore.Simulation.Consensus;
 using KvStore.Simulation.Membership;
 using KvStore.Simulation.Planting;
@@ -33,6 +34,8 @@ internal static class SimulateCommand
           --spare-nodes   uses four to six nodes that join, leave and lose disks, with three replicas per group
           --move-ranges   splits, moves and merges ranges at random; clients keep stale maps
           --world W       simulates a cluster, or a single Raft group of one of these kinds: {1}
+          --large-cluster runs the planner on a model of 50 nodes, 64 groups and 1,024 ranges;
+                          --seed varies the data, and --seconds cuts each phase short without judging it
           --plant NAME    enables a planted bug (docs/internals/decisions/proof.md); an unknown name lists all
           --plants WHICH  searches for planted bugs: all, NAME[,NAME], or pinned (at their known seeds);
                           --world restricts the search, and --seconds limits it per bug (default: 120)
@@ -56,7 +59,7 @@ internal static class SimulateCommand
             return (int)Run(new Arguments(args,
                 ["seed", "runs", "from", "minutes", "hours", "workload", "seconds", "clients", "without", "plant",
                     "plants", "world", "commits"],
-                ["trace", "shrink", "one-machine", "spare-nodes", "move-ranges"]), output);
+                ["trace", "shrink", "one-machine", "spare-nodes", "move-ranges", "large-cluster"]), output);
         }
         catch (UsageException wrong)
         {
@@ -70,6 +73,7 @@ internal static class SimulateCommand
         if (Plants.All.Count == 0 && (arguments.Has("plant") || arguments.Has("plants")))
             throw new UsageException(
                 "--plant: this build has no planted bugs; tools/simulate --plant builds one that has");
+        if (arguments.Has("large-cluster")) return RunLargeCluster(arguments, output);
         if (arguments.Text("plants") is { } names) return RunPlants(names, arguments, output);
         if (arguments.Text("plant") is { } name) Plants.Set(PlantCommand.Parse(name));
         if (arguments.Text("world") is { } kind && kind != Whole) return RunGroups(kind, arguments, output);
@@ -97,6 +101,12 @@ internal static class SimulateCommand
         };
         return explorer.Run(arguments.Number("from", 0, ulong.MaxValue / 2) ?? 1, limits, options);
     }
+
+    private static SimulationVerdict RunLargeCluster(Arguments arguments, TextWriter output) =>
+        new LargeClusterRun((int)(arguments.Number("seed", 0, int.MaxValue) ?? 1), output)
+        {
+            PhaseTime = arguments.Number("seconds", 1, 1_000_000) is { } seconds ? TimeSpan.FromSeconds(seconds) : null,
+        }.Run() ? SimulationVerdict.Passed : SimulationVerdict.Stuck;
 
     private static SimulationVerdict RunPlants(string names, Arguments arguments, TextWriter output)
     {

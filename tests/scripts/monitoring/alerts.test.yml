@@ -222,6 +222,14 @@ tests:
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 12m, exp_samples: [{ labels: '{alertname="KvStoreBackupBehind"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 32m, exp_samples: [{ labels: '{alertname="KvStoreBackupBehind"}', value: 1 }, { labels: '{alertname="KvStoreBackupStopped"}', value: 1 }] }
       - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 45m, exp_samples: [] }
+  - name: a prefix is too large until it is spread
+    interval: 1m
+    input_series:
+      - { series: 'kvstore_large_prefix_bytes{keyspace="default",prefix="user/",command="kvctl range spread user/",instance="1"}', values: '100000000x20 stale' }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: [] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 18m, exp_samples: [{ labels: '{alertname="KvStorePrefixTooLarge"}', value: 1 }] }
+      - { expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: [] }
   - name: history waits for a backup until it goes
     interval: 1m
     input_series:

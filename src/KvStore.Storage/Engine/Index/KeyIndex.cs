@@ -293,6 +293,10 @@ internal sealed class KeyIndex
         }
     }
 
+    /// <inheritdoc cref="KeyTree.SampleLeaves"/>
+    public (List<byte[]> Lows, int Leaves) SampleLeaves(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end,
+        int samples) => _tables.Tree.SampleLeaves(start, end, samples);
+
     /// <summary>The same, descending: the last keys in [start, before).</summary>
     public byte[]? ReadDescending(ReadOnlySpan<byte> start, byte[]? before, Revision at, IndexPage page)
     {

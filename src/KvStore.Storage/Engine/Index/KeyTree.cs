@@ -191,6 +191,33 @@ internal sealed class KeyTree(IKeySource keys)
         }
     }
 
+    /// <summary>
+    /// Returns the lowest key of at most <paramref name="samples"/> evenly spaced leaves that cover [start, end), and
+    /// the number of all those leaves. It reads only branches, and may miss leaves beside a writer.
+    /// </summary>
+    public (List<byte[]> Lows, int Leaves) SampleLeaves(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, int samples)
+    {
+        if (Volatile.Read(ref _root) is not Branch root) return ([[]], 1);
+        var runs = new List<ArraySegment<byte[]>>();
+        CollectLeaves(root.Content, start, end, runs);
+        var (leaves, lows, passed) = (runs.Sum(run => run.Count), new List<byte[]>(), 0);
+        var step = Math.Max(1, (double)leaves / samples);
+        foreach (var run in runs)
+        {
+            while ((int)((lows.Count + 0.5) * step) - passed is var at && at < run.Count) lows.Add(run[at]);
+            passed += run.Count;
+        }
+        return (lows, leaves);
+    }
+
+    private static void CollectLeaves(BranchContent content, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end,
+        List<ArraySegment<byte[]>> runs)
+    {
+        var (first, last) = (content.ChildAt(start), end.IsEmpty ? content.Lows.Length - 1 : content.ChildBelow(end));
+        if (content.Children[0] is Leaf) runs.Add(new ArraySegment<byte[]>(content.Lows, first, last - first + 1));
+        else for (var i = first; i <= last; i++) CollectLeaves(((Branch)content.Children[i]).Content, start, end, runs);
+    }
+
     private Leaf FindLeaf(ReadOnlySpan<byte> key)
     {
         object node = Volatile.Read(ref _root);

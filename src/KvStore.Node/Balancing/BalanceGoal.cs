@@ -1,0 +1,9 @@
+namespace KvStore.Node.Balancing;
+
+/// <summary>Why the planner begins a hand-off.</summary>
+internal enum BalanceGoal
+{
+    Load,
+    Size,
+    Merge,
+}

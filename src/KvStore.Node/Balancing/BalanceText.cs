@@ -1,0 +1,25 @@
+using System.Globalization;
+
+namespace KvStore.Node.Balancing;
+
+/// <summary>Formats the numbers in the planner's explanations.</summary>
+internal static class BalanceText
+{
+    private static readonly string[] Units = ["KiB", "MiB", "GiB", "TiB"];
+
+    public static string Size(double bytes)
+    {
+        if (bytes < 1024) return string.Create(CultureInfo.InvariantCulture, $"{bytes:0} B");
+        var unit = Math.Min((int)Math.Log2(bytes) / 10, Units.Length);
+        return string.Create(CultureInfo.InvariantCulture, $"{bytes / Math.Pow(1024, unit):0.0} {Units[unit - 1]}");
+    }
+
+    public static string Time(TimeSpan time) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Math.Ceiling(time.TotalSeconds):0} s");
+
+    public static string SizeOf(GroupSurvey group) =>
+        $"group {group.Id} holds {Size(group.Bytes)}, and its share is {Size(group.Share)}";
+
+    public static string LoadOf(GroupSurvey group, ClusterSurvey survey) => string.Create(CultureInfo.InvariantCulture,
+        $"group {group.Id} serves {group.Load:0} operations per second, and the mean is {survey.MeanLoad:0}");
+}

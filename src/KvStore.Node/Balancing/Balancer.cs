@@ -1,0 +1,152 @@
+using System.Text;
+using KvStore.Node.Calls;
+using KvStore.Node.HandOffs;
+using KvStore.Node.Measures;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Balancing;
+
+/// <summary>
+/// Runs the planner on the leader of the meta group. A round collects the leaders' reports, plans on the hand-off
+/// worker, and proposes the steps. <see cref="BalancingDuties"/> starts the rounds, one at a time. Thread-safe.
+/// </summary>
+internal sealed class Balancer(HandOffServices services, RangeReports reports, Func<DateTimeOffset> wallClock)
+{
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private List<TaskCompletionSource<BalanceReport?>> _readers = [];
+    private Tenure? _tenure;
+    private bool _isRunning;
+
+    /// <summary>What belongs to one term as the leader.</summary>
+    private sealed class Tenure(Term term, Surveyor surveyor)
+    {
+        public Term Term { get; } = term;
+        public Surveyor Surveyor { get; } = surveyor;
+        public BalanceReport? Report { get; set; }
+        public MonotonicTime NextRound { get; set; }
+    }
+
+    public BalancingPolicy Policy => services.Options.BalancingPolicy;
+
+    /// <summary>The outcome of the last round, or null if this node does not lead the meta group.</summary>
+    public BalanceReport? Latest
+    {
+        get
+        {
+            lock (_lock) return _tenure?.Report;
+        }
+    }
+
+    public bool HasReaders
+    {
+        get
+        {
+            lock (_lock) return _readers.Count > 0;
+        }
+    }
+
+    /// <summary>The time until the next round, unless the map changes. It is short after hand-offs.</summary>
+    public static TimeSpan IntervalAfter(ClusterSurvey survey) => TimeSpan.FromSeconds(
+        survey.Map.Balancing != BalancingMode.On ? 15
+        : survey.History.HasEntriesSince(survey.Now + TimeSpan.FromSeconds(-15)) ? 1 : 5);
+
+    /// <summary>Runs a round soon and returns its outcome, or null if this node does not lead the meta group.</summary>
+    public Task<BalanceReport?> ReadAsync()
+    {
+        var reader = new TaskCompletionSource<BalanceReport?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        lock (_lock) _readers.Add(reader);
+        return reader.Task;
+    }
+
+    /// <summary>Turns balancing on or pauses it. Any node can do so.</summary>
+    /// <exception cref="NodeException">The meta group has refused the change, or did not answer.</exception>
+    public Task SetModeAsync(BalancingMode mode, MonotonicTime deadline)
+    {
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        services.Calls.Call(GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { SetBalancing = (uint)mode } },
+            deadline, CallRetry.UntilAnswered, (_, result, error) =>
+            {
+                if (error is null && result.Status == CommandStatus.Ok) done.SetResult();
+                else done.SetException(new NodeException(error ?? new NodeError(
+                    NodeErrorCode.FailedPrecondition, Encoding.UTF8.GetString(result.Response ?? []))));
+            });
+        return done.Task;
+    }
+
+    /// <summary>Forgets the observations of this node's time as the leader.</summary>
+    public void Resign()
+    {
+        lock (_lock)
+        {
+            _tenure = null;
+            foreach (var reader in _readers) reader.SetResult(null);
+            _readers.Clear();
+        }
+    }
+
+    /// <summary>Starts a round if one is due.</summary>
+    /// <param name="term">The term in which this node leads the meta group.</param>
+    /// <param name="map">The newest map.</param>
+    /// <param name="history">The ended hand-offs, including those of this map.</param>
+    /// <param name="liveNodes">Returns the nodes that respond. It is called before this method returns.</param>
+    /// <param name="now">The current time.</param>
+    public void Run(Term term, ClusterMap map, HandOffHistory history, Func<HashSet<NodeId>> liveNodes,
+        MonotonicTime now)
+    {
+        Tenure tenure;
+        List<TaskCompletionSource<BalanceReport?>> readers;
+        lock (_lock)
+        {
+            if (_tenure?.Term != term) _tenure = new Tenure(term, new Surveyor(Policy));
+            tenure = _tenure;
+            var hasChanged = map.Balancing == BalancingMode.On && map.Revision != tenure.Report?.Map.Revision;
+            if (_isRunning || (now < tenure.NextRound && !hasChanged && _readers.Count == 0)) return;
+            (_isRunning, readers, _readers) = (true, _readers, []);
+        }
+        var live = liveNodes();
+        reports.Collect(map, now + CallTimeout, collected => services.Worker.Post(() =>
+        {
+            var survey = tenure.Surveyor.Survey(map, collected, live, history, services.Worker.Now);
+            var report = new BalanceReport(survey, Planner.Plan(survey, Policy), collected,
+                RangeAdvisor.Advise(map, collected, Policy));
+            foreach (var reader in readers) reader.SetResult(report);
+            BeginSteps(tenure, report, 0);
+        }));
+    }
+
+    /// <summary>The round lasts until its steps are in the map, so the next one does not plan them again.</summary>
+    private void BeginSteps(Tenure tenure, BalanceReport report, int index)
+    {
+        // A former leader's plan could duplicate the work of its successor.
+        if (index == report.Plan.Steps.Count || services.View().Find(GroupId.Meta)?.View.IsLeader != true)
+        {
+            EndRound(tenure, report);
+            return;
+        }
+        var step = report.Plan.Steps[index];
+        tenure.Surveyor.NoteBegun(step);
+        var begin = step.ToCommand(report.Map, wallClock().ToUnixTimeMilliseconds());
+        services.Calls.Call(GroupId.Meta, new GroupCommand { ChangeClusterMap = begin },
+            services.Worker.Now + CallTimeout, CallRetry.UntilAnswered, (_, result, error) => services.Worker.Post(() =>
+            {
+                if (error is null && result.Status == CommandStatus.Ok)
+                    BalancingLog.Begun(
+                        services.Logger, result.Number, step.Range.Id, step.Range.Group, step.Target, step.Reason);
+                else BalancingLog.NotBegun(
+                    services.Logger, step.Range.Id, error?.Message ?? Encoding.UTF8.GetString(result.Response ?? []));
+                BeginSteps(tenure, report, index + 1);
+            }));
+    }
+
+    private void EndRound(Tenure tenure, BalanceReport report)
+    {
+        var next = services.Worker.Now + IntervalAfter(report.Survey);
+        lock (_lock) (tenure.Report, tenure.NextRound, _isRunning) = (report, next, false);
+    }
+}

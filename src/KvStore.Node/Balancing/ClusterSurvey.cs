@@ -1,0 +1,23 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Balancing;
+
+/// <summary>Everything that the planner decides on. Immutable.</summary>
+/// <param name="Map">The cluster map from before the leaders were asked.</param>
+/// <param name="Groups">The groups among which ranges are balanced.</param>
+/// <param name="History">The recently ended hand-offs.</param>
+/// <param name="Now">The time of the survey.</param>
+internal sealed record ClusterSurvey(ClusterMap Map, IReadOnlyList<GroupSurvey> Groups, HandOffHistory History,
+    MonotonicTime Now)
+{
+    /// <summary>Why no hand-off should begin in the whole cluster, or null.</summary>
+    public string? Obstacle { get; init; }
+
+    /// <summary>The operations per second above which a group is too busy.</summary>
+    public double LoadLimit { get; init; }
+
+    public double MeanBytes { get; } = Groups.Average(group => group.Bytes);
+
+    public double MeanLoad { get; } = Groups.Average(group => group.Load);
+}

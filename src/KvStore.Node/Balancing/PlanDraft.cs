@@ -1,0 +1,83 @@
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Balancing;
+
+/// <summary>Collects the steps of one plan, and enforces the limits that all goals have in common.</summary>
+internal sealed class PlanDraft(ClusterSurvey survey, BalancingPolicy policy)
+{
+    /// <summary>A source that has nothing for this many targets is unlikely to have something for the others.</summary>
+    private const int TargetsTried = 4;
+
+    /// <summary>How much one earlier abort of a range counts against it, in the units of <see cref="Miss"/>.</summary>
+    private const double AbortPenalty = 2;
+
+    private readonly List<PlannedStep> _steps = [];
+    private readonly HashSet<GroupId> _taken = [];
+    private HashRing? _ring;
+
+    public IReadOnlyList<PlannedStep> Steps => _steps;
+
+    /// <summary>A quarter of the nodes copy at a time, so that balancing leaves room for the clients' work.</summary>
+    public bool IsFull => survey.Map.HandOffs.Count + _steps.Count >= Math.Max(2, survey.Map.Nodes.Count / 4);
+
+    /// <summary>Larger clusters move larger parts, because the number of ranges is limited.</summary>
+    public double MoveBytes => Math.Max(policy.MoveBytes, survey.MeanBytes * survey.Groups.Count / 256);
+
+    /// <summary>How badly an amount fits. Too much is worse, because the excess must move again.</summary>
+    public static double Miss(double amount, double wanted) =>
+        amount > wanted ? 3 * Math.Log(amount / wanted) : Math.Log(wanted / amount);
+
+    public bool IsFree(GroupSurvey group) => group.Obstacle is null && !_taken.Contains(group.Id);
+
+    /// <summary>
+    /// Orders the free targets for a source. Those with at least half of the greatest room come first, in the order in
+    /// which the consistent hash ring prefers them for the source's largest range.
+    /// </summary>
+    public IEnumerable<GroupSurvey> TargetsFor(GroupSurvey source, Func<GroupSurvey, bool> fits,
+        Func<GroupSurvey, double> room)
+    {
+        var targets = survey.Groups.Where(group => group.Id != source.Id && IsFree(group) && fits(group)).ToList();
+        if (targets.Count == 0 || source.Ranges.Count == 0) return [];
+        _ring ??= new HashRing(survey.Groups.Select(group => group.Id.Value));
+        var preference = _ring.Preference(source.Ranges.MaxBy(range => range.Bytes)!.Descriptor.Id.Value).ToList();
+        var roomiest = targets.MaxBy(room)!;
+        return targets.OrderBy(group => group.Aborts).ThenBy(group => room(group) < room(roomiest) / 2)
+            .ThenBy(group => preference.IndexOf(group.Id.Value)).Take(TargetsTried - 1).Append(roomiest)
+            .DistinctBy(group => group.Id);
+    }
+
+    /// <summary>Adds the move of the part with the lowest cost. Returns false if no part may move.</summary>
+    /// <param name="goal">What the move improves.</param>
+    /// <param name="parts">The candidates, which belong to one group.</param>
+    /// <param name="target">The receiving group.</param>
+    /// <param name="cost">Null for a part that must not move.</param>
+    /// <param name="reason">The explanation for operators.</param>
+    public bool TryMove(BalanceGoal goal, IEnumerable<RangePart> parts, GroupSurvey target,
+        Func<RangePart, double?> cost, string reason)
+    {
+        var departed = survey.History.DeparturesFrom(target.Id, survey.Now + -policy.ReturnDelay);
+        var maySplit = survey.Map.Ranges.Count + survey.Map.HandOffs.Count + _steps.Count
+            < (goal == BalanceGoal.Load ? HandOffRules.RangesMax : BalancingPolicy.RangesForSizeMax);
+        var aborts = new Dictionary<RangeId, int>();
+        (RangePart Part, double Cost)? best = null;
+        foreach (var part in parts)
+        {
+            if ((part.IsSplit && !maySplit) || cost(part) is not { } own) continue;
+            if (!aborts.TryGetValue(part.Range.Id, out var failures))
+                aborts[part.Range.Id] = failures = survey.History.AbortsOf(part.Range.Id);
+            var total = own + AbortPenalty * failures;
+            if ((best is null || total < best.Value.Cost) && !departed.Exists(part.Overlaps)) best = (part, total);
+        }
+        if (best is not { Part: var chosen }) return false;
+        Add(new PlannedStep(goal, chosen.Range, target.Id, reason) { Part = chosen.Part, SplitKey = chosen.SplitKey });
+        return true;
+    }
+
+    public void Add(PlannedStep step)
+    {
+        _steps.Add(step);
+        _taken.UnionWith([step.Range.Group, step.Target]);
+    }
+}

@@ -1,0 +1,51 @@
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Balancing;
+
+/// <summary>
+/// Chooses the next hand-offs (docs/internals/balancing.md). It is a pure function of a survey. Load comes first, then
+/// size, then merges, and no goal undoes the work of an earlier one.
+/// </summary>
+internal static class Planner
+{
+    public static BalancePlan Plan(ClusterSurvey survey, BalancingPolicy policy)
+    {
+        var draft = new PlanDraft(survey, policy);
+        if (survey is { Obstacle: null, Map.Balancing: BalancingMode.On })
+        {
+            LoadMoves.Plan(survey, policy, draft);
+            SizeMoves.Plan(survey, policy, draft);
+            RangeMerges.Plan(survey, policy, draft);
+        }
+        var (state, summary) = Explain(survey, policy, draft.Steps);
+        return new BalancePlan(draft.Steps, state, summary);
+    }
+
+    private static (BalanceState, string) Explain(ClusterSurvey survey, BalancingPolicy policy,
+        IReadOnlyList<PlannedStep> steps)
+    {
+        if (survey.Map.HandOffs is [var running, ..]) return (BalanceState.Working, running.Reason);
+        if (steps is [var first, ..]) return (BalanceState.Working, first.Reason);
+        var busy = survey.Groups.Where(group => group.BusyFor is not null).MaxBy(group => group.Load);
+        var uneven = survey.Groups.Where(group => group.UnevenFor is not null).MaxBy(group => Math.Abs(group.Surplus));
+        var problem = busy is not null ? BalanceText.LoadOf(busy, survey)
+            : uneven is not null ? BalanceText.SizeOf(uneven) : null;
+        var obstacle = survey.Obstacle
+            ?? survey.Groups.Select(group => group.Obstacle).FirstOrDefault(each => each is not null);
+        if (problem is null)
+            return survey.Obstacle is not null ? (BalanceState.Waiting, survey.Obstacle)
+                : (BalanceState.Balanced, "no group is far enough from its share of the data or the load");
+        var left = survey.Groups
+            .SelectMany(group => new[] { policy.LoadDelay - group.BusyFor, policy.SizeDelay - group.UnevenFor })
+            .Where(time => time > TimeSpan.Zero).Min();
+        return survey.Map.Balancing switch
+        {
+            BalancingMode.Off => (BalanceState.Waiting, $"{problem}; run kvctl cluster balance --enable"),
+            BalancingMode.Paused => (BalanceState.Waiting, $"{problem}; run kvctl cluster balance --resume"),
+            _ when obstacle is not null => (BalanceState.Waiting, $"{problem}; {obstacle}"),
+            _ when left is { } time =>
+                (BalanceState.Waiting, $"{problem}; the planner acts if this lasts another {BalanceText.Time(time)}"),
+            _ => (BalanceState.Stuck, $"{problem}; no permitted move or cut helps now, see kvctl range list"),
+        };
+    }
+}

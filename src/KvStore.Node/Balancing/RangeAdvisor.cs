@@ -1,0 +1,32 @@
+using KvStore.Node.Measures;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Balancing;
+
+/// <summary>Finds the prefixes that should be spread, and the busy ranges that no cut can help.</summary>
+internal static class RangeAdvisor
+{
+    public static ILookup<RangeId, RangeAdvice> Advise(ClusterMap map,
+        IReadOnlyDictionary<RangeId, RangeReport> reports, BalancingPolicy policy)
+    {
+        var groups = BalancingPolicy.SharedGroups(map);
+        var shared = map.Ranges.Where(range => !map.IsDedicated(range.Group) && reports.ContainsKey(range.Id)).ToList();
+        // A unit is too large once it alone makes a group too large.
+        var bytesMax = Math.Max(
+            BalancingPolicy.IsFullyReplicated(groups) ? policy.MoveBytes / 4 : policy.ClusterBytesMin,
+            BalancingPolicy.SizeHigh * shared.Sum(range => reports[range.Id].Bytes) / groups.Count);
+        return shared.SelectMany(range => AdviceOf(reports[range.Id]), (range, advice) => (range.Id, Advice: advice))
+            .ToLookup(each => each.Id, each => each.Advice);
+
+        IEnumerable<RangeAdvice> AdviceOf(RangeReport report)
+        {
+            foreach (var (prefix, fraction) in report.Profile.LargePrefixes)
+                if (fraction * report.Bytes > bytesMax)
+                    yield return new RangeAdvice(RangeAdviceKind.LargePrefix, prefix, (long)(fraction * report.Bytes));
+            if (report.Profile.Hotspot is { } hotspot && report.OperationsPerSecond > policy.LoadMin)
+                yield return hotspot;
+        }
+    }
+}

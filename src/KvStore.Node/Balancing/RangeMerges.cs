@@ -1,0 +1,71 @@
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Balancing;
+
+/// <summary>
+/// Merges small neighbours that have been idle for long enough and have no history left, so that no watch or backup
+/// loses anything. A merge within a group changes no group's size or load.
+/// </summary>
+internal static class RangeMerges
+{
+    /// <summary>With more ranges per group, a small range also moves to its neighbour's group to be merged.</summary>
+    private const int RangesPerGroup = 4;
+
+    /// <summary>Such a move keeps both groups within this fraction of their shares, unless it is tiny.</summary>
+    private const double SizeTolerance = 0.1;
+
+    private const long TinyBytes = 16 << 10;
+
+    public static void Plan(ClusterSurvey survey, BalancingPolicy policy, PlanDraft draft)
+    {
+        var pairs = SmallNeighbours(survey, policy);
+        if (pairs.Count == 0) return;
+        var groups = survey.Groups.ToDictionary(group => group.Id);
+        var together = pairs.FindAll(pair => pair.Lower.Descriptor.Group == pair.Upper.Descriptor.Group);
+        // If the revisions differ, the attempt only aligns them, and the merge follows after another idle time.
+        var alignedFirst = together.OrderBy(pair => pair.Lower.Report.Revision != pair.Upper.Report.Revision);
+        foreach (var (lower, upper) in alignedFirst)
+        {
+            if (draft.IsFull || !IsReady(lower) || !IsReady(upper)) continue;
+            draft.Add(new PlannedStep(BalanceGoal.Merge, lower.Descriptor, lower.Descriptor.Group,
+                $"ranges {lower.Descriptor.Id} and {upper.Descriptor.Id} are small and idle")
+            {
+                Neighbour = upper.Descriptor,
+            });
+        }
+        if (survey.Map.Ranges.Count <= RangesPerGroup * survey.Groups.Count) return;
+
+        // A range that can be merged where it is stays there, so each move removes a border between two groups.
+        var settled = together.SelectMany(pair => new[] { pair.Lower.Descriptor.Id, pair.Upper.Descriptor.Id })
+            .ToHashSet();
+        foreach (var (lower, upper) in pairs)
+        {
+            var (small, large) = lower.Bytes < upper.Bytes ? (lower, upper) : (upper, lower);
+            if (draft.IsFull || settled.Contains(small.Descriptor.Id) || !IsReady(small) || !IsReady(large)) continue;
+            var (source, target) = (groups[small.Descriptor.Group], groups[large.Descriptor.Group]);
+            if (small.Bytes > TinyBytes && (target.Surplus + small.Bytes > SizeTolerance * target.Share
+                || small.Bytes - source.Surplus > SizeTolerance * source.Share)) continue;
+            draft.TryMove(BalanceGoal.Merge, [RangePart.Whole(small)], target, _ => 0,
+                $"range {small.Descriptor.Id} is small and idle, and joins its neighbour {large.Descriptor.Id}");
+        }
+
+        bool IsReady(RangeSurvey range) => range.IdleFor >= policy.MergeDelay && !range.Report.HasHistory
+            && draft.IsFree(groups[range.Descriptor.Group]);
+    }
+
+    /// <summary>Ranges that have never been split or moved are left as the cluster or their keyspace began.</summary>
+    private static List<(RangeSurvey Lower, RangeSurvey Upper)> SmallNeighbours(ClusterSurvey survey,
+        BalancingPolicy policy)
+    {
+        var ranges = survey.Groups.SelectMany(group => group.Ranges).ToDictionary(range => range.Descriptor.Id);
+        var pairs = new List<(RangeSurvey, RangeSurvey)>();
+        foreach (var (first, second) in survey.Map.Ranges.Zip(survey.Map.Ranges.Skip(1)))
+        {
+            if (first.Epoch > 1 && second.Epoch > 1 && HandOffRules.Precedes(first, second)
+                && ranges.TryGetValue(first.Id, out var lower) && ranges.TryGetValue(second.Id, out var upper)
+                && lower.Bytes + upper.Bytes <= policy.MergeBytesMax)
+                pairs.Add((lower, upper));
+        }
+        return pairs;
+    }
+}

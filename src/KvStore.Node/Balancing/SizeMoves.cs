@@ -1,0 +1,68 @@
+namespace KvStore.Node.Balancing;
+
+/// <summary>
+/// Brings groups that have been too large or too small for long enough to their share. A move is smaller than the
+/// difference between its two groups, so it lowers the sum of the squared surpluses, and the moves come to an end.
+/// </summary>
+internal static class SizeMoves
+{
+    /// <summary>Two groups that differ by less than this fraction of a share exchange nothing.</summary>
+    private const double GapMin = 0.15;
+
+    /// <summary>A move closes at most this fraction of the difference between the two groups.</summary>
+    private const double GapUsedMax = 0.75;
+
+    /// <summary>As fractions of the mean: the least that a move aims at, and the least that it takes.</summary>
+    private const double WantedMin = 0.1, MovedMin = 0.01;
+
+    /// <summary>A group within this fraction of its share is neither a source nor a target of a direct move.</summary>
+    private const double Even = 0.05;
+
+    /// <summary>A target stays below this fraction of the load limit, so that it need not give the part away.</summary>
+    private const double LoadHeadroom = 0.9, LoadNegligible = 0.02;
+
+    private const double SplitCost = 0.5, LoadCost = 0.5;
+
+    public static void Plan(ClusterSurvey survey, BalancingPolicy policy, PlanDraft draft)
+    {
+        if (!survey.Groups.Any(group => group.UnevenFor >= policy.SizeDelay)) return;
+        // Direct moves go from a surplus to a deficit, so each byte moves once.
+        Plan(survey, policy, draft,
+            (source, target) => source.Surplus > Even * source.Share && -target.Surplus > Even * target.Share);
+        // The rest is a deficit without a matching surplus, or the reverse. It waits until no direct move can follow.
+        if (draft.Steps.Count == 0 && survey.Groups.All(group => group.Obstacle is null))
+            Plan(survey, policy, draft, (_, _) => true);
+    }
+
+    private static void Plan(ClusterSurvey survey, BalancingPolicy policy, PlanDraft draft,
+        Func<GroupSurvey, GroupSurvey, bool> allows)
+    {
+        foreach (var source in survey.Groups.OrderByDescending(group => group.Surplus))
+        {
+            if (draft.IsFull) return;
+            if (!draft.IsFree(source)) continue;
+            var isTooLarge = source.Surplus > 0 && source.UnevenFor >= policy.SizeDelay;
+            foreach (var target in draft.TargetsFor(source, Fits, group => -group.Surplus))
+                if (TryMove(survey, draft, source, target, BalanceText.SizeOf(isTooLarge ? source : target))) break;
+
+            bool Fits(GroupSurvey target) => allows(source, target)
+                && (isTooLarge || (target.Surplus < 0 && target.UnevenFor >= policy.SizeDelay))
+                && source.Surplus - target.Surplus >= GapMin * Math.Min(source.Share, target.Share);
+        }
+    }
+
+    private static bool TryMove(ClusterSurvey survey, PlanDraft draft, GroupSurvey source, GroupSurvey target,
+        string reason)
+    {
+        var gap = source.Surplus - target.Surplus;
+        var wanted = Math.Min(Math.Min(gap / 2.0, draft.MoveBytes),
+            Math.Max(Math.Min(source.Surplus, -target.Surplus), WantedMin * survey.MeanBytes));
+        var least = Math.Max(1, Math.Min(wanted / 4, MovedMin * survey.MeanBytes));
+        var loadMax = Math.Max(LoadHeadroom * survey.LoadLimit - target.Load, LoadNegligible * survey.LoadLimit);
+        return draft.TryMove(BalanceGoal.Size, source.Ranges.SelectMany(RangePart.All), target,
+            part => part.Bytes < least || part.Bytes > GapUsedMax * gap || part.Load > loadMax ? null
+                : PlanDraft.Miss(part.Bytes, wanted) + (part.IsSplit ? SplitCost : 0)
+                    + LoadCost * part.Load / survey.LoadLimit,
+            reason);
+    }
+}

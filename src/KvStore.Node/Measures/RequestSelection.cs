@@ -1,0 +1,12 @@
+namespace KvStore.Node.Measures;
+
+/// <summary>Says which requests of a batch are sampled. The default value selects none.</summary>
+internal readonly struct RequestSelection(RequestSamples? samples, int first, int step)
+{
+    public bool IsEmpty => samples is null;
+
+    public bool Includes(int index) => samples is not null && index >= first && (index - first) % step == 0;
+
+    /// <summary>Records the key of a selected request.</summary>
+    public void Add(ReadOnlySpan<byte> key) => samples?.Add(key);
+}

@@ -1,0 +1,236 @@
+using KvStore.Node.Balancing;
+using KvStore.Raft;
+using KvStore.Simulation.Balancing;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Tests.Balancing;
+
+/// <summary>The planner on a modelled cluster, with the real map, placement and waiting times.</summary>
+public sealed class PlannerTests
+{
+    private const int Cells = 4096;
+    private const double Mebibyte = 1 << 20;
+
+    private static readonly TimeSpan Quiet = TimeSpan.FromMinutes(12), Limit = TimeSpan.FromHours(3);
+
+    [Theory]
+    [InlineData(4, 8)]
+    [InlineData(5, 240)]
+    [InlineData(6, 5)]
+    [InlineData(6, 240)]
+    [InlineData(9, 2000)]
+    public void A_grown_cluster_becomes_even_within_minutes_and_moves_each_byte_once(int nodes, double mebibytes)
+    {
+        var cluster = Filled(mebibytes);
+        cluster.GrowTo(nodes);
+
+        Assert.True(cluster.RunUntilQuiet(Quiet, Limit));
+
+        Assert.InRange(cluster.LastMoveAt - default(MonotonicTime), TimeSpan.Zero, TimeSpan.FromMinutes(3));
+        // With four or five nodes, a zone of one node must hold a replica of every group.
+        Assert.InRange(cluster.NodeImbalance, 1, nodes == 4 ? 1.34 : nodes == 5 ? 1.67 : 1.15);
+        Assert.All(cluster.Groups, group => Assert.True(cluster.BytesOf(group.Id) > 0));
+        Assert.InRange(cluster.Copied.HandOffs / 3 / cluster.Data.TotalBytes, 0.5, 1.05);
+        Assert.Equal(BalanceState.Balanced, cluster.Plan!.State);
+    }
+
+    [Fact]
+    public void Groups_on_nodes_with_fewer_replicas_get_larger_shares_so_that_the_nodes_are_even()
+    {
+        int[][] placement = [[1, 2, 3], [1, 2, 3], [1, 4, 5], [2, 4, 5], [3, 4, 5], [1, 2, 3]];
+        var groups = placement.Select((nodes, i) => new GroupDescriptor(new((ulong)i + 1),
+            [.. nodes.Select(node => new ReplicaDescriptor(default, new((ulong)node), ReplicaKind.Voter))])).ToList();
+
+        var weights = GroupShares.WeightsOf(groups);
+
+        var held = Enumerable.Range(1, 5).Select(node => weights.Where((_, i) => placement[i].Contains(node)).Sum());
+        // Equal groups would give 4 / 3.6.
+        Assert.InRange(held.Max() / held.Average(), 1, 1.05);
+    }
+
+    [Theory]
+    [InlineData(3, 300)]
+    [InlineData(6, 3)]
+    public void A_small_cluster_is_left_alone(int nodes, double mebibytes)
+    {
+        var cluster = Filled(mebibytes);
+        cluster.Data.SetLoad(_ => 400.0 / Cells);
+        cluster.GrowTo(nodes);
+
+        cluster.RunFor(TimeSpan.FromMinutes(5));
+
+        Assert.Empty(cluster.Ended);
+    }
+
+    [Fact]
+    public void Bursts_of_load_move_nothing()
+    {
+        var cluster = Filled(1);
+        for (var burst = 0; burst < 10; burst++)
+        {
+            cluster.Data.SetLoad(_ => 100);
+            cluster.RunFor(TimeSpan.FromSeconds(45));
+            cluster.Data.SetLoad(_ => 0);
+            cluster.RunFor(TimeSpan.FromSeconds(30));
+        }
+
+        Assert.Empty(cluster.Ended);
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(6)]
+    [InlineData(18)]
+    public void Lasting_load_on_a_few_keys_is_spread_within_three_minutes(int nodes)
+    {
+        var cluster = Filled(100);
+        cluster.GrowTo(nodes);
+        Assert.True(cluster.RunUntilQuiet(TimeSpan.FromMinutes(1), Limit));
+
+        cluster.Data.SetLoad(cell => cell is >= 1000 and < 1150 ? 200 : 0);
+        cluster.RunFor(TimeSpan.FromMinutes(3));
+
+        Assert.InRange(cluster.LoadImbalance, 1, 1.65);
+        Assert.True(cluster.RunUntilQuiet(Quiet, Limit));
+    }
+
+    [Fact]
+    public void One_hot_key_is_not_passed_around()
+    {
+        var cluster = Filled(1);
+        cluster.Data.SetLoad(cell => cell == 7 ? 10_000 : 0);
+
+        cluster.RunFor(TimeSpan.FromMinutes(15));
+
+        Assert.Empty(cluster.Ended);
+        Assert.Equal(BalanceState.Stuck, cluster.Plan!.State);
+    }
+
+    [Fact]
+    public void Aborted_hand_offs_are_repeated_ever_more_slowly_and_balancing_recovers_afterwards()
+    {
+        var cluster = Filled(100);
+        cluster.Aborts = _ => true;
+        cluster.GrowTo(6);
+
+        cluster.RunFor(TimeSpan.FromMinutes(20));
+
+        Assert.InRange(cluster.Ended.Count, 5, 8);
+        Assert.Contains("after an aborted hand-off", cluster.Plan!.Summary, StringComparison.Ordinal);
+        cluster.Aborts = _ => false;
+        cluster.RunFor(TimeSpan.FromMinutes(20));
+        Assert.InRange(cluster.NodeImbalance, 1, 1.15);
+    }
+
+    [Fact]
+    public void A_paused_cluster_moves_nothing_and_groups_with_a_missing_replica_take_no_part()
+    {
+        var cluster = Filled(100);
+        cluster.GrowTo(6);
+        cluster.RunFor(TimeSpan.FromSeconds(15));
+        cluster.SetMode(BalancingMode.Paused);
+        cluster.RunFor(TimeSpan.FromMinutes(2));
+        Assert.Empty(cluster.Ended);
+
+        var source = cluster.Map.Find(cluster.Ranges.Single().Group)!;
+        var down = cluster.Map.Nodes.First(node => source.Replicas.All(replica => replica.Node != node.Id)).Id;
+        cluster.Stop(down);
+        cluster.SetMode(BalancingMode.On);
+        cluster.RunFor(TimeSpan.FromMinutes(2));
+
+        Assert.NotEmpty(cluster.Ended);
+        Assert.All(cluster.Ended, ended => Assert.DoesNotContain(
+            cluster.Map.Find(ended.HandOff.TargetGroup)!.Replicas, replica => replica.Node == down));
+    }
+
+    [Fact]
+    public void Emptied_ranges_are_merged_once_they_are_idle_and_have_no_history()
+    {
+        var cluster = Filled(100);
+        cluster.GrowTo(6);
+        Assert.True(cluster.RunUntilQuiet(TimeSpan.FromMinutes(1), Limit));
+        cluster.CutInto(60);
+        cluster.Data.SetBytes(_ => 0);
+        cluster.RunFor(TimeSpan.FromMinutes(70));
+        Assert.Equal(60, cluster.Map.Ranges.Count);
+
+        cluster.HasHistory = false;
+
+        Assert.True(cluster.RunUntilQuiet(TimeSpan.FromMinutes(70), TimeSpan.FromHours(12)));
+        Assert.DoesNotContain(
+            cluster.Ranges.Zip(cluster.Ranges.Skip(1)), pair => pair.First.Group == pair.Second.Group);
+    }
+
+    [Fact]
+    public void Many_small_ranges_in_different_groups_are_brought_together_and_merged()
+    {
+        var cluster = Filled(0);
+        cluster.HasHistory = false;
+        cluster.CutInto(30);
+        cluster.ScatterRanges();
+
+        Assert.True(cluster.RunUntilQuiet(TimeSpan.FromMinutes(70), TimeSpan.FromHours(12)));
+
+        Assert.InRange(cluster.Map.Ranges.Count, 7, 4 * cluster.Groups.Count);
+    }
+
+    /// <summary>Sizes and loads change at random, leaders change, and some hand-offs fail.</summary>
+    [Fact]
+    public void Any_cluster_settles_within_its_limits_and_no_keys_return_to_a_group_that_they_have_just_left()
+    {
+        var handOffs = 0;
+        for (var seed = 0; seed < 25; seed++)
+        {
+            var random = new Random(seed);
+            var cluster = new ModelCluster(new ModelData(Cells, seed), seed) { Aborts = _ => random.Next(20) == 0 };
+            for (var phase = 0; phase < 4; phase++)
+            {
+                cluster.Data.SetBytes(Lumpy(random, Math.Pow(2, random.Next(10, 20))));
+                cluster.Data.SetLoad(Lumpy(random, Math.Pow(2, random.Next(-4, 4))));
+                cluster.GrowTo(cluster.Map.Nodes.Count + 3 * random.Next(2));
+                for (var seconds = random.Next(30, 300); seconds > 0; seconds--)
+                {
+                    var moving = cluster.Map.HandOffs.Select(handOff => handOff.Id).ToList();
+                    if (random.Next(200) == 0) cluster.ChangeMetaLeader();
+                    cluster.RunFor(TimeSpan.FromSeconds(1));
+                    Assert.InRange(cluster.Map.HandOffs.Count, 0, Math.Max(2, cluster.Map.Nodes.Count / 4));
+                    if (cluster.Groups.Exists(group => group.Wanted.Count > 0))
+                        Assert.All(cluster.Map.HandOffs, handOff => Assert.Contains(handOff.Id, moving));
+                }
+            }
+
+            Assert.True(cluster.RunUntilQuiet(Quiet, Limit), $"seed {seed} does not settle: {cluster.Plan!.Summary}");
+            AssertNothingReturns(cluster, seed);
+            handOffs += cluster.Ended.Count;
+        }
+        Assert.InRange(handOffs, 25 * 5, 25 * 150);
+    }
+
+    private static void AssertNothingReturns(ModelCluster cluster, int seed)
+    {
+        var moves = cluster.Ended.FindAll(ended => ended.HandOff is { Phase: HandOffPhase.Committed, IsMerge: false });
+        foreach (var (away, leftAt) in moves)
+        {
+            var (start, end) = cluster.Data.CellsOf(away.Moved);
+            Assert.False(moves.Exists(back => back.At > leftAt && back.At - leftAt < cluster.Policy.ReturnDelay
+                && back.HandOff.TargetGroup == away.SourceGroup
+                && cluster.Data.CellsOf(back.HandOff.Moved) is var (from, to) && from < end && start < to),
+                $"seed {seed}: the keys of hand-off {away.Id} came back");
+        }
+    }
+
+    /// <summary>Regions differ by up to a hundredfold, and a few single cells outweigh a whole region.</summary>
+    private static Func<int, double> Lumpy(Random random, double mean)
+    {
+        var regions = Enumerable.Range(0, 16).Select(_ => Math.Pow(100, random.NextDouble()) / 21).ToArray();
+        var lumps = Enumerable.Range(0, random.Next(4)).Select(_ => random.Next(Cells)).ToArray();
+        return cell => mean * (lumps.Contains(cell) ? Cells / 4 : regions[cell * regions.Length / Cells]);
+    }
+
+    private static ModelCluster Filled(double mebibytes)
+    {
+        var data = new ModelData(Cells, seed: 1);
+        data.SetBytes(_ => mebibytes * Mebibyte / Cells);
+        return new ModelCluster(data, seed: 1);
+    }
+}
