@@ -77,6 +77,7 @@ internal static class Kvctl
         root.Add(ScanCommand.Build(builder));
         root.Add(TransactionCommand.Build(builder));
         root.Add(WatchCommand.Build(builder));
+        root.Add(CompactCommand.Build(builder));
         root.Add(ExportCommand.Build(builder));
         root.Add(ImportCommand.Build(builder));
         root.Add(BackupCommand.Build(builder));

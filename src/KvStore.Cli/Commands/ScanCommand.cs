@@ -10,6 +10,11 @@ internal static class ScanCommand
     internal sealed record Options(KvRange Range, KvScanOptions Scan, ScanOutput Output)
     {
         public bool FromSnapshot { get; init; }
+
+        /// <summary>Null for a plain scan, which may span ranges.</summary>
+        public KvQueryOptions? Query { get; init; }
+
+        public bool ReportsTotal { get; init; }
     }
 
     internal enum ScanOutput
@@ -37,12 +42,13 @@ internal static class ScanCommand
         {
             Description = "Read all ranges from one consistent snapshot; requires cluster version 3",
         };
-        var flags = new ReadFlags();
+        var (flags, queryFlags) = (new ReadFlags(), new QueryFlags());
         var command =
             CommandBuilder.New("scan", "Prints keys and values in key order, separated by a tab.",
                 "kvctl scan user/ --limit 10");
         command.Add(prefix);
         foreach (var option in (Option[])[start, end, limit, keysOnly, count, reverse, snapshot]) command.Add(option);
+        queryFlags.AddTo(command);
         flags.AddTo(command);
         command.Validators.Add(result =>
         {
@@ -70,8 +76,15 @@ internal static class ScanCommand
                 : new KvRange(context.Keys.Read(parsed.GetValue(start) ?? ""),
                     context.Keys.Read(parsed.GetValue(end) ?? ""));
             var output = parsed.GetValue(count) ? ScanOutput.Count : ScanOutput.Entries;
-            return RunAsync(new Options(range, scan, output) { FromSnapshot = parsed.GetValue(snapshot) }, context,
-                token);
+            var options = new Options(range, scan, output)
+            {
+                FromSnapshot = parsed.GetValue(snapshot), Query = queryFlags.Read(parsed, scan),
+                ReportsTotal = parsed.GetValue(queryFlags.Total),
+            };
+            return options is { FromSnapshot: true, Query: not null }
+                ? throw new CommandException(ExitCode.Usage,
+                    "--snapshot cannot be combined with --revision, --sort-by, --total or a revision filter")
+                : RunAsync(options, context, token);
         });
     }
 
@@ -81,9 +94,15 @@ internal static class ScanCommand
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         var snapshot = options.FromSnapshot
             ? await client.SnapshotAsync(options.Range, cancellationToken).ConfigureAwait(false) : null;
+        var found = options.Query is not { } query ? null
+            : await client.QueryAsync(options.Range, query with { CountOnly = options.Output == ScanOutput.Count },
+                cancellationToken).ConfigureAwait(false);
+        if (options.ReportsTotal)
+            context.Console.Error.WriteLine(
+                $"kvctl: {found!.Count} of {found.TotalCount} keys at revision {found.Revision}");
         if (options.Output == ScanOutput.Count)
         {
-            var count = await (snapshot?.CountAsync(options.Range, cancellationToken)
+            var count = found?.Count ?? await (snapshot?.CountAsync(options.Range, cancellationToken)
                 ?? client.CountAsync(options.Range, options.Scan, cancellationToken)).ConfigureAwait(false);
             context.Print(
                 new CommandResult
@@ -92,7 +111,8 @@ internal static class ScanCommand
                 });
             return ExitCode.Ok;
         }
-        var entries = snapshot?.ScanAsync(options.Range, options.Scan, cancellationToken)
+        var entries = found?.Entries.ToAsyncEnumerable()
+            ?? snapshot?.ScanAsync(options.Range, options.Scan, cancellationToken)
             ?? client.ScanAsync(options.Range, options.Scan, cancellationToken);
         if (context.Format == OutputFormat.Text)
             await StreamAsync(entries, options.Scan.Content, context).ConfigureAwait(false);

@@ -30,6 +30,10 @@ internal static class WatchCommand
                 "Start at this revision (inclusive). All watched keys must be in one range. Default: only new changes",
                 HelpName = "R",
         };
+        var future = new Option<bool>("--allow-future")
+        {
+            Description = "Wait for a start revision that has not been reached, instead of failing",
+        };
         var previous = new Option<bool>("--prev") { Description = "Also print the previous value" };
         var noPuts = new Option<bool>("--no-puts") { Description = "Omit put events" };
         var noDeletes = new Option<bool>("--no-deletes") { Description = "Omit delete events" };
@@ -47,7 +51,7 @@ internal static class WatchCommand
                 + "the key and the value, separated by tabs. With -o json, each line is one JSON object.",
                 "kvctl watch --prefix user/ --count 1 --prev");
         command.Add(key);
-        foreach (var option in (Option[])[prefix, range, from, previous, noPuts, noDeletes, resume, count])
+        foreach (var option in (Option[])[prefix, range, from, future, previous, noPuts, noDeletes, resume, count])
             command.Add(option);
         command.Validators.Add(result =>
         {
@@ -64,7 +68,7 @@ internal static class WatchCommand
         {
             var watch = new KvWatchOptions
             {
-                FromRevision = parsed.GetValue(from),
+                FromRevision = parsed.GetValue(from), AllowFutureRevision = parsed.GetValue(future),
                 ResumeFrom = parsed.GetValue(resume) is { } text ? KvResumeToken.Parse(text) : null,
                 Previous = parsed.GetValue(previous) ? KvWatchPrevious.Include : KvWatchPrevious.Omit,
                 Kinds = (parsed.GetValue(noPuts) ? KvWatchKinds.None : KvWatchKinds.Puts)

@@ -1,0 +1,54 @@
+using System.CommandLine;
+using KvStore.Cli.Output;
+using KvStore.Client;
+
+namespace KvStore.Cli.Commands;
+
+/// <summary>Discards the history of one range, or shows how much of it is left.</summary>
+internal static class CompactCommand
+{
+    public static Command Build(CommandBuilder builder)
+    {
+        var revision = new Argument<ulong?>("REVISION")
+        {
+            Description = "The oldest revision to keep. Without it, nothing is discarded",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var key = new BytesOption<string?>("--key")
+        {
+            Description = "Any key of the range; required if the keyspace has several ranges", HelpName = "KEY",
+        };
+        var command =
+            CommandBuilder.New("compact",
+                "Discards the history of one range before a revision, and prints the oldest and the newest revision "
+                + "that can be read. Current values are not affected. Requires cluster version 3.",
+                "kvctl compact --key user/1");
+        command.Add(revision);
+        command.Add(key);
+        return builder.Runs(command, (parsed, context, token) => RunAsync(parsed.GetValue(revision),
+            parsed.GetValue(key) is { } text ? context.Keys.Read(text) : (KvBytes?)null, context, token));
+    }
+
+    private static async Task<ExitCode> RunAsync(ulong? revision, KvBytes? key, CommandContext context,
+        CancellationToken cancellationToken)
+    {
+        await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
+        if (key is null)
+            await RequireSingleRangeAsync(client, context.Keyspace, cancellationToken).ConfigureAwait(false);
+        if (revision is { } oldest)
+            await client.CompactAsync(oldest, key ?? default(KvBytes), cancellationToken).ConfigureAwait(false);
+        var bounds =
+            await client.GetRevisionBoundsAsync(key ?? default(KvBytes), cancellationToken).ConfigureAwait(false);
+        context.Print(CommandResult.One(("oldest_revision", bounds.Oldest), ("newest_revision", bounds.Newest)));
+        return ExitCode.Ok;
+    }
+
+    private static async Task RequireSingleRangeAsync(IKvClient client, string keyspace,
+        CancellationToken cancellationToken)
+    {
+        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        if (map.Ranges.Count(range => range.Keyspace == keyspace) > 1)
+            throw new CommandException(ExitCode.Usage,
+                "the keyspace has several ranges, each with its own revisions; select one with --key");
+    }
+}
