@@ -36,7 +36,7 @@ internal sealed class ClientApi(
     /// <summary>The same services for callers within the process. It is filled by <see cref="MapTo"/>.</summary>
     public LocalServices Local { get; } = new();
 
-    public void MapTo(WebApplication web, MonitoringService monitoring)
+    public void MapTo(WebApplication web, MonitoringService monitoring, DiskSpace disk)
     {
         var counted = new LocalServices();
         foreach (var service in Services(monitoring))
@@ -46,8 +46,9 @@ internal sealed class ClientApi(
         }
         // The watch service and the health service close their streams themselves.
         web.MapGrpcService(_streams.Count(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches)))));
-        var etcd = new EtcdApi(options, node, ranges, router, access, counted, web.Lifetime.ApplicationStopping);
+        var etcd = new EtcdApi(options, node, ranges, router, access, counted, disk, web.Lifetime.ApplicationStopping);
         foreach (var service in etcd.Services) web.MapGrpcService(_streams.Count(service));
+        etcd.Gateway.MapTo(web);
         web.MapGrpcHealthChecksService();
     }
 

@@ -11,17 +11,23 @@ namespace KvStore.Server.Etcd;
 /// Derives etcd's alarms from the state of the keyspace's replicas. Alarms are not stored, so each one clears by itself
 /// when its cause is gone.
 /// </summary>
-internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router router, DiskSpace disk)
+internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router router, EtcdRevisions revisions,
+    DiskSpace disk)
 {
     /// <summary>An unresponsive node must not use up the timeout of a client's health check.</summary>
     private static readonly TimeSpan AskOthersFor = TimeSpan.FromSeconds(1);
+
+    /// <summary>Returns the keyspace's quota in bytes, or 0 if it has none.</summary>
+    public long QuotaOf(EtcdKeyspace keyspace) =>
+        long.CreateSaturating(ranges.Map.Find(keyspace.Range.Keyspace)?.Quota?.Bytes ?? 0);
 
     /// <summary>Returns the alarms of this node's replica. A node without a replica has none.</summary>
     public IEnumerable<AlarmType> OfThisNode(EtcdKeyspace keyspace)
     {
         if (node.Status().Replicas.FirstOrDefault(replica => replica.Group == keyspace.Group) is not { } own)
             yield break;
-        if (disk.Free() < disk.Reserve) yield return AlarmType.Nospace;
+        if (disk.Free() < disk.Reserve || (own.StoppedReason is null && IsQuotaUsedUp(keyspace)))
+            yield return AlarmType.Nospace;
         if (own.Alarm is not null) yield return AlarmType.Corrupt;
     }
 
@@ -36,6 +42,10 @@ internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router route
             select AskAsync(replica.Node, keyspace, context)).ConfigureAwait(false);
         return own.Concat(others.SelectMany(alarms => alarms)).OrderBy(alarm => alarm.MemberID);
     }
+
+    /// <summary>Writes that would exceed the quota are refused, so the size seldom reaches it exactly.</summary>
+    private bool IsQuotaUsedUp(EtcdKeyspace keyspace) =>
+        QuotaOf(keyspace) is > 0 and var quota && revisions.StoreOf(keyspace).Bytes >= quota - quota / 100;
 
     private async Task<IEnumerable<AlarmMember>> AskAsync(NodeId other, EtcdKeyspace keyspace,
         ServerCallContext context)

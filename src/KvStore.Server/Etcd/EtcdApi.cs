@@ -11,7 +11,6 @@ using KvStore.Server.Etcd.Watches;
 using KvStore.Server.Grpc;
 using KvStore.Server.Metrics;
 using KvStore.Server.Routes;
-using KvStore.Storage.FileSystem;
 
 namespace KvStore.Server.Etcd;
 
@@ -21,20 +20,18 @@ internal sealed class EtcdApi
     /// <param name="native">The native handlers with their authorization, all registered already.</param>
     /// <param name="stopping">Cancelled when the server stops.</param>
     public EtcdApi(KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
-        LocalServices native, CancellationToken stopping)
+        LocalServices native, DiskSpace disk, CancellationToken stopping)
     {
         var keyspaces = new EtcdKeyspaces(ranges);
         var revisions = new EtcdRevisions(node);
         var headers = new EtcdHeaders(node, revisions);
         var relay = new EtcdRelay(node, router, keyspaces, stopping);
-        var status = new EtcdStatus(node, keyspaces, revisions, headers, relay);
+        var alarms = new EtcdAlarms(node, ranges, router, revisions, disk);
+        var status = new EtcdStatus(node, keyspaces, revisions, headers, relay, alarms);
         // Lock and Election are built on the services that are registered here.
         var inner = new LocalServices();
         var watches = new KeyWatches(inner);
         var queues = new ClaimQueues(inner, watches);
-        var alarms = new EtcdAlarms(node, ranges, router, new DiskSpace(
-            () => FileSystems.ForThisPlatform().AvailableBytes(options.DataDirectory),
-            (long)options.DiskReserveMebibytes << 20));
         var maintenance = new EtcdMaintenanceService(keyspaces, headers, status, alarms,
             new EtcdHashes(keyspaces, headers, native), new EtcdLeadership(node));
         // A service needs no guard of its own if it reaches data only through the guarded native handlers.

@@ -7,7 +7,7 @@ namespace KvStore.Server.Etcd;
 
 /// <summary>Answers Maintenance.Status from the keyspace's replica, without a quorum round.</summary>
 internal sealed class EtcdStatus(KvNode node, EtcdKeyspaces keyspaces, EtcdRevisions revisions, EtcdHeaders headers,
-    EtcdRelay relay)
+    EtcdRelay relay, EtcdAlarms alarms)
 {
     /// <summary>The etcd version whose API is served. Kubernetes enables progress requests by this number.</summary>
     public const string Version = "3.6.0";
@@ -37,6 +37,7 @@ internal sealed class EtcdStatus(KvNode node, EtcdKeyspaces keyspaces, EtcdRevis
             // Compaction frees space by itself, so there is nothing that a defragmentation could gain.
             DbSize = store.RecordBytes,
             DbSizeInUse = store.RecordBytes,
+            DbSizeQuota = alarms.QuotaOf(keyspace),
             Leader = replica.Leader.Value,
             RaftIndex = replica.Commit.Value,
             RaftTerm = replica.Term.Value,
@@ -44,6 +45,8 @@ internal sealed class EtcdStatus(KvNode node, EtcdKeyspaces keyspaces, EtcdRevis
             DowngradeInfo = new DowngradeInfo(),
         };
         if (status.Leader == 0) status.Errors.Add(KvStore.Etcd.EtcdError.NoLeader.Status.Detail);
+        if (alarms.OfThisNode(keyspace).Contains(AlarmType.Nospace))
+            status.Errors.Add($"memberID:{node.Id} alarm:NOSPACE ");
         if (replica.Alarm is { } alarm) status.Errors.Add(alarm);
         return status;
     }

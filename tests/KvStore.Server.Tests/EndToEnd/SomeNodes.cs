@@ -1,4 +1,5 @@
 using KvStore.Server.Configuration;
+using KvStore.Storage.FileSystem;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
@@ -12,7 +13,11 @@ public sealed class SomeNodes : IAsyncDisposable
 
     public IReadOnlyList<string> Endpoints => [.. _homes.Select(home => home.Endpoint)];
 
-    public static async Task<SomeNodes> StartAsync(int count, int replicas)
+    public static Task<SomeNodes> StartAsync(int count, int replicas) =>
+        StartAsync(count, replicas, [.. Enumerable.Range(0, count).Select(_ => FileSystems.ForThisPlatform())]);
+
+    /// <summary>The same on disks of the test's, one for each node.</summary>
+    internal static async Task<SomeNodes> StartAsync(int count, int replicas, IFileSystem[] disks)
     {
         var nodes = new SomeNodes(count);
         FounderOptions[] founders = [
@@ -30,7 +35,8 @@ public sealed class SomeNodes : IAsyncDisposable
             // A busy machine does not make a leader look lost.
             HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 500, ElectionTimeoutMaxMilliseconds = 1000,
         };
-        var servers = await Task.WhenAll(nodes._homes.Select(home => SingleNode.StartAsync(home.Options)));
+        var servers =
+            await Task.WhenAll(nodes._homes.Select((home, i) => SingleNode.StartAsync(home.Options, disks[i])));
         foreach (var (i, server) in servers.Index()) nodes._servers.Add((ulong)i + 1, server);
         return nodes;
     }
