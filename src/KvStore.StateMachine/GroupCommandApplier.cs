@@ -9,6 +9,7 @@ using KvStore.StateMachine.History;
 using KvStore.StateMachine.Keyspaces;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
+using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
@@ -55,6 +56,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     public required HandOffCommands HandOffs { get; init; }
     public required EtcdRevisions EtcdRevisions { get; init; }
     public required KeyspaceCommands Keyspaces { get; init; }
+    public required MigrationCommands Migrations { get; init; }
     public required PartTable Parts { get; init; }
     public required PartCommands PartCommands { get; init; }
     public required DecisionCommands DecisionCommands { get; init; }
@@ -110,6 +112,8 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
                 return Keyspaces.SetQuota(command.SetKeyspaceQuota);
             case GroupCommand.CommandOneofCase.DropRanges:
                 return Keyspaces.Drop(command.DropRanges);
+            case GroupCommand.CommandOneofCase.Migrate:
+                return Migrations.Apply(command.Migrate, _index);
             case GroupCommand.CommandOneofCase.CompareHash:
                 _hashComparison = true;
                 return Unchanged;

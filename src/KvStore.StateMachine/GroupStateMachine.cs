@@ -10,6 +10,7 @@ using KvStore.StateMachine.History;
 using KvStore.StateMachine.Keyspaces;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
+using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
@@ -104,6 +105,7 @@ public sealed class GroupStateMachine
                 Keyspaces = new KeyspaceCommands(group, Keyspaces, _ranges, _leases, Parts, Expiries, sessionTransfer,
                     _handOffs, _hash),
                 EtcdRevisions = new EtcdRevisions(_ranges, _hash, _entry),
+                Migrations = new MigrationCommands(_ranges, new MigratedLeases(_leases), _hash),
                 PartCommands = new PartCommands(_ranges, Parts, shares, _rangeCommands, expiry, leaseCommands, _entry),
                 DecisionCommands = new DecisionCommands(_ranges, Parts, Commits, shares, _sessions, fenceGuard,
                     _rangeCommands, _entry),

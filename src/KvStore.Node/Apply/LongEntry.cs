@@ -6,7 +6,8 @@ namespace KvStore.Node.Apply;
 
 /// <summary>
 /// Identifies entries that may take seconds to apply: those with a transaction over key intervals, which may examine
-/// and delete a million keys, and the end of a hand-off or of a keyspace, which may drop or rewrite a range.
+/// and delete a million keys, the end of a hand-off or of a keyspace, which may drop or rewrite a range, and the
+/// steps of a migration.
 /// </summary>
 internal static class LongEntry
 {
@@ -34,7 +35,8 @@ internal static class LongEntry
         if (entry.Kind != EntryKind.Normal) return false;
         var payload = EntryPayloadView.Read(entry.Payload.Span);
         foreach (var command in payload.GroupCommands)
-            if (IsLongStep(command) || FinishesHandOff(command) || DropsRanges(command)) return true;
+            if (IsLongStep(command) || FinishesHandOff(command) || DropsRanges(command) || Migrates(command))
+                return true;
         foreach (var batch in payload.RangeCommands)
         {
             foreach (var command in RangeCommandsView.CommandBytesOf(batch))
@@ -56,6 +58,9 @@ internal static class LongEntry
 
     private static bool DropsRanges(ReadOnlySpan<byte> command) =>
         Find(command, GroupCommand.DropRangesFieldNumber << 3 | WireReader.LengthDelimited, out _);
+
+    private static bool Migrates(ReadOnlySpan<byte> command) =>
+        Find(command, GroupCommand.MigrateFieldNumber << 3 | WireReader.LengthDelimited, out _);
 
     private static bool HasFlag(ReadOnlySpan<byte> command, uint stepField, uint flagField)
     {

@@ -15,7 +15,8 @@ internal sealed record GroupProposal(GroupCommand Command, MonotonicTime Deadlin
     /// Whether the command creates an object whose id is the log index. An entry can contain only one such command.
     /// </summary>
     public bool NamedByIndex =>
-        Command.CommandCase is GroupCommand.CommandOneofCase.OpenSession or GroupCommand.CommandOneofCase.CreateRange;
+        Command.CommandCase is GroupCommand.CommandOneofCase.OpenSession or GroupCommand.CommandOneofCase.CreateRange
+        || Command.Migrate is { Begin: not null } or { Abandon: not null };
 
     /// <summary>
     /// Whether the command ends a transaction's part or the pause of a hand-off. A full disk must not refuse it,

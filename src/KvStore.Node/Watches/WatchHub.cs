@@ -263,7 +263,9 @@ internal sealed class WatchHub : NodeWorker
             EndAll(feed, Ownership.Refusal(replica, owned, new RangeRoute(feed.Range.Id, feed.Range.Epoch), view.Map));
             return null;
         }
-        return owned.Store;
+        if (!owned.IsMigrating) return owned.Store;
+        EndAll(feed, Reads.ClientAccess.Migrating());
+        return null;
     }
 
     /// <summary>

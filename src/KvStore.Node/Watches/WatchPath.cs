@@ -46,7 +46,7 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
 
     private ValueTask<OwnedRange> OwnedAsync(RangeRoute route, AwaitedKeys keys, CancellationToken cancellationToken) =>
         reads.ReadRangeAsync(route, ReadConsistency.Follower, TimeSpan.Zero, 0,
-            static (owned, _) => ValueTask.FromResult(owned), keys, cancellationToken);
+            static (owned, _) => ValueTask.FromResult(owned.ForClients()), keys, cancellationToken);
 
     private static bool Lies(WatchQuery query, RangeDescriptor range) =>
         query.Start.Span.SequenceCompareTo(range.Start.Span) >= 0

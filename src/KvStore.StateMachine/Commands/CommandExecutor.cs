@@ -5,6 +5,7 @@ using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Locks;
+using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Transactions;
 using KvStore.Storage.Engine;
@@ -27,6 +28,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         // A command of a newer version is proposed only when every node of the cluster knows it, so this replica is too
         // old to go on.
         Invariant.That(command.Kind != CommandKind.None, "the command is known to this version");
+        if (range.IsMigrating) return MigrationCommands.Closed;
         if (command.Fence.IsPresent && fences.Check(range, command.Fence) is { } refused) return refused;
         if (command.Kind == CommandKind.Transaction) return transactions.Execute(range, command.Transaction);
         if (command.Key.Length is 0 or > CommandLimits.KeyBytesMax || !range.Descriptor.Contains(command.Key)

@@ -138,6 +138,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
             is { } old)
             return $"the continuous backup '{old.Name}' cannot follow ranges that move; continue it with the kvctl of "
                 + "this release, or release its retention hold";
+        if (leaving.Any(range => range.IsMigrating)) return "the keyspace is being migrated from etcd";
         if (handOff.IsMerge) return RangeMerge.SizeRefusal(leaving);
         var chosen = leases.AttachedIn(handOff.Moved, lease => lease.IsOwn && lease.Id.Owner != group);
         return chosen.Count == 0 ? null

@@ -105,6 +105,9 @@ internal sealed record HeldHistory
         Floor < revision
             ? With(Holds.ConvertAll(hold => hold.Saved < revision ? hold with { IsLost = true } : hold)) : this;
 
+    /// <summary>All holds are lost, so their backups must start again with a full backup.</summary>
+    public HeldHistory Lost() => CompactedTo(new Revision(ulong.MaxValue));
+
     /// <summary>The holds of a range that is merged from two, and has no history up to the revision.</summary>
     public static HeldHistory Merge(HeldHistory lower, HeldHistory upper, Revision revision)
     {

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 
@@ -59,6 +60,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         if (keyspace != KeyspaceId.None)
         {
             if (ranges.Find(keyspace, []) is null) return new CommandResult(CommandStatus.EpochNotMatch, default);
+            if (ranges.Find(keyspace, []) is { IsMigrating: true }) return MigrationCommands.Closed;
             if (!TryVacate(chosen)) return new CommandResult(CommandStatus.LeaseExists, default, Flag: true);
         }
         // The id of an ordinary lease never comes twice, so it cannot be one that this group assigns.

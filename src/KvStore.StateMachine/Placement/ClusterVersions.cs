@@ -42,6 +42,9 @@ public static class ClusterVersions
     /// <summary>What the etcd API needs: explicit compaction, sorted and filtered reads, keyspace leases.</summary>
     public const uint Etcd = 3;
 
+    /// <summary>A keyspace can be filled with the keys, revisions and leases of an etcd cluster.</summary>
+    public const uint Migrating = 3;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 3;
 

@@ -3,6 +3,7 @@ using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
 
@@ -44,6 +45,12 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
     /// session counts for the range only in the copy that arrived with it.
     /// </summary>
     public ulong SessionFloor { get; set; }
+
+    /// <summary>The migration that fills or has filled the range. Set by <see cref="RangeTable"/>.</summary>
+    public RangeMigration? Migration { get; set; }
+
+    /// <summary>Only the migration writes to the range, and its keys are not attached to their leases yet.</summary>
+    public bool IsMigrating => Migration is { IsCompleted: false };
 
     /// <summary>The range's keys that have a TTL.</summary>
     public ExpiryIndex Expiries { get; init; } = new([]);

@@ -39,6 +39,9 @@ public sealed record OwnedRange(RangeDescriptor Descriptor, RangeReader Store)
             throw new CompactedException(at.Value, ReadFloor);
     }
 
+    /// <summary>A migration from etcd is filling the range. Only backups may read it.</summary>
+    public bool IsMigrating { get; init; }
+
     internal HeldHistory Held { get; init; } = HeldHistory.None;
     internal SnapshotHolds SnapshotHolds { get; init; } = SnapshotHolds.None;
 }

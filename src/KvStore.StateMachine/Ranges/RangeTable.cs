@@ -3,6 +3,7 @@ using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
@@ -76,7 +77,7 @@ internal sealed class RangeTable
 
     /// <summary>Every key of the group that is attached to a lease.</summary>
     public IEnumerable<(LeaseId Lease, AttachedKey Key)> Attached() =>
-        _ranges.Values.OrderBy(range => range.Descriptor.Id).SelectMany(range => range.Attached());
+        All.Where(range => !range.IsMigrating).SelectMany(range => range.Attached());
 
     /// <summary>
     /// The open range with the earliest key deadline, and among equals the one with the lowest id; null if no key of an
@@ -158,6 +159,25 @@ internal sealed class RangeTable
         PublishChangedSet();
     }
 
+    /// <summary>
+    /// Replaces a range with an empty one at a revision, which may be lower. No key of it may be attached to a lease.
+    /// </summary>
+    public HostedRange Clear(HostedRange range, Stay stay, Revision revision)
+    {
+        var cleared = _ranges[range.Descriptor.Id] = NewRange(range.Descriptor, stay);
+        (cleared.Held, cleared.SessionFloor) = (range.Held.Lost(), range.SessionFloor);
+        cleared.RaiseTo(revision);
+        PublishChangedSet();
+        _store.DropRange(range.Store.Stay);
+        return cleared;
+    }
+
+    public void SetMigration(HostedRange range, RangeMigration migration)
+    {
+        range.Migration = migration;
+        PublishOwned();
+    }
+
     public void SetLeaving(IEnumerable<HostedRange> leaving, SourcePhase? phase)
     {
         foreach (var range in leaving) range.Leaving = phase;
@@ -228,6 +248,7 @@ internal sealed class RangeTable
             CompactRevision = r.Store.CompactRevision.Value, Held = r.Held.Capture(),
             ExpiringKeys = (ulong)r.Expiries.Count, SnapshotHolds = { r.SnapshotHolds.Capture() },
             Staged = r == Staged, SessionFloor = r.SessionFloor, RequestedCompaction = r.RequestedCompaction.Value,
+            Migration = r.Migration?.Capture(),
         });
 
     private HostedRange NewRange(RangeDescriptor range, Stay stay)
@@ -255,6 +276,7 @@ internal sealed class RangeTable
         {
             Held = HeldHistory.From(state.Held), Expiries = RestoreExpiries(data, state.ExpiringKeys),
             SnapshotHolds = SnapshotHolds.From(state.SnapshotHolds), SessionFloor = state.SessionFloor,
+            Migration = state.Migration is { } migration ? new RangeMigration(migration) : null,
             RequestedCompaction = new Revision(state.RequestedCompaction),
         };
         if (state.Staged) Staged = range;
@@ -288,6 +310,7 @@ internal sealed class RangeTable
                 r => new OwnedRange(r.Value.Descriptor, r.Value.Store)
                 {
                     Held = r.Value.Held, SnapshotHolds = r.Value.SnapshotHolds, IsClosed = r.Value.IsClosed,
+                    IsMigrating = r.Value.IsMigrating,
                     RequestedCompaction = r.Value.RequestedCompaction,
                 })));
 

@@ -113,6 +113,10 @@ public sealed class RangeStore : RangeReader
         return state;
     }
 
+    /// <summary>Writes one record that keeps the revisions and the version that it had in another store.</summary>
+    public void Load(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, in KeyState state, uint sub) =>
+        Write(key, _index.Find(key), value, new RecordId(Stay, state.Modified, sub), state, RecordKind.Value);
+
     /// <summary>Writes a tombstone. False, and nothing written, when the key does not exist.</summary>
     public bool Delete(ReadOnlySpan<byte> key, Revision revision, uint sub) => Delete(key, revision, sub, out _);
 

@@ -1,0 +1,105 @@
+using System.Text;
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.Migration;
+
+/// <summary>
+/// Applies the steps of a migration from etcd. Each step may be applied twice, or late. The refusals are part of the
+/// state hash, so their wording must be the same in every release.
+/// </summary>
+internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases, EffectHash hash)
+{
+    /// <summary>The revision of an empty etcd.</summary>
+    private static readonly Revision First = new(1);
+
+    /// <summary>The result of a client's write or grant during a migration.</summary>
+    public static readonly CommandResult Closed =
+        Refused("the keyspace is closed while it is migrated from etcd; nothing changed");
+
+    private static readonly CommandResult TryAgain = new(CommandStatus.EpochNotMatch, default);
+
+    public CommandResult Apply(Migrate command, LogIndex index)
+    {
+        if (ranges.Find(new RangeRoute(new RangeId(command.RangeId), command.Epoch)) is not { } range) return TryAgain;
+        if (command.StepCase == Migrate.StepOneofCase.None) return Progress(range);
+        if (command.Begin is { } begin) return Begin(range, begin, index);
+        if (range.Migration is not { } migration || migration.Id != command.Migration)
+            return command.Abandon is not null ? Progress(range) : Refused("the migration has been abandoned");
+        if (migration.IsCompleted)
+            return command.Abandon is null ? Progress(range) : Refused("the migration has already been completed");
+        if (command.Abandon is not null) return Abandon(range, index);
+        if (range.Revision != migration.Revision)
+            return Refused("a recovery or a restore has changed the revision of the keyspace; abandon the migration "
+                + "and start it again");
+        var refusal = command.Load is { } load
+            ? migration.Load(range, load, hash) : Complete(range, migration, command.Complete);
+        return refusal is null ? Progress(range) : Refused(refusal);
+    }
+
+    private CommandResult Begin(HostedRange range, BeginMigration command, LogIndex index)
+    {
+        if (range.IsMigrating) return Progress(range);
+        if (range.Store.Keys > 0) return Refused($"the keyspace is not empty: it has {range.Store.Keys} keys");
+        if (leases.CountIn(range) is > 0 and var count)
+            return Refused($"the keyspace is not empty: it has {count} leases");
+        var stay = new Stay(index.Value);
+        if (range.Leaving is not null || !ranges.IsUnused(stay)) return TryAgain;
+        if (range.Revision > First || range.OldestRevision > Revision.Zero) range = Clear(range, stay);
+        range.RaiseTo(First);
+        ranges.SetMigration(range, new RangeMigration(new MigrationState
+        {
+            Id = index.Value, Source = command.Source, BaseRevision = command.BaseRevision, Revision = First.Value,
+        }));
+        hash.Change(EffectKind.MigrationBegun, range.Store.Stay.Value, index.Value, command.BaseRevision);
+        return Progress(range);
+    }
+
+    private CommandResult Abandon(HostedRange range, LogIndex index)
+    {
+        var stay = new Stay(index.Value);
+        if (!ranges.IsUnused(stay)) return TryAgain;
+        hash.Change(EffectKind.MigrationAbandoned, range.Store.Stay.Value, stay.Value, 0);
+        return Progress(Clear(range, stay));
+    }
+
+    private HostedRange Clear(HostedRange range, Stay stay) => ranges.Clear(range, stay, First);
+
+    private string? Complete(HostedRange range, RangeMigration migration, CompleteMigration command)
+    {
+        if (migration.Revision < migration.BaseRevision) return "the keys of the base revision are not all loaded";
+        if (command.Revision != migration.Revision.Value || migration.HasPendingRecords)
+            return $"the keyspace is not at revision {command.Revision}";
+        if (leases.GrantAndAttach(range, command) is { } refusal) return refusal;
+        range.Store.Compact(HistoryFloor(migration));
+        if (migration.BaseRevision > First) ranges.RequestCompaction(range, migration.BaseRevision);
+        // A continuous backup has saved keys without their leases, so it must start again with a full backup.
+        ranges.Hold(range, range.Held.Lost());
+        ranges.Hold(range, range.SnapshotHolds.CompactedTo(range.Store.CompactRevision));
+        migration.Complete();
+        ranges.SetMigration(range, migration);
+        hash.Change(EffectKind.MigrationCompleted, range.Store.Stay.Value, command.Revision, 0);
+        return null;
+    }
+
+    /// <summary>
+    /// The history up to the base revision lacks deletions and overwritten values. The store of an etcd keyspace
+    /// always keeps its newest revision uncompacted.
+    /// </summary>
+    private static Revision HistoryFloor(RangeMigration migration) =>
+        migration.BaseRevision <= First ? Revision.Zero
+            : new Revision(Math.Min(migration.BaseRevision.Value, migration.Revision.Value - 1));
+
+    private static CommandResult Progress(HostedRange range) => new(CommandStatus.Ok, range.Revision)
+    {
+        Response = new MigrationProgress { State = range.Migration?.Describe(), Keys = (ulong)range.Store.Keys }
+            .ToByteArray(),
+    };
+
+    private static CommandResult Refused(string reason) =>
+        new(CommandStatus.FailedPrecondition, default) { Response = Encoding.UTF8.GetBytes(reason) };
+}

@@ -1,0 +1,123 @@
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.Migration;
+
+/// <summary>
+/// The migration into one range, which stores records with the revisions that they have in the source. Checkpoints and
+/// Raft snapshots cut a range between revisions, so the records of a revision wait here until it is complete.
+/// </summary>
+internal sealed class RangeMigration(MigrationState state)
+{
+    /// <summary>The most bytes of one revision that may wait. Frozen.</summary>
+    private const long PendingBytesMax = 64L << 20;
+
+    /// <summary>The first records of the revision that follows <see cref="Revision"/>.</summary>
+    private readonly List<LoadedRecord> _pending = [.. state.Pending];
+    private long _pendingBytes = state.Pending.Sum(BytesOf);
+
+    public ulong Id { get; } = state.Id;
+    public string Source { get; } = state.Source;
+    public Revision BaseRevision { get; } = new(state.BaseRevision);
+
+    /// <summary>All revisions up to this one are stored.</summary>
+    public Revision Revision { get; private set; } = new(state.Revision);
+
+    public bool IsCompleted { get; private set; } = state.Completed;
+    public bool HasPendingRecords => _pending.Count > 0;
+
+    public void Complete() => IsCompleted = true;
+
+    /// <summary>The state without the records that wait.</summary>
+    public MigrationState Describe() => new()
+    {
+        Id = Id, Source = Source, BaseRevision = BaseRevision.Value, Revision = Revision.Value, Completed = IsCompleted,
+    };
+
+    public MigrationState Capture()
+    {
+        var captured = Describe();
+        captured.Pending.AddRange(_pending);
+        return captured;
+    }
+
+    /// <summary>Stores the records that are new. Returns why nothing was stored, or null.</summary>
+    public string? Load(HostedRange range, LoadRecords command, EffectHash hash)
+    {
+        if (Refusal(command) is { } refusal) return refusal;
+        var (revision, position) = (command.Records.FirstOrDefault()?.ModRevision, command.Skip);
+        foreach (var record in command.Records)
+        {
+            if (record.ModRevision != revision) (revision, position) = (record.ModRevision, 0);
+            if (record.ModRevision > Revision.Value)
+            {
+                if (HasPendingRecords && _pending[0].ModRevision < record.ModRevision) StorePending(range, hash);
+                if (position == (ulong)_pending.Count) Keep(record);
+            }
+            position++;
+        }
+        if (command.Through > Revision.Value)
+        {
+            if (HasPendingRecords && _pending[0].ModRevision <= command.Through) StorePending(range, hash);
+            Revision = new Revision(command.Through);
+            range.RaiseTo(Revision);
+        }
+        hash.Change(EffectKind.RecordsLoaded, range.Store.Stay.Value, Revision.Value, (ulong)_pending.Count);
+        return null;
+    }
+
+    private string? Refusal(LoadRecords command)
+    {
+        if (command.Through > CounterLimits.StartAboveMax) return "the revision is too large";
+        var previous = command.After + 1;
+        foreach (var record in command.Records)
+        {
+            if (record.ModRevision < previous || record.ModRevision > command.Through + 1)
+                return "the records are not in order of revision, or lie outside the stated revisions";
+            if (record.Key.Length is 0 or > CommandLimits.KeyBytesMax) return "a key is empty or too long";
+            if (record.Version != 0 && (record.CreateRevision == 0 || record.CreateRevision > record.ModRevision))
+                return "a key was not created at or before its last modification";
+            previous = record.ModRevision;
+        }
+        var first = command.Records.FirstOrDefault()?.ModRevision ?? 0;
+        var received = first == Revision.Next.Value ? (ulong)_pending.Count : 0;
+        if (command.After > Revision.Value || (first > Revision.Value && command.Skip > received))
+            return $"records are missing after revision {Revision}";
+        return _pendingBytes > PendingBytesMax && command.Through <= Revision.Value
+            ? $"revision {Revision.Next} has more than {PendingBytesMax} bytes of records; abandon the migration and "
+                + "start it again without the history"
+            : null;
+    }
+
+    private void Keep(LoadedRecord record)
+    {
+        _pending.Add(record);
+        _pendingBytes += BytesOf(record);
+    }
+
+    /// <summary>The keys are not attached to their leases, which exist only after the migration.</summary>
+    private void StorePending(HostedRange range, EffectHash hash)
+    {
+        var (store, revision, sub) = (range.Store, new Revision(_pending[0].ModRevision), 0U);
+        foreach (var record in _pending)
+        {
+            if (record.Version != 0)
+            {
+                var loaded = new KeyState(new Revision(record.CreateRevision), revision, record.Version, record.Lease);
+                store.Load(record.Key.Span, record.Value.Span, loaded, sub);
+                hash.Record(store.Stay, revision, sub++, record.Key.Span, record.Value.Span, record.Lease);
+                hash.Change(EffectKind.VersionGiven, record.Version, record.CreateRevision, 0);
+            }
+            else if (store.Delete(record.Key.Span, revision, sub))
+            {
+                hash.Tombstone(store.Stay, revision, sub++, record.Key.Span);
+            }
+        }
+        _pending.Clear();
+        _pendingBytes = 0;
+    }
+
+    private static long BytesOf(LoadedRecord record) => record.Key.Length + record.Value.Length;
+}
