@@ -6,7 +6,7 @@ namespace KvStore.Node.Balancing;
 /// <summary>The thresholds and waiting times of balancing (docs/internals/balancing.md). Tests lower them.</summary>
 internal sealed record BalancingPolicy
 {
-    /// <summary>A group is too large above this multiple of its share of the bytes.</summary>
+    /// <summary>A group is too large above this multiple of its share, or earlier on a full node.</summary>
     public const double SizeHigh = 1.15;
 
     /// <summary>A group is too small below this multiple of its share of the bytes.</summary>

@@ -11,8 +11,14 @@ internal static class GroupShares
 {
     private const double WeightMin = 0.7, WeightMax = 1.3;
 
+    /// <summary>The tolerances aim to keep every node below this multiple of the mean.</summary>
+    private const double NodeHigh = 1.25, ToleranceMin = 0.06;
+
     /// <summary>How much more an uneven node matters than an uneven group.</summary>
     private const double NodePriority = 6;
+
+    /// <summary>The exponent of the mean over a group's nodes. It lets the fullest of them count most.</summary>
+    private const double Emphasis = 8;
 
     private const double Damping = 0.1;
     private const int Iterations = 50;
@@ -31,9 +37,8 @@ internal static class GroupShares
             Array.Clear(nodes);
             for (var i = 0; i < members.Length; i++)
                 foreach (var node in members[i]) nodes[node] += weights[i];
-            Array.Clear(fullness);
             for (var i = 0; i < members.Length; i++)
-                foreach (var node in members[i]) fullness[i] += nodes[node] / members[i].Length;
+                fullness[i] = Math.Pow(members[i].Average(node => Math.Pow(nodes[node], Emphasis)), 1 / Emphasis);
             var mean = fullness.Average();
             for (var i = 0; i < members.Length; i++)
             {
@@ -43,5 +48,23 @@ internal static class GroupShares
         }
         var scale = weights.Average();
         return [.. weights.Select(weight => weight / scale)];
+    }
+
+    /// <summary>
+    /// Returns the fraction by which each group may exceed its share. It is lower for the groups of a node that is
+    /// fuller than the others even when all groups have their shares.
+    /// </summary>
+    public static double[] TolerancesOf(IReadOnlyList<GroupDescriptor> groups, double[] weights)
+    {
+        var nodes = groups.Index().SelectMany(each => each.Item.Replicas, (each, replica) => (replica.Node, each.Index))
+            .ToLookup(each => each.Node, each => weights[each.Index]);
+        var mean = nodes.Average(node => node.Sum());
+        // No move changes the bytes of a node that holds every group.
+        return
+        [
+            .. groups.Select(group => group.Replicas.Select(replica => nodes[replica.Node])
+                .Min(node => node.Count() == groups.Count ? double.MaxValue : NodeHigh * mean / node.Sum() - 1))
+                .Select(tolerance => Math.Clamp(tolerance, ToleranceMin, BalancingPolicy.SizeHigh - 1)),
+        ];
     }
 }

@@ -6,8 +6,14 @@ namespace KvStore.Node.Balancing;
 /// </summary>
 internal static class LoadMoves
 {
-    /// <summary>A smaller fraction of a group's load is within the error of the samples.</summary>
-    private const double FractionMin = 0.09;
+    /// <summary>A smaller fraction of a group's load is within the error of a range's samples.</summary>
+    private const double PartMin = 0.09;
+
+    /// <summary>The load of a whole range is counted, so a smaller fraction is still worth a move.</summary>
+    private const double WholeMin = 0.02;
+
+    /// <summary>A target should stay below this fraction of the load limit.</summary>
+    private const double Headroom = 0.9;
 
     /// <summary>A move closes at most this fraction of the difference between the two groups.</summary>
     private const double GapUsedMax = 0.75;
@@ -34,9 +40,12 @@ internal static class LoadMoves
         double level)
     {
         var (surplus, gap, bytesMax) = (source.Load - level, source.Load - target.Load, draft.MoveBytes);
-        var wanted = surplus > SerialMovesMax * level ? gap / 2 : Math.Min(surplus, level - target.Load);
+        // Where all groups have some load, filling them only to the mean would use up the ranges in tiny parts.
+        var room = Math.Max(level - target.Load, Math.Min(level / 2, Headroom * survey.LoadLimit - target.Load));
+        var wanted = surplus > SerialMovesMax * room ? gap / 2 : Math.Min(surplus, room);
         return draft.TryMove(BalanceGoal.Load, source.Ranges.SelectMany(RangePart.All), target,
-            part => !part.IsLoadSteady || part.Load < FractionMin * source.Load || part.Load > GapUsedMax * gap ? null
+            part => !part.IsLoadSteady || part.Load < (part.IsSplit ? PartMin : WholeMin) * source.Load
+                || part.Load > GapUsedMax * gap ? null
                 : PlanDraft.Miss(part.Load, wanted) + (part.IsSplit ? SplitCost : 0)
                     + Math.Log(1 + part.Bytes / bytesMax),
             BalanceText.LoadOf(source, survey));

@@ -6,9 +6,6 @@ namespace KvStore.Node.Balancing;
 /// </summary>
 internal static class SizeMoves
 {
-    /// <summary>Two groups that differ by less than this fraction of a share exchange nothing.</summary>
-    private const double GapMin = 0.15;
-
     /// <summary>A move closes at most this fraction of the difference between the two groups.</summary>
     private const double GapUsedMax = 0.75;
 
@@ -47,7 +44,7 @@ internal static class SizeMoves
 
             bool Fits(GroupSurvey target) => allows(source, target)
                 && (isTooLarge || (target.Surplus < 0 && target.UnevenFor >= policy.SizeDelay))
-                && source.Surplus - target.Surplus >= GapMin * Math.Min(source.Share, target.Share);
+                && source.Surplus - target.Surplus >= source.Tolerance * Math.Min(source.Share, target.Share);
         }
     }
 

@@ -17,7 +17,7 @@ internal sealed class Surveyor(BalancingPolicy policy)
     private readonly Dictionary<GroupId, Trend> _groups = [];
     private Dictionary<RangeId, (ulong Revision, MonotonicTime Since)> _idle = [];
     private List<GroupDescriptor> _placement = [];
-    private double[] _weights = [];
+    private double[] _weights = [], _tolerances = [];
     private int _nodes;
     private MonotonicTime _placedAt;
     private MonotonicTime? _surveyedAt;
@@ -63,7 +63,7 @@ internal sealed class Surveyor(BalancingPolicy policy)
             var trend = _groups[group.Id];
             var (bytes, share) = (trend.Bytes ?? 0, (long)(_weights[index] * total / groups.Count));
             var isUneven = Math.Abs(bytes - share) > tolerated
-                && (bytes > BalancingPolicy.SizeHigh * share || bytes < BalancingPolicy.SizeLow * share);
+                && (bytes > (1 + _tolerances[index]) * share || bytes < BalancingPolicy.SizeLow * share);
             trend.UnevenSince = isUneven ? trend.UnevenSince ?? now : null;
             var isBusy = trend.Load > loadLimit;
             // A short dip must not restart the wait, and separate bursts must not add up.
@@ -74,7 +74,7 @@ internal sealed class Surveyor(BalancingPolicy policy)
             return new GroupSurvey(group.Id, bytes, share, trend.Load)
             {
                 Ranges = trend.Ranges, Aborts = aborts, UnevenFor = now - trend.UnevenSince,
-                BusyFor = isBusy ? trend.BusyFor : null,
+                BusyFor = isBusy ? trend.BusyFor : null, Tolerance = _tolerances[index],
                 Obstacle = trend.Obstacle ?? (until is { } end && now < end
                     ? $"group {group.Id} waits {BalanceText.Time(end - now)} after an aborted hand-off" : null),
             };
@@ -99,6 +99,7 @@ internal sealed class Surveyor(BalancingPolicy policy)
         if (groups.Count == _placement.Count && groups.Zip(_placement).All(pair =>
             pair.First.Id == pair.Second.Id && pair.First.Replicas.SequenceEqual(pair.Second.Replicas))) return;
         (_placement, _weights, _placedAt) = (groups, GroupShares.WeightsOf(groups), now);
+        _tolerances = GroupShares.TolerancesOf(groups, _weights);
     }
 
     private void NoteIdleRanges(ClusterMap map, IReadOnlyDictionary<RangeId, RangeReport> reports, MonotonicTime now)

@@ -32,6 +32,7 @@ internal static class Subjects
         CreateKeyspaceRequest r => $"keyspace {r.Name}",
         SetKeyspaceQuotaRequest r => $"keyspace {r.Name}, quota {r.QuotaBytes} bytes",
         DropKeyspaceRequest r => $"keyspace {r.Name}",
+        SetBalancingRequest r => r.Action.ToString().ToLowerInvariant(),
         ReadRangeRequest r => $"range {r.Route?.RangeId}",
         _ => "",
     };

@@ -8,7 +8,7 @@ namespace KvStore.Node.Tests.Balancing;
 /// <summary>The planner on a modelled cluster, with the real map, placement and waiting times.</summary>
 public sealed class PlannerTests
 {
-    private const int Cells = 4096;
+    private const int Cells = 4096, Seeds = 25;
     private const double Mebibyte = 1 << 20;
 
     private static readonly TimeSpan Quiet = TimeSpan.FromMinutes(12), Limit = TimeSpan.FromHours(3);
@@ -179,7 +179,7 @@ public sealed class PlannerTests
     public void Any_cluster_settles_within_its_limits_and_no_keys_return_to_a_group_that_they_have_just_left()
     {
         var handOffs = 0;
-        for (var seed = 0; seed < 25; seed++)
+        for (var seed = 0; seed < Seeds; seed++)
         {
             var random = new Random(seed);
             var cluster = new ModelCluster(new ModelData(Cells, seed), seed) { Aborts = _ => random.Next(20) == 0 };
@@ -203,7 +203,7 @@ public sealed class PlannerTests
             AssertNothingReturns(cluster, seed);
             handOffs += cluster.Ended.Count;
         }
-        Assert.InRange(handOffs, 25 * 5, 25 * 150);
+        Assert.InRange(handOffs, Seeds * 5, Seeds * 150);
     }
 
     private static void AssertNothingReturns(ModelCluster cluster, int seed)

@@ -49,8 +49,9 @@ internal sealed class LargeClusterRun
         _output.WriteLine($"{"",-43}  settled  fullest  busiest               copied     minimum  planning ms");
         _output.WriteLine($"{"phase",-22} nodes groups ranges    after     node    group hand-offs        GiB"
             + "         GiB median   max");
+        Phase("one range on 3 nodes", () => DataBytes * Replicas * (1 - 1.0 / _cluster.Groups.Count));
         Phase("growth from 3 nodes", () => Grow(24));
-        _cluster.CutInto(HandOffRules.RangesMax - 24);
+        _cluster.CutInto(BalancingPolicy.RangesForSizeMax);
         _data.SetLoad(LoadOf);
         Phase("growth from 24 nodes", () => Grow(Nodes));
         Phase("hot spot in one range", HeatOneRange);
