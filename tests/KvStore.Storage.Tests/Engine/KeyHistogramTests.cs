@@ -1,7 +1,5 @@
 using System.Text;
 using KvStore.Storage.Engine;
-using KvStore.Storage.FileSystem;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Storage.Tests.Engine;
 
@@ -16,8 +14,8 @@ public sealed class KeyHistogramTests
     [InlineData(60_000, 20_000)]
     public void The_buckets_follow_the_bytes_of_the_keys_that_the_range_still_has(int keys, int givenAway)
     {
-        using var store = GroupStore.Open(new MemoryFileSystem(1), "/group", new MemoryRecordStoreFactory(),
-            NullLogger.Instance);
+        using var twins = new StoreTwins("memory");
+        using var store = twins.Open();
         var (range, revision) = (store.CreateRange(new Stay(1)), new Revision(1));
         var order = Enumerable.Range(0, keys).ToArray();
         new Random(1).Shuffle(order);
