@@ -46,7 +46,8 @@ internal static class EtcdErrors
         ErrorCode.FutureRevision => EtcdError.FutureRevision,
         ErrorCode.LeaseNotFound => EtcdError.LeaseNotFound,
         ErrorCode.ResourceExhausted =>
-            Says(error, "full") || Says(error, "quota") || Says(error, "LeaseMebibytesMax")
+            Says(error, " is nearly full") || Says(error, " is full") || Says(error, "storage quota")
+            || Says(error, "reached LeaseMebibytesMax")
                 ? EtcdError.NoSpace : EtcdError.TooManyRequests,
         ErrorCode.Unavailable or ErrorCode.NotLeader when error.OutcomeUnknown => EtcdError.TimedOut,
         ErrorCode.Unavailable when IsStop(error.Message) => EtcdError.Stopped,

@@ -186,8 +186,20 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
             await FailsAsync(StatusCode.FailedPrecondition,
                 "the cluster version is 1, but the etcd API requires version 3: run kvctl cluster upgrade", call);
         await using (var client = await old.Node.ConnectAsync()) await client.Cluster.UpgradeAsync();
-        await Patiently.UntilAsync(async () => (await etcd.RangeAsync(Key("a"))).Header.Revision == 1, "it is served");
+        await Patiently.UntilAsync(IsServedAsync, "the upgraded keyspace has its first revision");
         await old.DisposeAsync();
+
+        async Task<bool> IsServedAsync()
+        {
+            try
+            {
+                return (await etcd.RangeAsync(Key("a"))).Header.Revision == 1;
+            }
+            catch (RpcException e) when (e.StatusCode == StatusCode.FailedPrecondition)
+            {
+                return false;
+            }
+        }
     }
 
     private static Task InvalidAsync(string text, Task call) => FailsAsync(StatusCode.InvalidArgument, text, call);
