@@ -45,9 +45,9 @@ internal static class EtcdErrors
         ErrorCode.Compacted => EtcdError.Compacted,
         ErrorCode.FutureRevision => EtcdError.FutureRevision,
         ErrorCode.LeaseNotFound => EtcdError.LeaseNotFound,
+        ErrorCode.QuotaExceeded => EtcdError.NoSpace,
         ErrorCode.ResourceExhausted =>
-            Says(error, " is nearly full") || Says(error, " is full") || Says(error, "storage quota")
-            || Says(error, "reached LeaseMebibytesMax")
+            Says(error, " is nearly full") || Says(error, " is full") || Says(error, "reached LeaseMebibytesMax")
                 ? EtcdError.NoSpace : EtcdError.TooManyRequests,
         ErrorCode.Unavailable or ErrorCode.NotLeader when error.OutcomeUnknown => EtcdError.TimedOut,
         ErrorCode.Unavailable when IsStop(error.Message) => EtcdError.Stopped,

@@ -32,9 +32,26 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
     private IEnumerable<RouteEndpoint> Endpoints =>
         cluster.Servers[0].WebServices!.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>();
 
-    private List<IMethod> Methods =>
-        [.. Endpoints.Select(each => each.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method).OfType<IMethod>()
-            .Where(method => method.ServiceName != Health)];
+    private IEnumerable<IMethod> AllMethods =>
+        Endpoints.Select(each => each.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method).OfType<IMethod>();
+
+    /// <summary>Most etcd methods have no rule of their own, because they call these.</summary>
+    private List<IMethod> Methods => [.. AllMethods.Where(method => method.ServiceName != Health && !IsEtcd(method))];
+
+    private static bool IsEtcd(IMethod method) =>
+        method.ServiceName.Split('.')[0] is "etcdserverpb" or "v3lockpb" or "v3electionpb";
+
+    [Fact]
+    public async Task The_etcd_api_answers_a_caller_without_a_user_only_what_precedes_a_sign_in()
+    {
+        var (node, answered) = (cluster.Dial(null), new List<string>());
+        // Field 1 is the key or the name in every request that needs one.
+        var request = new KvStore.Etcd.V3.PutRequest { Key = Key };
+        foreach (var method in AllMethods.Where(IsEtcd))
+            if ((await AnyCall.MakeAsync(node, method.FullName[1..], request)).Status == StatusCode.OK)
+                answered.Add(method.Name);
+        Assert.Equal(["AuthStatus", "MemberList"], answered.Order());
+    }
 
     [Fact]
     public void Every_method_has_a_rule()

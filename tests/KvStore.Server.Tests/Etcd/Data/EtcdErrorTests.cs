@@ -101,6 +101,17 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
     }
 
     [Fact]
+    public async Task A_write_above_the_quota_exceeds_the_database_space()
+    {
+        await using var client = await node.Node.ConnectAsync();
+        await client.Keyspaces.SetQuotaAsync("etcd", 100_000);
+        var put = _etcd.PutAsync("a", new string('x', 1_000_000));
+
+        await FailsAsync(StatusCode.ResourceExhausted, "mvcc: database space exceeded", put);
+        await client.Keyspaces.SetQuotaAsync("etcd", null);
+    }
+
+    [Fact]
     public async Task Context_deadline_exceeded()
     {
         // The gRPC client has no deadline, so only the server can report one.
