@@ -64,6 +64,25 @@ public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedN
             Assert.Throws<KvPreconditionFailedException>(repository.GetAllElements).Message);
     }
 
+    [Fact]
+    public async Task A_key_ring_in_several_ranges_is_read_and_deleted_as_a_whole()
+    {
+        await using var services = Ring("spread/");
+        var repository = (IDeletableXmlRepository)services.GetRequiredService<IOptions<KeyManagementOptions>>().Value
+            .XmlRepository!;
+        await node.Client.Cluster.SpreadPrefixAsync("spread/");
+        repository.StoreElement(new XElement("a"), "a");
+        await node.Client.Cluster.SplitRangeAsync("spread/x");
+        await node.Client.PutAsync("spread/z", "<z/>");
+
+        Assert.Equal(["a", "z"], repository.GetAllElements().Select(element => element.Name.LocalName));
+        Assert.True(repository.DeleteElements(elements =>
+        {
+            foreach (var element in elements) element.DeletionOrder = 1;
+        }));
+        Assert.Empty(repository.GetAllElements());
+    }
+
     private ServiceProvider Ring(string prefix) =>
         node.CreateServices(all => all.AddDataProtection().PersistKeysToKvStore(ring => ring.Prefix = prefix));
 

@@ -93,6 +93,27 @@ public sealed class OrleansProviderTests : IClassFixture<SharedNode>, IDisposabl
     }
 
     [Fact]
+    public async Task The_rows_of_a_table_in_several_ranges_belong_to_its_version()
+    {
+        var prefix = "";
+        foreach (var segment in (string[])["orleans", _service.Replace("/", "%2F"), "clusters", "cluster"])
+            await _node.Client.Cluster.SpreadPrefixAsync(prefix += $"{segment}/");
+        await InsertAsync(Silo(1));
+        await _node.Client.Cluster.SplitRangeAsync($"{prefix}version");
+
+        var inserting = InsertAsync([.. Enumerable.Range(2, 20).Select(port => Silo(port))]);
+        do
+        {
+            var table = await Members.ReadAllAsync();
+            Assert.Equal(table.Version.Version, table.Members.Count);
+        }
+        while (!inserting.IsCompleted);
+        await inserting;
+        await Members.DeleteMembershipTableEntriesAsync("cluster");
+        Assert.Equal(0, await _node.Client.CountAsync(prefix));
+    }
+
+    [Fact]
     public async Task Gateways_are_the_active_silos_with_a_gateway_port()
     {
         var closed = Silo(3);
