@@ -47,9 +47,6 @@ public sealed class AnywhereKeyspaceTests(SingleNode node) : DivisibleKeysTests(
         }
     }
 
-    protected override async Task AllowCutsAsync(KvClient client, string prefix)
-    {
-        if ((await client.Keyspaces.ListAsync()).All(keyspace => keyspace.Name != Keyspace))
-            await client.Keyspaces.CreateAsync(Keyspace);
-    }
+    protected override Task AllowCutsAsync(KvClient client, string prefix) =>
+        client.Keyspaces.CreateAsync(Keyspace, new KvKeyspaceOptions { IfNotExists = true });
 }
