@@ -11,6 +11,9 @@ public sealed record KvKeyspaceInfo(ulong Id, string Name, KvSharding Sharding)
     /// <summary>The limit on the size of all keys and values, or null if there is none.</summary>
     public long? QuotaBytes { get; init; }
 
+    /// <summary>Whether the etcd API can serve the keyspace.</summary>
+    public bool IsEtcd { get; init; }
+
     /// <summary>Whether the keyspace is being dropped.</summary>
     public bool IsDropping { get; init; }
 
@@ -37,7 +40,7 @@ public sealed record KvKeyspaceInfo(ulong Id, string Name, KvSharding Sharding)
         QuotaBytes = keyspace.QuotaBytes == 0 ? null : (long)keyspace.QuotaBytes, IsDropping = keyspace.Dropping,
         Created = keyspace.CreatedMapRevision == 0
             ? null : DateTimeOffset.FromUnixTimeMilliseconds(keyspace.CreatedUnixTimeMs),
-        FirstRevision = keyspace.FirstRevision,
+        FirstRevision = keyspace.FirstRevision, IsEtcd = keyspace.Etcd,
         SpreadPrefixes = keyspace.SpreadPrefixes.Count == 0 ? []
             : [.. keyspace.SpreadPrefixes.Select(prefix => new KvBytes(prefix.Memory))],
     };

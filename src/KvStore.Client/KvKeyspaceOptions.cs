@@ -6,6 +6,12 @@ public sealed record KvKeyspaceOptions
     /// <summary>Where the keyspace may be cut into ranges. It cannot be changed later.</summary>
     public KvSharding Sharding { get; init; } = KvSharding.Anywhere;
 
+    /// <summary>
+    /// Whether to create a keyspace for the etcd API, with its own leases and its own Raft group. It is never sharded,
+    /// so <see cref="Sharding"/> is ignored.
+    /// </summary>
+    public bool IsEtcd { get; init; }
+
     /// <summary>The limit on the size of all keys and values, or null for no quota.</summary>
     public long? QuotaBytes { get; init; }
 

@@ -13,6 +13,8 @@ public sealed record NodeOptions
     public required IReadOnlyList<Founder> Founders { get; init; }
     /// <summary>The same secret word on each founder; with the founders it names the cluster.</summary>
     public required string Token { get; init; }
+    /// <inheritdoc cref="NodeDescriptor.EtcdPorts"/>
+    public string EtcdPorts { get; init; } = "";
     /// <summary>The id of the cluster that this directory was copied from and is to leave, or empty.</summary>
     public string SeparateFromCluster { get; init; } = "";
     /// <summary>In a separated copy, the addresses that replace those of the original cluster.</summary>

@@ -32,6 +32,8 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
     public IAsyncEnumerable<KvLeaseId> ListLeasesAsync(CancellationToken cancellationToken) =>
         _client.Leases.ListAsync(cancellationToken);
 
+    public IKvEtcdLeases LeasesOf(string keyspace) => _client.Leases.InKeyspace(keyspace);
+
     public async Task<BackupLease?> FindLeaseAsync(KvLeaseId lease, CancellationToken cancellationToken)
     {
         try

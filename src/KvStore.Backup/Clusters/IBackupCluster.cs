@@ -19,6 +19,9 @@ internal interface IBackupCluster
 
     IAsyncEnumerable<KvLeaseId> ListLeasesAsync(CancellationToken cancellationToken);
 
+    /// <summary>The leases that belong to an etcd keyspace.</summary>
+    Client.Leases.IKvEtcdLeases LeasesOf(string keyspace);
+
     /// <summary>Returns null if the lease has expired or was revoked.</summary>
     Task<BackupLease?> FindLeaseAsync(KvLeaseId lease, CancellationToken cancellationToken);
 

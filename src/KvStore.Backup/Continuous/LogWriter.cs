@@ -23,7 +23,7 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     private static readonly TimeSpan MapWaitMax = TimeSpan.FromSeconds(3);
 
     /// <summary>The leases that writes have referred to and that no segment has recorded since.</summary>
-    private readonly HashSet<KvLeaseId> _leases = [];
+    private readonly HashSet<(string Keyspace, KvLeaseId Id)> _leases = [];
     /// <summary>The users as they were last stored, or null if that is unknown.</summary>
     private byte[]? _users;
     /// <summary>The ranges of <see cref="Last"/>, with the newest second at which each was seen unchanged.</summary>
@@ -195,14 +195,15 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
     }
 
     /// <returns>The leases for which the cluster has answered.</returns>
-    private async Task<List<KvLeaseId>> WriteLeasesAsync(BackupFileWriter file, CancellationToken cancellationToken)
+    private async Task<List<(string, KvLeaseId)>> WriteLeasesAsync(BackupFileWriter file,
+        CancellationToken cancellationToken)
     {
-        var recorded = new List<KvLeaseId>();
+        var recorded = new List<(string, KvLeaseId)>();
         try
         {
             foreach (var leases in _leases.Chunk(LeasesPerBatch))
             {
-                var asked = leases.Select(lease => cluster.FindLeaseAsync(lease, cancellationToken));
+                var asked = leases.Select(lease => FindLeaseAsync(lease.Keyspace, lease.Id, cancellationToken));
                 foreach (var lease in await Task.WhenAll(asked).ConfigureAwait(false))
                     if (lease is not null) SegmentLines.Write(file, lease);
                 recorded.AddRange(leases);
@@ -213,6 +214,14 @@ internal sealed class LogWriter(IBackupCluster cluster, OpenedLog log, TimeSpan?
             warn(e.Message);
         }
         return recorded;
+    }
+
+    /// <summary>A key of an etcd keyspace has a lease of that keyspace, or else an ordinary one.</summary>
+    private async Task<BackupLease?> FindLeaseAsync(string keyspace, KvLeaseId id, CancellationToken cancellationToken)
+    {
+        var own = KeyspaceLeases.Keyspaces(_map).Contains(keyspace)
+            ? await KeyspaceLeases.FindAsync(cluster, keyspace, id, cancellationToken).ConfigureAwait(false) : null;
+        return own ?? await cluster.FindLeaseAsync(id, cancellationToken).ConfigureAwait(false);
     }
 
     /// <returns>The users, or null if they were not written.</returns>

@@ -9,7 +9,8 @@ namespace KvStore.Backup.Continuous;
 /// <param name="file">The data file of the segment.</param>
 /// <param name="leases">Collects the leases that the writes refer to.</param>
 /// <param name="time">The clock that dates the expiry of keys with a TTL.</param>
-internal sealed class RangeCopier(LogRange saved, BackupFileWriter file, HashSet<KvLeaseId> leases, TimeProvider time)
+internal sealed class RangeCopier(LogRange saved, BackupFileWriter file,
+    HashSet<(string Keyspace, KvLeaseId Id)> leases, TimeProvider time)
 {
     /// <summary>The writes of the current revision, which may still be incomplete.</summary>
     private readonly List<KvChange> _open = [];
@@ -49,7 +50,7 @@ internal sealed class RangeCopier(LogRange saved, BackupFileWriter file, HashSet
         foreach (var change in _open)
         {
             SegmentLines.Write(file, Range.Range, change, now);
-            if (!change.Entry.Lease.IsNone) leases.Add(change.Entry.Lease);
+            if (!change.Entry.Lease.IsNone) leases.Add((Range.Keyspace, change.Entry.Lease));
             Bytes += change.Entry.Key.Length + change.Entry.Value.Length;
         }
         Writes += _open.Count;

@@ -11,6 +11,9 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
     /// <summary>In the order of <see cref="KvSharding"/>.</summary>
     private static readonly string[] Modes = ["anywhere", "prefix", "never"];
 
+    /// <summary>Whether the keyspace was created for the etcd API, or is the built-in keyspace for it.</summary>
+    public bool Etcd { get; init; }
+
     /// <summary>0 if there is no quota.</summary>
     public long QuotaBytes { get; init; }
 
@@ -29,7 +32,7 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
         new(IdOf(keyspace), keyspace.Name, Modes[(int)keyspace.Sharding])
         {
             QuotaBytes = keyspace.QuotaBytes ?? 0, CreatedSecond = keyspace.Created?.ToUnixTimeSeconds() ?? 0,
-            FirstRevision = keyspace.FirstRevision,
+            FirstRevision = keyspace.FirstRevision, Etcd = keyspace.IsEtcd,
             SpreadPrefixes = keyspace.SpreadPrefixes.Count == 0 ? null
                 : [.. keyspace.SpreadPrefixes.Select(prefix => Convert.ToHexStringLower(prefix.Span))],
         };
@@ -37,6 +40,7 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
     public KvKeyspaceOptions ToOptions() => new()
     {
         Sharding = (KvSharding)Array.IndexOf(Modes, Sharding), QuotaBytes = QuotaBytes == 0 ? null : QuotaBytes,
+        IsEtcd = Etcd,
     };
 
     public bool IsWellFormed() => Modes.Contains(Sharding) && QuotaBytes >= 0 && FirstRevision <= long.MaxValue

@@ -28,6 +28,9 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     /// <summary>The keyspaces of the current attempt that can be dropped.</summary>
     private List<ulong> _created = [];
 
+    /// <summary>The keyspaces of the current attempt that have leases of their own.</summary>
+    private List<string> _withLeases = [];
+
     /// <summary>Takes a backup on a user's request, after checking that the location suits the cluster.</summary>
     /// <exception cref="KvBackupException">The location belongs to another cluster, or an option is wrong.</exception>
     public Task<StoredBackup> CreateAsync(CancellationToken cancellationToken) =>
@@ -94,6 +97,7 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
         var ranges = RangeSelection.Of(map, options.Keyspaces);
         var definitions = KeyspaceSet.Of(map, ranges, isComplete: ranges.Count == map.Ranges.Count);
         _created = [.. definitions?.Live.Select(keyspace => keyspace.Id).Where(id => id != 0) ?? []];
+        _withLeases = [.. KeyspaceLeases.Keyspaces(map).Intersect(ranges.Select(range => range.Keyspace))];
         await FormatGuard.EnsureAsync(storage, cancellationToken).ConfigureAwait(false);
         // A backup that is ahead of the cluster was taken before the cluster was rebuilt with the same id.
         var resumable = unfinished.Where(stopped => stopped.Manifest.Ranges.TrueForAll(range =>
@@ -220,20 +224,27 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     {
         using var writer = new BackupFileWriter(backup.Folder, backup.Key);
         var count = 0L;
-        await foreach (var ids in cluster.ListLeasesAsync(cancellationToken).Chunk(LeasesPerBatch)
-            .WithCancellation(cancellationToken).ConfigureAwait(false))
-        {
-            var leases =
-                await Task.WhenAll(ids.Select(id => cluster.FindLeaseAsync(id, cancellationToken)))
-                    .ConfigureAwait(false);
-            foreach (var lease in leases.OfType<BackupLease>())
-            {
-                writer.WriteLine(lease);
-                count++;
-            }
-        }
+        await WriteAllAsync(cluster.ListLeasesAsync(cancellationToken),
+            id => cluster.FindLeaseAsync(id, cancellationToken)).ConfigureAwait(false);
+        foreach (var keyspace in _withLeases)
+            await WriteAllAsync(cluster.LeasesOf(keyspace).ListAsync(cancellationToken),
+                id => KeyspaceLeases.FindAsync(cluster, keyspace, id, cancellationToken)).ConfigureAwait(false);
         return count == 0 ? null
             : await writer.StoreAsync(BackupFormat.LeasesFile, 0, count, cancellationToken).ConfigureAwait(false);
+
+        async Task WriteAllAsync(IAsyncEnumerable<KvLeaseId> listed, Func<KvLeaseId, Task<BackupLease?>> find)
+        {
+            await foreach (var ids in listed.Chunk(LeasesPerBatch).WithCancellation(cancellationToken)
+                .ConfigureAwait(false))
+            {
+                var leases = await Task.WhenAll(ids.Select(find)).ConfigureAwait(false);
+                foreach (var lease in leases.OfType<BackupLease>())
+                {
+                    writer.WriteLine(lease);
+                    count++;
+                }
+            }
+        }
     }
 
     private async Task<BackupFile?> WriteUsersAsync(PendingBackup backup, CancellationToken cancellationToken)

@@ -32,6 +32,9 @@ internal sealed class Restorer
     /// <summary>The lease in the target cluster that replaces each lease of the source cluster.</summary>
     private readonly Dictionary<string, KvLeaseId> _granted = [];
 
+    /// <summary>The target's keyspaces that have leases of their own. Null until such a lease is restored.</summary>
+    private List<string>? _withLeases;
+
     /// <summary>Null for a full backup alone, which has a snapshot time for each range.</summary>
     private DateTimeOffset? _recoveryPoint;
 
@@ -115,7 +118,11 @@ internal sealed class Restorer
     /// that ends with its keys, which is also missing if the key was rewritten. Such a key has its own expiry time.
     /// </summary>
     private bool ExpiredDuringBackup(BackupEntry entry) =>
-        entry is { Lease: { } lease, Expires: null } && !_leases.ContainsKey(lease);
+        entry is { Lease: { } lease, Expires: null } && !_leases.ContainsKey(NameOf(entry.Keyspace, lease));
+
+    /// <summary>A key names its lease by the id alone, even if the lease belongs to the key's keyspace.</summary>
+    private string NameOf(string keyspace, string lease) =>
+        BackupLease.NameIn(keyspace, lease) is var name && _leases.ContainsKey(name) ? name : lease;
 
     private void Remember(BackupLease lease)
     {
@@ -130,12 +137,14 @@ internal sealed class Restorer
             {
                 var keyspace = _target.Into ?? entry.Keyspace;
                 if (_target.Map(entry.Key) is not { } key || _marker.Is(keyspace, key)) continue;
-                if (entry.Lease is { } lease && !_granted.ContainsKey(lease))
-                    _granted[lease] = await _cluster
-                        .GrantAsync(RemainingTtl(lease, entry.TimeToLive), keyspace, key, cancellationToken)
+                var restored = entry with
+                {
+                    Keyspace = keyspace, Key = key, Lease = entry.Lease is { } id ? NameOf(entry.Keyspace, id) : null,
+                };
+                if (restored.Lease is { } lease && !_granted.ContainsKey(lease))
+                    _granted[lease] = await GrantAsync(restored, isOrdinary: lease == entry.Lease, cancellationToken)
                         .ConfigureAwait(false);
-                await _batcher.AddAsync(entry with { Keyspace = keyspace, Key = key }, cancellationToken)
-                    .ConfigureAwait(false);
+                await _batcher.AddAsync(restored, cancellationToken).ConfigureAwait(false);
             }
             await _batcher.FlushAsync(cancellationToken).ConfigureAwait(false);
         }
@@ -143,6 +152,18 @@ internal sealed class Restorer
         {
             throw new KvBackupException(KvBackupError.Failed, $"{path}: {e.Message}", e);
         }
+    }
+
+    /// <summary>The lease of an etcd keyspace becomes an ordinary lease if its keys go to another kind.</summary>
+    private async Task<KvLeaseId> GrantAsync(BackupEntry entry, bool isOrdinary, CancellationToken cancellationToken)
+    {
+        var ttl = RemainingTtl(entry.Lease!, entry.TimeToLive);
+        if (!isOrdinary)
+            _withLeases ??=
+                [.. KeyspaceLeases.Keyspaces(await _cluster.MapAsync(cancellationToken).ConfigureAwait(false))];
+        return await (isOrdinary || !_withLeases!.Contains(entry.Keyspace)
+            ? _cluster.GrantAsync(ttl, entry.Keyspace, entry.Key, cancellationToken)
+            : _cluster.LeasesOf(entry.Keyspace).GrantUnattendedAsync(ttl, cancellationToken)).ConfigureAwait(false);
     }
 
     private TimeSpan RemainingTtl(string lease, TimeSpan? savedWithKey)

@@ -36,6 +36,10 @@ internal static class KeyspaceCommand
             Description = "The limit on the size of all keys and values, such as 10GiB. Default: none",
             HelpName = "SIZE",
         };
+        var etcd = new Option<bool>("--etcd")
+        {
+            Description = "Create an unsharded keyspace for the etcd API, with its own leases and Raft group",
+        };
         var ifNotExists = new Option<bool>("--if-not-exists")
         {
             Description = "Succeed if the keyspace already exists with the same sharding",
@@ -45,14 +49,20 @@ internal static class KeyspaceCommand
         command.Add(name);
         command.Add(sharding);
         command.Add(quota);
+        command.Add(etcd);
         command.Add(ifNotExists);
+        command.Validators.Add(result =>
+        {
+            if (result.GetValue(etcd) && result.GetValue(sharding) is not (null or "never"))
+                result.AddError("--etcd cannot be combined with --sharding, because an etcd keyspace is never sharded");
+        });
         return builder.Runs(command, async (parsed, context, token) =>
         {
             var options = new KvKeyspaceOptions
             {
                 Sharding = ParseSharding(parsed.GetValue(sharding) ?? Modes[0].Name),
                 QuotaBytes = ParseQuota(parsed.GetValue(quota) ?? NoQuota, quota.Name),
-                IfNotExists = parsed.GetValue(ifNotExists),
+                IfNotExists = parsed.GetValue(ifNotExists), IsEtcd = parsed.GetValue(etcd),
             };
             await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
             context.Print(Describe(
@@ -69,13 +79,15 @@ internal static class KeyspaceCommand
         {
             await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
             var keyspaces = await client.Keyspaces.ListAsync(token).ConfigureAwait(false);
-            context.Print(CommandResult.List(["keyspace", "sharding", "ranges", "keys", "bytes", "quota", "state"],
+            context.Print(CommandResult.List(
+                ["keyspace", "sharding", "ranges", "keys", "bytes", "quota", "state", "api"],
                 keyspaces.Select(status => (object?[])
                 [
                     status.Keyspace.Name, NameOf(status.Keyspace.Sharding), status.Ranges, status.Keys, status.Bytes,
                     status.Keyspace.QuotaBytes,
                     status.Keyspace.IsDropping ? "dropping"
                         : status.Bytes >= status.Keyspace.QuotaBytes ? "full" : "ok",
+                    status.Keyspace.IsEtcd ? "native,etcd" : "native",
                 ])));
             return ExitCode.Ok;
         });

@@ -17,9 +17,10 @@ internal sealed class KeyspaceCalls(KvClient client) : IKvKeyspaces
         var request = new CreateKeyspaceRequest
         {
             Name = name, QuotaBytes = ToWire(options.QuotaBytes), IfNotExists = options.IfNotExists,
-            RequestId = NewRequestId(),
+            RequestId = NewRequestId(), Etcd = options.IsEtcd,
             Sharding = options.Sharding switch
             {
+                _ when options.IsEtcd => Sharding.Never,
                 KvSharding.Anywhere => Sharding.Anywhere,
                 KvSharding.ByPrefix => Sharding.ByPrefix,
                 KvSharding.Never => Sharding.Never,

@@ -23,4 +23,8 @@ public interface IKvLeases
 
     /// <inheritdoc cref="KvLeases.ListAsync"/>
     IAsyncEnumerable<KvLeaseId> ListAsync(CancellationToken cancellationToken = default);
+
+    /// <inheritdoc cref="KvLeases.InKeyspace"/>
+    IKvEtcdLeases InKeyspace(string keyspace) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(InKeyspace)}.");
 }

@@ -120,6 +120,13 @@ public sealed class KvLeases : IKvLeases
         while (!resume.IsEmpty);
     }
 
+    /// <summary>Returns the leases of an etcd keyspace, which the other methods do not list.</summary>
+    public IKvEtcdLeases InKeyspace(string keyspace)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(keyspace);
+        return new EtcdLeases(_client, _calls, keyspace);
+    }
+
     internal Task RevokeIfThereAsync(KvLeaseId lease) => _calls.RevokeAsync(lease, CancellationToken.None);
 
     /// <returns>The id, and when the successful request was sent.</returns>

@@ -20,14 +20,17 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
     /// <summary>Called on any thread for the first map and for each change.</summary>
     public void Compare(ClusterMap map)
     {
+        var etcdPorts = map.ClusterVersion >= ClusterVersions.Etcd ? options.EtcdPorts : "";
         if (options.Own is not { } own || map.ClusterVersion < ClusterVersions.ChangingMap
             || map.Find(own.Id) is not { } known
-            || (known.ClientAddress, known.PeerAddress) == (own.ClientAddress, own.PeerAddress)
+            || (known.ClientAddress, known.PeerAddress, known.EtcdPorts)
+                == (own.ClientAddress, own.PeerAddress, etcdPorts)
             || Interlocked.Exchange(ref _isTelling, 1) != 0)
             return;
         var change = new SetNodeAddresses
         {
             NodeId = own.Id.Value, ClientAddress = own.ClientAddress, PeerAddress = own.PeerAddress,
+            EtcdPorts = etcdPorts,
         };
         calls.Call(GroupId.Meta,
             new GroupCommand { ChangeClusterMap = new ChangeClusterMap { SetNodeAddresses = change } },

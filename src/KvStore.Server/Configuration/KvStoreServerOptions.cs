@@ -32,6 +32,12 @@ public sealed record KvStoreServerOptions
     [Setting("The address at which clients reach this node's gRPC API.")]
     public string ClientAddress { get; init; } = "127.0.0.1:7101";
 
+    /// <summary>Further client ports for etcd keyspaces, such as <c>blue=2379,green=2389</c>.</summary>
+    [Setting("Further client ports, on each of which the etcd API serves one keyspace, such as "
+        + "`blue=2379,green=2389`. They use the interface and the TLS settings of the client port.",
+        AllowedText = "comma-separated `KEYSPACE=PORT`")]
+    public string EtcdPorts { get; init; } = "";
+
     /// <summary>The address at which other nodes reach this node.</summary>
     [Setting("The address at which other nodes reach this node.")]
     public string PeerAddress { get; init; } = "127.0.0.1:7201";
@@ -394,10 +400,14 @@ public sealed record KvStoreServerOptions
         QueueBytesMax = (long)QueueMebibytesMax << 20,
         SessionTimeToLive = TimeSpan.FromSeconds(SessionTimeToLiveSeconds),
         SessionBytesMax = (long)SessionMebibytesMax << 20,
+        EtcdPorts = EtcdPorts,
         HistoryKept = TimeSpan.FromSeconds(HistorySecondsKept),
         HistoryRevisionsKept = (ulong)HistoryRevisionsKept,
         BackupHistoryBytesMax = (long)BackupHistoryMebibytesMax << 20,
     };
+
+    internal IEnumerable<IPEndPoint> EtcdEndPoints =>
+        EtcdPortList.Parse(EtcdPorts)!.Ports.Select(port => new IPEndPoint(ClientEndPoint.Address, port));
 
     /// <summary>A host name binds all interfaces, because the address behind the name may change.</summary>
     private static IPEndPoint Parse(string address)

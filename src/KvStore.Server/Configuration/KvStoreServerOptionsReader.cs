@@ -154,6 +154,11 @@ public static class KvStoreServerOptionsReader
         if (options.LogFormat is not (KvStoreServerOptions.TextLog or KvStoreServerOptions.JsonLog))
             throw reader.Bad(nameof(options.LogFormat),
                 $"expected {KvStoreServerOptions.TextLog} or {KvStoreServerOptions.JsonLog}");
+        if (EtcdPortList.Parse(options.EtcdPorts) is not { } etcdPorts)
+            throw reader.Bad(nameof(options.EtcdPorts), EtcdPortList.Expected);
+        foreach (var used in (IPEndPoint[])[options.ClientEndPoint, options.PeerEndPoint, options.HttpEndPoint])
+            if (etcdPorts.KeyspaceOn(used.Port) is not null)
+                throw reader.Bad(nameof(options.EtcdPorts), $"the node uses port {used.Port} for another purpose");
         if (LogLevels.Parse(options.LogLevels, out var expected) is null)
             throw reader.Bad(nameof(options.LogLevels), expected);
         if (options.Insecure || options.Tls == TlsMode.Required) return;

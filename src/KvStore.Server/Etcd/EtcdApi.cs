@@ -22,7 +22,8 @@ internal sealed class EtcdApi
     public EtcdApi(KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
         LocalServices native, DiskSpace disk, CancellationToken stopping)
     {
-        var keyspaces = new EtcdKeyspaces(ranges);
+        var ports = EtcdPortList.Parse(options.EtcdPorts)!;
+        var keyspaces = new EtcdKeyspaces(ranges, ports, access.Gate);
         var revisions = new EtcdRevisions(node);
         var headers = new EtcdHeaders(node, revisions);
         var relay = new EtcdRelay(node, router, keyspaces, stopping);
@@ -42,7 +43,7 @@ internal sealed class EtcdApi
             inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
                 new EtcdWatchService(node, keyspaces, revisions, headers, access.ForWatches, stopping))))),
             access.Calls.Wrap(Maintenance.BindService(maintenance)),
-            Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges))),
+            Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges, ports))),
             Auth.BindService(new EtcdAuthService(keyspaces, headers, access.Gate, options.Tls, native)),
             KvStore.Etcd.V3.Locking.Lock.BindService(new EtcdLockService(queues)),
             KvStore.Etcd.V3.Locking.Election.BindService(new EtcdElectionService(queues, watches)),

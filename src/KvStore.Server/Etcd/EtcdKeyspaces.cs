@@ -1,12 +1,18 @@
 using Grpc.Core;
 using KvStore.Node;
+using KvStore.Server.Access;
+using KvStore.Server.Configuration;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Etcd;
 
-/// <summary>Chooses the keyspace that serves a call of the etcd API.</summary>
-internal sealed class EtcdKeyspaces(RangeResolver ranges)
+/// <summary>
+/// Chooses the keyspace that serves a call of the etcd API: that of the port, else that of the user, else "etcd". The
+/// port comes first, because a Kubernetes API server uses one certificate for all its stores. The choice grants
+/// nothing: the caller's permissions are checked in the chosen keyspace.
+/// </summary>
+internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, AccessGate gate)
 {
     /// <summary>Names the keyspace that the relaying node has chosen for a relayed call.</summary>
     public const string RelayHeader = "kvstore-etcd-keyspace";
@@ -26,15 +32,34 @@ internal sealed class EtcdKeyspaces(RangeResolver ranges)
                 + "run kvctl cluster upgrade"));
         var name = NameOf(context);
         var range = ranges.Resolve(name, default, null);
-        return range.Colocation != Colocation.ByPrefix ? new EtcdKeyspace(name, range)
+        return range.IsEtcd ? new EtcdKeyspace(name, range)
             : throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
-                $"the keyspace '{name}' is sharded, so it cannot be served through the etcd API"));
+                $"the keyspace '{name}' cannot be served through the etcd API, because it was not created with --etcd"));
     }
 
-    private static string NameOf(ServerCallContext context)
+    private string NameOf(ServerCallContext context)
     {
         var http = context.GetHttpContext();
         return Router.IsForwarded(http) && http.Request.Headers[RelayHeader].ToString() is { Length: > 0 } relayed
-            ? relayed : Default;
+            ? relayed : ports.KeyspaceOn(http.Connection.LocalPort) ?? NameOfUser(Caller.Of(context)) ?? Default;
+    }
+
+    /// <summary>Several keyspaces are an error, so that a new permission never redirects a running client.</summary>
+    private string? NameOfUser(Caller caller)
+    {
+        if (caller.Kind is not (CallerKind.Certificate or CallerKind.Token)
+            || gate.LastUsers.RightsOf(caller.Name) is not { } rights)
+            return null;
+        string? named = null;
+        foreach (var keyspace in ranges.Map.Keyspaces)
+        {
+            if (!keyspace.IsEtcd || !rights.Names(keyspace.Name)) continue;
+            if (named is not null)
+                throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
+                    $"user {caller.Name} has permissions in the etcd keyspaces '{named}' and '{keyspace.Name}'; "
+                    + "connect to a port that the setting EtcdPorts assigns to one of them"));
+            named = keyspace.Name;
+        }
+        return named;
     }
 }

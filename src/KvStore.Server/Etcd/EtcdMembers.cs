@@ -1,13 +1,14 @@
 using Grpc.Core;
 using KvStore.Etcd.V3;
 using KvStore.Node;
+using KvStore.Server.Configuration;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Etcd;
 
 /// <summary>Describes the nodes as etcd members. Every node is a member, because every node serves every call.</summary>
-internal sealed class EtcdMembers(KvNode node, RangeResolver ranges)
+internal sealed class EtcdMembers(KvNode node, RangeResolver ranges, EtcdPortList ports)
 {
     public IEnumerable<Member> Of(EtcdKeyspace keyspace, ServerCallContext context)
     {
@@ -32,6 +33,13 @@ internal sealed class EtcdMembers(KvNode node, RangeResolver ranges)
     }
 
     /// <summary>Returns the address at which a node serves the keyspace, or an empty string if none is known.</summary>
-    private string ClientAddressOf(NodeDescriptor member, EtcdKeyspace keyspace, ServerCallContext context) =>
-        ClientAddresses.Find(node, member, ClientAddresses.AuthorityOf(context));
+    private string ClientAddressOf(NodeDescriptor member, EtcdKeyspace keyspace, ServerCallContext context)
+    {
+        var address = ClientAddresses.Find(node, member, ClientAddresses.AuthorityOf(context));
+        if (address.Length == 0 || ports.KeyspaceOn(context.GetHttpContext().Connection.LocalPort) is null)
+            return address;
+        // The port has chosen the keyspace, so a member's client port would lead to another one.
+        return (member.Id == node.Id ? ports : EtcdPortList.Parse(member.EtcdPorts))?.PortOf(keyspace.Name) is { } port
+            ? FormattableString.Invariant($"{AddressText.HostOf(address)}:{port}") : "";
+    }
 }

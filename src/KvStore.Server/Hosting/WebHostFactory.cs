@@ -43,13 +43,17 @@ internal sealed class WebHostFactory(
         kestrel.Limits.Http2.InitialConnectionWindowSize = 16 << 20;
         kestrel.Limits.Http2.InitialStreamWindowSize = 1 << 20;
         var versions = new HttpVersionSwitch(kestrel);
-        kestrel.Listen(options.ClientEndPoint, listen =>
+        var limit = limits.ForClientPort(PlainConnections.Clients, options.ClientListenSetting);
+        foreach (var endPoint in options.EtcdEndPoints.Prepend(options.ClientEndPoint))
         {
-            Configure(listen, tls is null ? HttpProtocols.Http1 : HttpProtocols.Http1AndHttp2,
-                limits.ForClientPort(PlainConnections.Clients, options.ClientListenSetting), PlainConnections.Clients,
-                () => node.Users.MayExist ? CallerCertificate.Optional : CallerCertificate.Needed);
-            listen.Use(versions.Select);
-        });
+            kestrel.Listen(endPoint, listen =>
+            {
+                Configure(listen, tls is null ? HttpProtocols.Http1 : HttpProtocols.Http1AndHttp2, limit,
+                    PlainConnections.Clients,
+                    () => node.Users.MayExist ? CallerCertificate.Optional : CallerCertificate.Needed);
+                listen.Use(versions.Select);
+            });
+        }
     }
 
     /// <summary>Probes have no certificate, but a metrics scraper or a browser may authenticate with one.</summary>

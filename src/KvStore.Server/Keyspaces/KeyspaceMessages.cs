@@ -12,7 +12,7 @@ internal static class KeyspaceMessages
     public static V1.KeyspaceDescriptor ToProto(KeyspaceDescriptor keyspace) => new()
     {
         KeyspaceId = keyspace.Id.Value, Name = keyspace.Name, Sharding = ShardingModes.ToProto(keyspace.Colocation),
-        QuotaBytes = keyspace.Quota?.Bytes ?? 0, Dropping = keyspace.Drop is not null,
+        QuotaBytes = keyspace.Quota?.Bytes ?? 0, Dropping = keyspace.Drop is not null, Etcd = keyspace.IsEtcd,
         CreatedUnixTimeMs = keyspace.Origin?.UnixTimeMs ?? 0, CreatedMapRevision = KeyspaceRules.CreatedAt(keyspace.Id),
         FirstRevision = keyspace.Origin?.RevisionFloor + (keyspace.IsEtcd ? 1UL : 0) ?? 0,
         SpreadPrefixes = { keyspace.SpreadPrefixes.Select(UnsafeByteOperations.UnsafeWrap) },

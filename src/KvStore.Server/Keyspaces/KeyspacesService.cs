@@ -72,12 +72,15 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
 
     private async Task<KeyspaceDescriptor> CreateAsync(CreateKeyspaceRequest request, MonotonicTime deadline)
     {
-        var colocation = request.Sharding == Sharding.Unspecified ? Colocation.Anywhere
+        if (request is { Etcd: true, Sharding: not (Sharding.Unspecified or Sharding.Never) })
+            throw Error(NodeErrorCode.InvalidArgument, "sharding: an etcd keyspace is never sharded");
+        var colocation = request.Etcd ? Colocation.Keyspace
+            : request.Sharding == Sharding.Unspecified ? Colocation.Anywhere
             : ShardingModes.FromProto(request.Sharding)
                 ?? throw Error(NodeErrorCode.InvalidArgument, $"sharding: {request.Sharding} is not a sharding mode");
         var wanted = new KeyspaceRecord
         {
-            Name = request.Name, SplitNever = colocation == Colocation.Keyspace,
+            Name = request.Name, SplitNever = colocation == Colocation.Keyspace, Etcd = request.Etcd,
             SplitAnywhere = colocation == Colocation.Anywhere, Quota = new() { Bytes = Checked(request.QuotaBytes) },
             Origin = new()
             {
@@ -86,6 +89,8 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
                 UnixTimeMs = Now,
             },
         };
+        if (request.Etcd)
+            wanted.GroupNodes.Add(await EtcdPlacement.ChooseNodesAsync(node, ranges.Map).ConfigureAwait(false));
         try
         {
             return await _keyspaces.CreateAsync(wanted, deadline).ConfigureAwait(false);
@@ -93,6 +98,9 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
         catch (NodeException e) when (e.Error.Code == NodeErrorCode.FailedPrecondition && request.IfNotExists
             && ranges.Map.FindKeyspace(request.Name) is { Drop: null } existing)
         {
+            if (request.Etcd && !existing.IsEtcd)
+                throw Error(NodeErrorCode.FailedPrecondition,
+                    $"the keyspace '{request.Name}' already exists and is not an etcd keyspace, which cannot change");
             return existing.Colocation == colocation
                 ? await _keyspaces.AwaitUsableAsync(existing.Id, deadline).ConfigureAwait(false)
                 : throw Error(NodeErrorCode.FailedPrecondition,

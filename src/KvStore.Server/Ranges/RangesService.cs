@@ -147,7 +147,7 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
 
     /// <summary>Prefers an idle group, and then the one with the fewest ranges.</summary>
     private static GroupId ChooseTarget(ClusterMap map, RangeDescriptor range) =>
-        map.Groups.Where(group => group.Id != GroupId.Meta && group.Id != range.Group)
+        map.Groups.Where(group => group.Id != GroupId.Meta && group.Id != range.Group && !map.IsDedicated(group.Id))
             .MinBy(group => (map.HandOffOf(group.Id) is not null, map.Ranges.Count(each => each.Group == group.Id)))
             ?.Id
         ?? throw Error(NodeErrorCode.FailedPrecondition,

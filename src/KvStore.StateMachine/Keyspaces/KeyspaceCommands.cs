@@ -91,6 +91,7 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
                 leases.Detach(lease.Id, key);
             sessions.Forget(range.Descriptor.Id);
         }
+        foreach (var lease in leases.All.Where(lease => lease.Keyspace == id).ToList()) leases.End(lease);
         ranges.Remove(owned);
         expiries.RangesChanged();
     }

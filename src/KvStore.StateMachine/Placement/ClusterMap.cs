@@ -150,6 +150,9 @@ public sealed record NodeDescriptor(NodeId Id, string ClientAddress, string Peer
 {
     public NodeState State { get; init; }
 
+    /// <summary>The node's further client ports with their etcd keyspaces, in the form of its setting.</summary>
+    public string EtcdPorts { get; init; } = "";
+
     /// <summary>Of a node that was added to a running cluster, or replaced; empty for a founder.</summary>
     public ReadOnlyMemory<byte> Incarnation { get; init; }
 

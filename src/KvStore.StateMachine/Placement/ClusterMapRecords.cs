@@ -81,7 +81,8 @@ internal static class ClusterMapRecords
     public static NodeRecord ToRecord(NodeDescriptor node) =>
         new() { NodeId = node.Id.Value, ClientAddress = node.ClientAddress, PeerAddress = node.PeerAddress,
             Zone = node.Zone, State = (uint)node.State, Incarnation = ByteString.CopyFrom(node.Incarnation.Span),
-            LostReplicaId = node.LostReplica.Value, Expected = node.IsExpected, ReplaceRequest = node.ReplaceRequest };
+            LostReplicaId = node.LostReplica.Value, Expected = node.IsExpected, ReplaceRequest = node.ReplaceRequest,
+            EtcdPorts = node.EtcdPorts };
 
     public static GroupRecord ToRecord(GroupDescriptor group) => new()
     {
@@ -106,7 +107,7 @@ internal static class ClusterMapRecords
     {
         State = (NodeState)record.State, Incarnation = record.Incarnation.Memory,
         LostReplica = new ReplicaId(record.LostReplicaId), IsExpected = record.Expected,
-        ReplaceRequest = record.ReplaceRequest,
+        ReplaceRequest = record.ReplaceRequest, EtcdPorts = record.EtcdPorts,
     };
 
     private static GroupDescriptor Group(GroupRecord record) =>

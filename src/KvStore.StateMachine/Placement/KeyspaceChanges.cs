@@ -42,19 +42,24 @@ internal static class KeyspaceChanges
             && map.Keyspaces.FirstOrDefault(other => other.Origin?.RequestId == origin.RequestId) is { } earlier)
             return MapChange.None(earlier.Id.Value);
         if (KeyspaceRules.CreationRefusal(map, wanted) is { } reason) return MapChange.Refused(reason);
-        var (id, rangeId) = (KeyspaceRules.IdAt(map.Revision + 1), new RangeId(map.LastRange.Value + 1));
-        if (ChooseGroup(map, rangeId) is not { } group)
+        var rangeId = new RangeId(map.LastRange.Value + 1);
+        var own = wanted.Etcd ? EtcdGroups.Provide(map, wanted.GroupNodes) : default;
+        if (own.Refusal is { } noGroup)
+            return MapChange.Refused($"an etcd keyspace needs a group of its own, but {noGroup}");
+        map = own.Map ?? map;
+        if ((wanted.Etcd ? new GroupId(own.Number) : ChooseGroup(map, rangeId)) is not { } group)
             return MapChange.Refused("the cluster has no data group that can take the keyspace");
+        var id = KeyspaceRules.IdAt(map.Revision + 1);
         origin.RevisionFloor = RevisionFloor(map, wanted.Name);
         var keyspace =
             new KeyspaceDescriptor(id, wanted.Name, RangeRecords.ColocationOf(wanted.SplitNever, wanted.SplitAnywhere))
             {
-                Origin = origin,
+                Origin = origin, HasOwnGroup = wanted.Etcd,
                 Quota = wanted.Quota is { Bytes: > 0 and var bytes } ? NextQuota(map, id, bytes, false) : null,
             };
         var range = new RangeDescriptor(rangeId, FirstEpoch, group, id, default, default)
         {
-            Colocation = keyspace.Colocation,
+            Colocation = keyspace.Colocation, HasOwnGroup = wanted.Etcd,
         };
         return MapChange.To(
             map.Next(keyspaces: [.. map.Keyspaces, keyspace], ranges: [.. map.Ranges, range], lastRange: rangeId),

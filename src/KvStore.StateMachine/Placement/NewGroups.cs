@@ -26,7 +26,10 @@ internal static class NewGroups
         var replicas = ReplicasPerGroup(map);
         // While every node holds a replica of every group, another group adds no capacity.
         if (hosts.Count <= replicas) return null;
-        if (data.Count >= Math.Min(GroupChanges.DataGroupsMax, hosts.Count * ReplicasPerNode / replicas)) return null;
+        // The groups of etcd keyspaces take no ranges, so they do not count towards the target.
+        if (data.Count >= GroupChanges.DataGroupsMax
+            || data.Count(group => !map.IsDedicated(group.Id)) >= hosts.Count * ReplicasPerNode / replicas)
+            return null;
         var isHealthy = data.All(group => group.Replicas.Count >= replicas
             && group.Replicas.All(replica => hosts.Contains(replica.Node) && !map.IsLost(replica)));
         return isHealthy ? Place(map, isLive) : null;

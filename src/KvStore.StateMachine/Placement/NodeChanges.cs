@@ -110,9 +110,11 @@ internal static class NodeChanges
         if (map.Find(id) is not { } node) return MapChange.Refused($"there is no node {id}");
         if (AddressProblem(map, id, command.ClientAddress, command.PeerAddress) is { } problem)
             return MapChange.Refused(problem);
-        return node.ClientAddress == command.ClientAddress && node.PeerAddress == command.PeerAddress
-            ? MapChange.None()
-                : With(map, node with { ClientAddress = command.ClientAddress, PeerAddress = command.PeerAddress });
+        var changed = node with
+        {
+            ClientAddress = command.ClientAddress, PeerAddress = command.PeerAddress, EtcdPorts = command.EtcdPorts,
+        };
+        return changed == node ? MapChange.None() : With(map, changed);
     }
 
     public static MapChange SetState(ClusterMap map, SetNodeState command)

@@ -36,6 +36,9 @@ internal sealed class UserRights
     /// <summary>Some key may be read or written.</summary>
     public bool HasKeys { get; }
 
+    /// <summary>Whether a permission names this keyspace, as opposed to applying to all keyspaces.</summary>
+    public bool Names(string keyspace) => _named.ContainsKey(keyspace);
+
     /// <summary>Whether some key of the keyspace may be read or written.</summary>
     public bool HasKeysIn(string keyspace) => _named.GetValueOrDefault(keyspace, _others) is var (read, write)
         && (read.Intervals.Count > 0 || write.Intervals.Count > 0);

@@ -80,6 +80,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
             .Select(lease => new KvLeaseId(lease.Value)).ToAsyncEnumerable();
     }
 
+    public Client.Leases.IKvEtcdLeases LeasesOf(string keyspace) =>
+        throw new NotSupportedException("The simulated cluster's map has no etcd keyspace.");
+
     public Task<BackupLease?> FindLeaseAsync(KvLeaseId lease, CancellationToken cancellationToken)
     {
         var id = new LeaseId(lease.Value);

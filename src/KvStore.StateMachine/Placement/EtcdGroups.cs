@@ -1,0 +1,20 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Placement;
+
+/// <summary>Finds the group that a new etcd keyspace has to itself.</summary>
+internal static class EtcdGroups
+{
+    /// <summary>
+    /// Reuses a group without ranges, such as that of a dropped etcd keyspace, because groups are never removed.
+    /// Otherwise it adds a group on the given nodes. <see cref="MapChange.Number"/> is the id of the group.
+    /// </summary>
+    public static MapChange Provide(ClusterMap map, IEnumerable<ulong> nodes) =>
+        map.Groups.FirstOrDefault(group => IsFree(map, group.Id)) is { } free
+            ? MapChange.None(free.Id.Value)
+            : GroupChanges.Add(map, new AddGroup { GroupId = GroupChanges.NextId(map).Value, Nodes = { nodes } });
+
+    private static bool IsFree(ClusterMap map, GroupId group) =>
+        group != GroupId.Meta && map.HandOffOf(group) is null && map.Ranges.All(range => range.Group != group);
+}
