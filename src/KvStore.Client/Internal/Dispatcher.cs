@@ -20,10 +20,10 @@ internal sealed class Dispatcher
     private const int ImmediateRetriesMax = 2;
 
     /// <summary>
-    /// How many maps must show too low a cluster version before a write is refused. The first one may have been
-    /// requested before the cluster was upgraded.
+    /// How many maps must show too low a cluster version, or lack a keyspace, before a call is refused. The first one
+    /// may have been requested before the upgrade or the creation.
     /// </summary>
-    private const int MapsBeforeVersionRefusal = 2;
+    public const int MapsBeforeRefusal = 2;
 
     /// <summary>
     /// While operations wait for a leader, the nodes are asked this often who it is: an operation's own pauses grow
@@ -227,7 +227,7 @@ internal sealed class Dispatcher
     /// <summary>The write is not sent, because a node of an earlier release could store it without its TTL.</summary>
     private void AwaitTtlSupport(Operation operation)
     {
-        if (operation.MapsAwaited < MapsBeforeVersionRefusal) WaitForMap(operation);
+        if (operation.MapsAwaited < MapsBeforeRefusal) WaitForMap(operation);
         else
             Fail(operation, new Failure(ErrorCode.FailedPrecondition,
                 $"a key TTL requires cluster version {KeyTtl.ClusterVersion}, but the cluster has version "
@@ -275,7 +275,7 @@ internal sealed class Dispatcher
     private void WaitForMap(Operation operation)
     {
         var topology = Topology.Current;
-        if (topology.ClusterId.Length > 0 && !topology.HasKeyspace(operation.Keyspace) && operation.Attempts > 0)
+        if (!topology.HasKeyspace(operation.Keyspace) && operation.MapsAwaited >= MapsBeforeRefusal)
         {
             Fail(operation, new Failure(ErrorCode.NotFound, $"there is no keyspace '{operation.Keyspace}'"));
             return;

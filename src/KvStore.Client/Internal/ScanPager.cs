@@ -63,7 +63,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         {
             var page = await PageAsync(cursor, limit, countOnly, cancellationToken).ConfigureAwait(false);
             hasSeveralSnapshots ??= cursor.Part != range;
-            var covered = Intervals.Overlap(cursor.Behind, cursor.Part) ?? Clip(cursor.Behind, cursor.Route!);
+            cursor.KeyspaceId = cursor.Route!.KeyspaceId;
+            var covered = Intervals.Overlap(cursor.Behind, cursor.Part) ?? Clip(cursor.Behind, cursor.Route);
             if (!page.Next.IsEmpty && page.Kvs.Count > 0)
                 covered = Through(covered, page.Kvs[^1].Key.Memory, options.Order);
             // A count names no keys, so it can only start its range again. Its pages are therefore reported together.
@@ -133,8 +134,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                         cursor.Route!.Group.Deny(cursor.Node, failure.LeaderNode);
                 }
             }
-            else if (attempt > 0 && dispatcher.Topology.Current is { ClusterId.Length: > 0 } map
-                && !map.HasKeyspace(keyspace))
+            else if (attempt >= Dispatcher.MapsBeforeRefusal
+                && dispatcher.Topology.Current is { ClusterId.Length: > 0 } map && !map.HasKeyspace(keyspace))
             {
                 throw new KvNotFoundException($"scan: there is no keyspace '{keyspace}'");
             }
@@ -150,6 +151,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
     private NodeConnection? Aim(Cursor cursor, int attempt)
     {
         if (First(cursor.Left) is not { } route) return null;
+        if (cursor.KeyspaceId is { } begun && begun != route.KeyspaceId)
+            throw new KvNotFoundException($"scan: the keyspace '{keyspace}' was dropped during the scan");
         if (!cursor.Resume.IsEmpty && cursor.Route!.RangeId != route.RangeId)
         {
             // The range was replaced between two pages. The new ranges continue its revisions.
@@ -254,6 +257,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         /// <summary>The keys that earlier pages of a count have found in this range.</summary>
         public ulong Counted;
         public RangeRoute? Route;
+        /// <summary>The keyspace of the pages so far, or null before the first one.</summary>
+        public ulong? KeyspaceId;
         public ulong Node;
     }
 

@@ -91,6 +91,11 @@ public sealed class NodeKeyspaces
         return true;
     }
 
+    /// <summary>Returns the size of the keys and values in the ranges that this node leads, by keyspace.</summary>
+    public Dictionary<KeyspaceId, long> LedBytes() => _view().Replicas.Where(replica => replica.View.IsLeader)
+        .SelectMany(replica => replica.Machine?.Owned.All ?? []).GroupBy(range => range.Descriptor.Keyspace)
+        .ToDictionary(ranges => ranges.Key, ranges => ranges.Sum(range => range.Store.Bytes));
+
     /// <summary>Answers another node when this node's map has reached a revision.</summary>
     internal async ValueTask<CommandResult> ConfirmMapAsync(ulong revision) => new(CommandStatus.Ok, default,
         await _waits.WaitAsync(() => _view().Map?.Revision >= revision, _time.Now + NodePatience));

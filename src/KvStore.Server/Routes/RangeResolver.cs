@@ -47,7 +47,9 @@ internal sealed class RangeResolver(KvNode node)
     public string KeyspaceOf(string keyspace, Route? route) => route is null
         ? OrDefault(keyspace) : KeyspaceOf(Map.Find(new RangeId(route.RangeId)) ?? Find(route.RangeId, route.Epoch));
 
-    public string KeyspaceOf(RangeDescriptor range) => Map.Find(range.Keyspace)!.Name;
+    public string KeyspaceOf(RangeDescriptor range) => Map.Find(range.Keyspace)?.Name
+        ?? throw new NodeException(
+            new NodeError(NodeErrorCode.EpochNotMatch, $"the keyspace of range {range.Id} has been dropped"));
 
     /// <summary>Returns the range's colocation rule, or null if this node does not know the range.</summary>
     public Colocation? ColocationOf(ulong range) => node.Map?.Find(new RangeId(range))?.Colocation;

@@ -59,6 +59,8 @@ internal sealed class Topology
     /// </summary>
     public Topology With(RangeRoute range)
     {
+        // The epochs of two keyspaces with the same name do not compare, so only a whole map can replace one.
+        if (RangesOf(range.Keyspace) is [var first, ..] && first.KeyspaceId != range.KeyspaceId) return this;
         var others = new List<RangeRoute>();
         foreach (var known in Ranges)
         {

@@ -145,7 +145,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     private RangeRoute RouteOf(RangeDescriptor range) =>
         new(range.RangeId, range.Epoch, range.Keyspace, range.Start.Memory, range.End.Memory, GroupOf(range.Group))
         {
-            IsShardedAnywhere = range.Sharding == Sharding.Anywhere,
+            KeyspaceId = range.KeyspaceId, IsShardedAnywhere = range.Sharding == Sharding.Anywhere,
             SpreadPrefixes = [.. range.SpreadPrefixes.Select(prefix => new KvBytes(prefix.Memory))],
         };
 

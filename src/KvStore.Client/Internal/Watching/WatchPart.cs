@@ -102,8 +102,8 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
                     throw FailureTranslation.ToException(failure, $"watch: {failure.Message}", KvOutcome.NotApplied);
                 if (failure.Range is { } moved) dispatcher.Topology.Learn(moved);
             }
-            else if (attempts > 0 && dispatcher.Topology.Current is { ClusterId.Length: > 0 } map
-                && !map.HasKeyspace(session.Keyspace))
+            else if (attempts >= Dispatcher.MapsBeforeRefusal
+                && dispatcher.Topology.Current is { ClusterId.Length: > 0 } map && !map.HasKeyspace(session.Keyspace))
             {
                 throw new KvNotFoundException($"watch: there is no keyspace '{session.Keyspace}'");
             }

@@ -1,0 +1,29 @@
+using System.Diagnostics.Metrics;
+using KvStore.Node;
+using KvStore.Node.Keyspaces;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Server.Metrics;
+
+/// <summary>The metrics of keyspaces. They follow the cluster map, so the series of a dropped keyspace end.</summary>
+internal static class KeyspaceMetrics
+{
+    public static void Describe(Meter meter, KvNode node)
+    {
+        var keyspaces = new NodeKeyspaces(node);
+        meter.CreateObservableGauge("kvstore_keyspace_bytes", () =>
+            {
+                var led = keyspaces.LedBytes();
+                return Measure(keyspace => led.GetValueOrDefault(keyspace.Id));
+            },
+            description: "Size of the keys and values in the ranges that this node leads, by keyspace. The sum over "
+                + "all nodes is the size of the keyspace. Investigate if it approaches `kvstore_keyspace_quota_bytes`.");
+        meter.CreateObservableGauge("kvstore_keyspace_quota_bytes",
+            () => Measure(keyspace => (long)(keyspace.Quota?.Bytes ?? 0)),
+            description: "Storage quota, by keyspace, or 0 if it has none.");
+
+        IEnumerable<Measurement<long>> Measure(Func<KeyspaceDescriptor, long> value) =>
+            (node.Map?.Keyspaces ?? []).Select(keyspace =>
+                new Measurement<long>(value(keyspace), new KeyValuePair<string, object?>("keyspace", keyspace.Name)));
+    }
+}

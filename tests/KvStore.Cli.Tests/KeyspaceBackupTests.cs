@@ -1,0 +1,137 @@
+using KvStore.Backup;
+using KvStore.Client;
+using KvStore.Server.Tests.EndToEnd;
+using KvStore.Testing;
+
+namespace KvStore.Cli.Tests;
+
+/// <summary>Backups of a real node whose keyspaces are created and dropped.</summary>
+public sealed class KeyspaceBackupTests : IAsyncLifetime
+{
+    private readonly string _home = Directory.CreateTempSubdirectory("kvstore-keyspaces-").FullName;
+    private KvTestCluster _source = null!;
+
+    private KvClient Client => _source.Client;
+
+    public async Task InitializeAsync() => _source = await KvTestCluster.StartAsync();
+
+    public async Task DisposeAsync()
+    {
+        await _source.DisposeAsync();
+        Directory.Delete(_home, recursive: true);
+    }
+
+    [Fact]
+    public async Task A_restore_creates_the_keyspaces_with_their_sharding_cuts_and_quotas()
+    {
+        await CreateAsync("orders", "full");
+        await Client.Cluster.SplitRangeAsync("m", new KvSplitOptions { Keyspace = "orders" });
+        await Client.Keyspaces.SetQuotaAsync("orders", 1);
+        await Client.Keyspaces.CreateAsync("empty", new KvKeyspaceOptions { Sharding = KvSharding.Never });
+        await Client.Cluster.SpreadPrefixAsync("user/");
+        await Client.Cluster.SplitRangeAsync("user/5");
+        await CreateAsync("doomed", "gone");
+        using var store = new KvBackupStore(_home);
+        await using var admin = _source.CreateClient();
+        await Client.PutAsync("a", "an earlier range, which reports progress");
+        var drop = new FirstReport(() => Task.Run(() => admin.Keyspaces.DropAsync("doomed")).Wait());
+
+        await store.CreateBackupAsync(Client, new() { Parallelism = 1, Progress = drop });
+        await using var target = await KvTestCluster.StartAsync();
+        await store.RestoreAsync(target.Client);
+
+        Assert.Equal(await DescribeAsync(Client), await DescribeAsync(target.Client));
+        Assert.Equal(["full=full"], await ReadAsync(target.Client, "orders"));
+
+        static async Task<List<string>> DescribeAsync(KvClient client)
+        {
+            var map = await client.Cluster.MapAsync();
+            return
+            [
+                .. map.Keyspaces.Select(each =>
+                    $"{each.Name} {each.Sharding} {each.QuotaBytes} {string.Join(',', each.SpreadPrefixes)}"),
+                .. map.Ranges.Select(range => $"{range.Keyspace} {range.Keys.Start}"),
+            ];
+        }
+    }
+
+    [Fact]
+    public async Task One_log_follows_creations_and_drops_and_restores_each_keyspace_of_a_name()
+    {
+        using var store = new KvBackupStore(_home);
+        await using var backupClient = _source.CreateClient();
+        DateTimeOffset first = default, second = default, none = default;
+        await CreateAsync("orders", "first");
+        await WhileSavingAsync(async () =>
+        {
+            await Client.Keyspace("orders").PutAsync("logged", "logged");
+            first = await NextSecondAsync();
+            await Client.Keyspaces.DropAsync("orders");
+        });
+        await CreateAsync("orders", "second");
+        await Client.Cluster.SplitRangeAsync("t", new KvSplitOptions { Keyspace = "orders" });
+        await Client.Keyspace("orders").PutAsync("x", "x");
+        await WhileSavingAsync(async () =>
+        {
+            second = await NextSecondAsync();
+            await Client.Keyspaces.DropAsync("orders");
+            none = await NextSecondAsync();
+            await Patiently.UntilAsync(
+                async () => (await store.ListRecoveryWindowsAsync()).Any(window => window.Until >= none),
+                "the drop is restorable");
+        });
+
+        await store.VerifyAsync();
+        Assert.Single(await store.ListRecoveryWindowsAsync());
+        var whole = new KvRestorePrefix("") { Keyspace = "orders" };
+        var refused = await Assert.ThrowsAsync<KvBackupException>(
+            () => store.RestoreAsync(Client, new() { RecoveryPoint = none, Prefix = whole }));
+        Assert.Contains("It was dropped", refused.Message, StringComparison.Ordinal);
+        await store.RestoreAsync(Client, new() { RecoveryPoint = first, Prefix = whole });
+        Assert.Equal(["first=first", "logged=logged"], await ReadAsync(Client, "orders"));
+        await using var target = await KvTestCluster.StartAsync();
+        await store.RestoreAsync(target.Client, new() { RecoveryPoint = second });
+        Assert.Equal(["second=second", "x=x"], await ReadAsync(target.Client, "orders"));
+
+        async Task WhileSavingAsync(Func<Task> steps)
+        {
+            using var stop = new CancellationTokenSource();
+            var restorable = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            var saving = store.RunContinuousBackupAsync(backupClient,
+                new() { Interval = TimeSpan.FromSeconds(0.25), OnRestorable = _ => restorable.TrySetResult() },
+                stop.Token);
+            await await Task.WhenAny(restorable.Task, saving).WaitAsync(Patiently.Limit);
+            await await Task.WhenAny(steps(), saving);
+            await stop.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => saving);
+        }
+    }
+
+    /// <summary>Returns a recovery point that follows all earlier calls and precedes all later ones.</summary>
+    private static async Task<DateTimeOffset> NextSecondAsync()
+    {
+        var at = DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds() + 1);
+        await Patiently.UntilAsync(() => Task.FromResult(DateTimeOffset.UtcNow >= at), "the next second has begun");
+        return at;
+    }
+
+    private async Task CreateAsync(string keyspace, string key)
+    {
+        await Client.Keyspaces.CreateAsync(keyspace);
+        await Client.Keyspace(keyspace).PutAsync(key, key);
+    }
+
+    private static async Task<List<string>> ReadAsync(KvClient client, string keyspace) =>
+        await client.Keyspace(keyspace).ScanAsync(KvRange.All).Select(entry => $"{entry.KeyText}={entry.ValueText}")
+            .ToListAsync();
+
+    private sealed class FirstReport(Action action) : IProgress<KvBackupProgress>
+    {
+        private bool _hasRun;
+
+        public void Report(KvBackupProgress value)
+        {
+            if (!Interlocked.Exchange(ref _hasRun, true)) action();
+        }
+    }
+}

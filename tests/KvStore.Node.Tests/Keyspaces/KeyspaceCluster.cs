@@ -1,0 +1,112 @@
+using System.Text;
+using Google.Protobuf;
+using KvStore.Node.Calls;
+using KvStore.Node.Keyspaces;
+using KvStore.Node.Tests.HandOffs;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Tests.Keyspaces;
+
+/// <summary>Three nodes in virtual time with a keyspace that is created, split and dropped.</summary>
+internal sealed class KeyspaceCluster(ulong seed) : IDisposable
+{
+    public const string Name = "orders";
+
+    public static readonly TimeSpan Enough = MovingCluster.Enough;
+
+    private ulong _lastRequest = 100;
+
+    public MovingCluster Moves { get; } = new(seed);
+
+    public VirtualCluster World => Moves.World;
+
+    /// <summary>The keyspace that was created last.</summary>
+    public KeyspaceId Id { get; private set; }
+
+    public NodeKeyspaces Keyspaces => new(World.Up.First().Node);
+
+    public KeyspaceDescriptor Create(ulong quota = 0, ulong request = 0)
+    {
+        var wanted = new KeyspaceRecord
+        {
+            Name = Name, SplitAnywhere = true, Quota = new() { Bytes = quota },
+            Origin = new() { RequestId = request != 0 ? request : ++_lastRequest },
+        };
+        var created = World.Run(Keyspaces.CreateAsync(wanted, World.SoonEnough));
+        Id = created.Id;
+        return created;
+    }
+
+    public RangeDescriptor RangeOf(string key) =>
+        World.Up.Select(node => node.Node.Map).MaxBy(map => map?.Revision)!.Resolve(Id, Encoding.UTF8.GetBytes(key))!;
+
+    public GroupId OtherGroup(string key) => World.Map.Groups.Last(group => group.Id != RangeOf(key).Group).Id;
+
+    /// <summary>Begins to hand the keys from this one on, or all for an empty key, to another group.</summary>
+    public HandOff BeginHandOff(string key)
+    {
+        var (range, node) = (RangeOf(key), World.Up.First().Node);
+        var begin = new BeginHandOff
+        {
+            Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, TargetGroup = OtherGroup(key).Value,
+            Part = key == "" ? HandOffPart.Whole : HandOffPart.Upper, SplitKey = ByteString.CopyFromUtf8(key),
+            RequestId = ++_lastRequest,
+        };
+        var id = World.Run(node.HandOffs.BeginAsync(new() { BeginHandOff = begin }, World.SoonEnough));
+        World.RunUntil(() => node.Map!.FindHandOff(id) is not null, Enough);
+        return node.Map!.FindHandOff(id)!;
+    }
+
+    public void HandOff(string key) => Assert.Equal(HandOffPhase.Committed, Moves.End(BeginHandOff(key)));
+
+    public CommandResult Send(string key, Command command, (LogIndex, GroupId)? session = null)
+    {
+        var range = RangeOf(key);
+        var batch = VirtualBatch.Of(range, World.SoonEnough, session, command);
+        World.WaitForLeaderOf(range.Group).Node.Propose(batch);
+        return World.Run(batch.Done)[0];
+    }
+
+    /// <summary>Writes a key that takes this many bytes together with its value.</summary>
+    public CommandStatus Put(string key, int bytes) =>
+        Send(key, VirtualBatch.Put(key, new string('v', bytes - key.Length))).Status;
+
+    public CommandResult Call(GroupId group, GroupCommand command)
+    {
+        var done = new TaskCompletionSource<CommandResult>();
+        World.Up.First().Node.Propose(group, command, World.SoonEnough, CallRetry.UntilAnswered, (_, result, error) =>
+        {
+            if (error is null) done.SetResult(result);
+            else done.SetException(new NodeException(error));
+        });
+        return World.Run(done.Task);
+    }
+
+    /// <summary>Records the drop in the map, as a caller does that is killed right afterwards.</summary>
+    public void BeginDrop()
+    {
+        var drop = new KeyspaceDrop { KeyspaceId = Id.Value, UnixTimeMs = World.WallClock.ToUnixTimeMilliseconds() };
+        Assert.Equal(CommandStatus.Ok,
+            Call(GroupId.Meta, KeyspaceProposals.ForMap(new() { DropKeyspace = drop })).Status);
+    }
+
+    /// <summary>Waits until no running node has the keyspace in its map or in any of its groups.</summary>
+    public void AwaitGone()
+    {
+        World.RunUntil(() => World.Up.All(node => node.Node.Map is { } map && KeyspaceRules.IsGone(map, Id)), Enough);
+        Moves.AssertOneOwner();
+    }
+
+    public void Restart()
+    {
+        foreach (var node in World.Nodes) node.Crash();
+        foreach (var node in World.Nodes) node.Start();
+        World.WaitUntilReady();
+    }
+
+    public void Dispose() => Moves.Dispose();
+}

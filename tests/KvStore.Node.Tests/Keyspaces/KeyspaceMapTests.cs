@@ -1,0 +1,62 @@
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Tests.Keyspaces;
+
+public sealed class KeyspaceMapTests
+{
+    private ClusterMap _map = ClusterMapRecords
+        .TryBuild(FirstMap.Build(new Founding("token", [new(new(1), "host:1", "host:2", "")], 4, 1)))!
+        .Next(clusterVersion: ClusterVersions.MovingRanges);
+
+    [Fact]
+    public void Below_cluster_version_3_the_map_does_not_change()
+    {
+        _map = _map.Next(clusterVersion: ClusterVersions.ChangingMap);
+
+        Assert.NotNull(Create("orders").Refusal);
+        Assert.NotNull(Apply(new() { SetKeyspaceQuota = new() { KeyspaceId = 1, Bytes = 1 } }).Refusal);
+    }
+
+    [Fact]
+    public void Keyspaces_are_spread_evenly_over_the_groups_up_to_their_limit()
+    {
+        while (_map.Keyspaces.Count < KeyspaceRules.KeyspacesMax) Assert.Null(Create($"k{_map.Revision}").Refusal);
+
+        Assert.Contains("limit of 256 keyspaces", Create("more").Refusal, StringComparison.Ordinal);
+        Assert.All(_map.Ranges.CountBy(range => range.Group), group => Assert.InRange(group.Value, 64, 65));
+    }
+
+    [Fact]
+    public void A_name_keeps_its_revision_floor_after_the_map_has_forgotten_its_drop()
+    {
+        CreateAndDrop("first", lastRevision: 500);
+        Assert.Equal(0UL, CreateAndDrop("other", lastRevision: 1));
+        for (var i = 0; i < 64; i++) CreateAndDrop("other", lastRevision: 1);
+        _map = ClusterMapRecords.FromRecord(ClusterMapRecords.ToRecord(_map));
+
+        Assert.DoesNotContain(_map.Dropped.Recent, drop => drop.Name == "first");
+        Assert.Equal(501UL, CreateAndDrop("first", lastRevision: 501));
+    }
+
+    /// <returns>The revision at which the keyspace has started.</returns>
+    private ulong CreateAndDrop(string name, ulong lastRevision)
+    {
+        var id = Create(name).Number;
+        var (keyspace, group) = (_map.Find(new KeyspaceId(id))!, _map.Resolve(new KeyspaceId(id), default)!.Group);
+        Apply(new() { DropKeyspace = new() { KeyspaceId = id } });
+        Assert.Contains("being dropped", Create(name).Refusal, StringComparison.Ordinal);
+        Apply(new() { ConfirmDrop = new() { KeyspaceId = id, Group = group.Value, LastRevision = lastRevision } });
+        return keyspace.Origin!.RevisionFloor;
+    }
+
+    private MapChange Create(string name) => Apply(new() { CreateKeyspace = new() { Name = name } });
+
+    private MapChange Apply(ChangeClusterMap command)
+    {
+        var change = ClusterMapChanges.Apply(_map, command);
+        _map = change.Map ?? _map;
+        return change;
+    }
+}
