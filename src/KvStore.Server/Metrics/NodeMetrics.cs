@@ -71,6 +71,7 @@ internal sealed class NodeMetrics : IDisposable
         BackupMetrics.Describe(_meter, node);
         TransactionMetrics.Describe(_meter, node);
         HandOffMetrics.Describe(_meter, node);
+        KeyspaceMetrics.Describe(_meter, node);
         BalancingMetrics.Describe(_meter, node);
         if (node.Scrubber is { } scrubber) ScrubMetrics.Describe(_meter, scrubber);
         Counters("kvstore_operation_errors_total",
