@@ -85,8 +85,13 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
         };
     }
 
-    private Route RouteOf(KvRangePlace range) =>
-        new() { RangeId = range.Id, Epoch = client.Dispatcher.Topology.Current.Follow(range).Epoch };
+    /// <summary>The range comes from a map that this client has fetched, so its own map is not older.</summary>
+    private Route RouteOf(KvRangePlace range)
+    {
+        var topology = client.Dispatcher.Topology.Current;
+        topology.RequireKeyspace(range);
+        return new Route { RangeId = range.Id, Epoch = topology.Follow(range).Epoch };
+    }
 
     private Task<T> CallAsync<T>(string operation, string what, ulong group,
         Func<Backup.BackupClient, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken) =>

@@ -10,7 +10,7 @@ internal static class NamedRanges
         var known = topology.Find(range.Keyspace, range.Keys.Start.Span);
         // A keyspace that has replaced a dropped one starts again at the first epoch, but with a greater range id.
         if (known?.RangeId > range.Id && known.Epoch <= range.Epoch)
-            throw new KvNotFoundException($"the keyspace '{range.Keyspace}' of range {range.Id} has been dropped");
+            throw Dropped(range);
         if (known is null || known.Epoch <= range.Epoch) return range;
         return known.RangeId == range.Id ? range with { Epoch = known.Epoch, Group = known.Group.GroupId }
             : throw new KvUnavailableException($"range {range.Id} has been split or merged; read the cluster map again")
@@ -18,4 +18,14 @@ internal static class NamedRanges
                 IsRangeReplaced = true,
             };
     }
+
+    /// <summary>Call it only with a map that is at least as new as the one that had the range.</summary>
+    /// <exception cref="KvNotFoundException">The range's keyspace has been dropped.</exception>
+    public static void RequireKeyspace(this Topology topology, KvRangePlace range)
+    {
+        if (topology.ClusterId.Length > 0 && !topology.HasKeyspace(range.Keyspace)) throw Dropped(range);
+    }
+
+    private static KvNotFoundException Dropped(KvRangePlace range) =>
+        new($"the keyspace '{range.Keyspace}' of range {range.Id} has been dropped");
 }
