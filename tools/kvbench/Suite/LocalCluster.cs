@@ -10,10 +10,12 @@ internal sealed class LocalCluster : IDisposable
     private readonly Checkout _checkout;
     private readonly string _directory;
     private readonly string[] _access;
+    private readonly Dictionary<string, object> _settings;
 
-    private LocalCluster(Workspace workspace, Checkout checkout, int port, bool secure)
+    private LocalCluster(Workspace workspace, Checkout checkout, int port, bool secure,
+        Dictionary<string, object> settings)
     {
-        _checkout = checkout;
+        (_checkout, _settings) = (checkout, settings);
         _directory = workspace.PathOf($"kvstore-{port}");
         string[] endpoints = ["--endpoints", Workspace.Endpoints(port)];
         _access = secure ? ["--profile", $"{_directory}/profile.json"] : endpoints;
@@ -27,9 +29,10 @@ internal sealed class LocalCluster : IDisposable
 
     public TimeSpan CpuTime => Nodes().Aggregate(TimeSpan.Zero, (sum, node) => sum + node.TotalProcessorTime);
 
-    public static LocalCluster Start(Workspace workspace, Checkout checkout, int port, bool secure = false)
+    public static LocalCluster Start(Workspace workspace, Checkout checkout, int port, bool secure = false,
+        Dictionary<string, object>? settings = null)
     {
-        var cluster = new LocalCluster(workspace, checkout, port, secure);
+        var cluster = new LocalCluster(workspace, checkout, port, secure, settings ?? []);
         try
         {
             cluster.Local(["up", "--base-port", port, .. secure ? (object[])["--secure"] : []]);
@@ -44,11 +47,15 @@ internal sealed class LocalCluster : IDisposable
         }
     }
 
-    public void Local(params object[] arguments) =>
-        new Command(_checkout.Kvctl, ["local", .. arguments, "--directory", _directory])
+    public void Local(params object[] arguments)
+    {
+        var command = new Command(_checkout.Kvctl, ["local", .. arguments, "--directory", _directory])
         {
             Variables = { ["KVSTORE_SERVER"] = _checkout.Server },
-        }.Run();
+        };
+        foreach (var (name, value) in _settings) command.Variables[$"KVSTORE_{name}"] = $"{value}";
+        command.Run();
+    }
 
     public IEnumerable<Process> Nodes() =>
         JsonNode.Parse(File.ReadAllText($"{_directory}/cluster.json"))!["Nodes"]!.AsArray()
@@ -59,7 +66,7 @@ internal sealed class LocalCluster : IDisposable
         if (Directory.Exists(_directory)) Local("down", "--wipe");
     }
 
-    private Command Kvctl(params object[] arguments) => new(_checkout.Kvctl, [.. _access, .. arguments]);
+    public Command Kvctl(params object[] arguments) => new(_checkout.Kvctl, [.. _access, .. arguments]);
 
     /// <summary>The cost of an operation depends on which nodes lead, so every run uses the same placement.</summary>
     public void PlaceLeaders(LeaderPlacement placement)

@@ -7,4 +7,5 @@ internal enum SuiteKind
     Tls,
     Restart,
     Transactions,
+    Scale,
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using KvStore.Bench.Suite.Scale;
 
 namespace KvStore.Bench.Suite;
 
@@ -6,7 +7,7 @@ namespace KvStore.Bench.Suite;
 internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, int[] Callers, int Keys, int Clients,
     LeaderPlacement Leaders, bool WithEtcd, bool WithDotNext, string? OtherCheckout)
 {
-    public const string Usage = """
+    public const string Usage = $"""
         Starts new three-node clusters on this machine, measures them in turn, and prints a table.
 
         tools/bench [--ours-only] [--peer dotnext]   compares throughput and latency with etcd, transactions included
@@ -14,6 +15,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         tools/bench --against DIR                    compares CPU time per operation with another checkout
         tools/bench --secure [--clients 1000]        compares a cluster with TLS and users with a plain one
         tools/bench --restart                        measures a node's restart time and memory use
+        tools/bench --scale                          measures moves, growth and balancing, in about 20 minutes
 
           --rounds N                  rounds, of which the median is printed (default 5, or 3 with --secure and
                                       --transactions, or 2 with --transactions --against)
@@ -25,7 +27,14 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
           --peer dotnext              also measures three nodes built on DotNext.Net.Cluster. They acknowledge a put
                                       before followers have synced it, whereas etcd and KvStore sync first.
           --clients N                 clients that connect at once (default 1000)
+
+        {ScaleOptions.Usage}
         """;
+
+    private static readonly string[] Switches = ["--secure", "--restart", "--transactions", "--scale", "--ours-only"];
+
+    /// <summary>Null unless the kind is <see cref="SuiteKind.Scale"/>.</summary>
+    public ScaleOptions? Scale { get; init; }
 
     public double WarmUpSeconds => Kind is SuiteKind.Tls or SuiteKind.Transactions ? 1 : 3;
 
@@ -33,26 +42,30 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     public static SuiteOptions Parse(string[] args)
     {
         var arguments = new Arguments(
-            [.. args.Where(a => a is not ("--secure" or "--restart" or "--transactions" or "--ours-only"))],
+            [.. args.Where(argument => !Switches.Contains(argument))],
             "tools/bench --help");
         var other = arguments.Take("against");
         var kind = args.Contains("--secure") ? SuiteKind.Tls : args.Contains("--restart") ? SuiteKind.Restart
-            : args.Contains("--transactions") ? SuiteKind.Transactions
+            : args.Contains("--transactions") ? SuiteKind.Transactions : args.Contains("--scale") ? SuiteKind.Scale
             : other is null ? SuiteKind.Etcd : SuiteKind.Checkout;
         var callers = arguments.Take("callers")
             ?? (kind == SuiteKind.Tls ? "64 256" : other is null ? "1 64 256" : "128");
         var rounds = kind switch { SuiteKind.Tls => 3, SuiteKind.Transactions => other is null ? 3 : 2, _ => 5 };
+        var keys = kind switch { SuiteKind.Restart => 1_000_000, SuiteKind.Scale => 2_000_000, _ => 10_000 };
         var peer = arguments.Take("peer");
         if (peer is not (null or "dotnext")) throw new UsageException($"--peer is '{peer}'; expected dotnext");
         var options = new SuiteOptions(kind,
             Rounds: (int)arguments.Take("rounds", rounds, 1, 1000),
             Seconds: arguments.Take("seconds", kind == SuiteKind.Transactions ? 2 : 3, 0.1, 3600),
             Callers: [.. callers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(CallerCount)],
-            Keys: (int)arguments.Take("keys", kind == SuiteKind.Restart ? 1_000_000 : 10_000, 1, 100_000_000),
+            Keys: (int)arguments.Take("keys", keys, 1, 100_000_000),
             Clients: (int)arguments.Take("clients", 1000, 1, 20_000),
             Leaders: Arguments.Named<LeaderPlacement>("leaders", arguments.Take("leaders") ?? "one"),
             WithEtcd: !args.Contains("--ours-only"), WithDotNext: peer is not null,
-            OtherCheckout: other is null ? null : Path.GetFullPath(other));
+            OtherCheckout: other is null ? null : Path.GetFullPath(other))
+        {
+            Scale = kind == SuiteKind.Scale ? ScaleOptions.Take(arguments) : null,
+        };
         arguments.End();
         return options;
     }

@@ -1,0 +1,74 @@
+using System.Diagnostics;
+using KvStore.Client;
+
+namespace KvStore.Bench.Suite.Scale;
+
+/// <summary>Adds three nodes to a filled cluster, and follows the bytes per node until nothing moves.</summary>
+internal static class GrowthBench
+{
+    private const int AddedNodes = 3, PutsPerSecond = 200;
+    private const double RatioMax = 1.3;
+    private static readonly TimeSpan TimeMax = TimeSpan.FromMinutes(5), Poll = TimeSpan.FromSeconds(1);
+
+    /// <param name="Ratio">The bytes on the fullest node divided by the mean.</param>
+    /// <param name="Groups">The number of data groups.</param>
+    /// <param name="Placement">Changes whenever a range or a replica moves.</param>
+    private sealed record Sample(double Ratio, int Groups, string Placement);
+
+    public static async Task<ScaleResult> RunAsync(Workspace workspace, ScaleOptions options)
+    {
+        var (keys, interrupted) = (new NumberedKeys("user/", workspace.Options.Keys), workspace.Interrupted);
+        await using var cluster = await ScaleCluster.StartAsync(workspace, []).ConfigureAwait(false);
+        await keys.FillAsync(cluster.Keyspace, NumberedKeys.ValueBytes, interrupted).ConfigureAwait(false);
+        await using var load =
+            await CheckedLoad.StartAsync(cluster.Keyspace, keys, PutsPerSecond).ConfigureAwait(false);
+
+        var clock = Stopwatch.StartNew();
+        for (var i = 0; i < AddedNodes; i++) cluster.Processes.Local("add");
+        var sample = await SampleAsync(cluster, interrupted).ConfigureAwait(false);
+        TimeSpan lastUneven = clock.Elapsed, lastMove = clock.Elapsed;
+        while (lastMove <= TimeMax && lastUneven <= TimeMax
+            && (sample.Ratio > RatioMax || clock.Elapsed - lastMove < options.QuietTime))
+        {
+            await Task.Delay(Poll, interrupted).ConfigureAwait(false);
+            var before = sample;
+            sample = await SampleAsync(cluster, interrupted).ConfigureAwait(false);
+            if (before.Ratio > RatioMax || sample.Ratio > RatioMax) lastUneven = clock.Elapsed;
+            if (sample.Placement == before.Placement) continue;
+            lastMove = clock.Elapsed;
+            Console.Error.WriteLine($"  {lastMove.TotalSeconds:0} s: {sample.Groups} groups, {sample.Ratio:0.00}x");
+        }
+        var quiet = clock.Elapsed - lastMove;
+        await load.FinishAsync().ConfigureAwait(false);
+
+        FormattableString even = $"above {RatioMax} for {lastUneven.TotalSeconds:0} s";
+        FormattableString moves = $"last move after {lastMove.TotalSeconds:0} s, none for {quiet.TotalSeconds:0} s";
+        return new ScaleResult($"3 nodes grow to 6 with {keys.Count:N0} keys in a new keyspace",
+            $"fullest node {sample.Ratio:0.00} times the mean, {even}; {moves}; {sample.Groups} groups; {load.Summary}",
+            "at most 1.3 within 5 minutes; then no move for 10 minutes", lastMove <= TimeMax && lastUneven <= TimeMax)
+        {
+            Fault = load.Fault,
+        };
+    }
+
+    private static async Task<Sample> SampleAsync(ScaleCluster cluster, CancellationToken interrupted)
+    {
+        var ranges = await cluster.ListRangesAsync(interrupted).ConfigureAwait(false);
+        var map = await cluster.Admin.MapAsync(interrupted).ConfigureAwait(false);
+        // A range has no statistics for a moment after it has moved.
+        if (ranges.Any(range => range.Bytes is null))
+        {
+            await Task.Delay(Poll, interrupted).ConfigureAwait(false);
+            return await SampleAsync(cluster, interrupted).ConfigureAwait(false);
+        }
+        var groups = map.Groups.Where(group => group.Id != 0).ToList();
+        var bytes = map.Nodes.Select(node => groups.Where(group => Holds(node, group))
+            .Sum(group => ranges.Where(range => range.Range.Group == group.Id).Sum(range => range.Bytes!.Value)))
+            .ToList();
+        var placement = map.Ranges.Select(range => $"{range.Id}@{range.Epoch}")
+            .Concat(groups.SelectMany(group => group.Replicas).Select(replica => $"{replica.Id}"));
+        return new Sample(bytes.Max() / bytes.Average(), groups.Count, string.Join(' ', placement));
+    }
+
+    private static bool Holds(KvNode node, KvGroup group) => group.Replicas.Any(replica => replica.Node == node.Id);
+}

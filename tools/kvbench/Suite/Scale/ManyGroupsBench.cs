@@ -1,0 +1,94 @@
+using System.Diagnostics;
+
+namespace KvStore.Bench.Suite.Scale;
+
+/// <summary>
+/// Compares three nodes that hold many groups and ranges with three nodes that hold four groups. In both clusters, the
+/// puts are spread evenly over all groups.
+/// </summary>
+internal static class ManyGroupsBench
+{
+    private const int Nodes = 3, FewGroups = 4, Callers = 256;
+    private const double RatioMin = 0.7;
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(5);
+    private static readonly NumberedKeys Keys = new("user/", 100_000);
+
+    /// <summary>CPU time and resident memory are those of all nodes together, before the first put.</summary>
+    private sealed record Figures(double PutsPerSecond, double IdleCores, double IdleMebibytes);
+
+    public static async Task<ScaleResult> RunAsync(Workspace workspace, ScaleOptions options)
+    {
+        var few = await MeasureAsync(workspace, FewGroups, ranges: null).ConfigureAwait(false);
+        var many = await MeasureAsync(workspace, options.Groups, options.Ranges).ConfigureAwait(false);
+        var (ratio, replicas) = (many.PutsPerSecond / few.PutsPerSecond, Nodes * (options.Groups - FewGroups));
+        var percent = 100 * (many.IdleCores - few.IdleCores) / replicas;
+        var mebibytes = (many.IdleMebibytes - few.IdleMebibytes) / replicas;
+        FormattableString rates = $"{many.PutsPerSecond:N0} against {few.PutsPerSecond:N0} puts per second";
+        FormattableString idle = $"each further idle group takes {percent:0.00} % of a core and {mebibytes:0.0} MiB";
+        return new ScaleResult($"{options.Groups} groups and {options.Ranges:N0} ranges, {Callers} callers",
+            $"{rates}, {ratio * 100:0} %; {idle} per node", "at least 70 % of the put rate with 4 groups",
+            ratio >= RatioMin);
+    }
+
+    /// <param name="workspace">Where the nodes store their data.</param>
+    /// <param name="groups">The number of data groups.</param>
+    /// <param name="ranges">The number of ranges in the cluster, or null for one written range per group.</param>
+    private static async Task<Figures> MeasureAsync(Workspace workspace, int groups, int? ranges)
+    {
+        var (options, interrupted) = (workspace.Options, workspace.Interrupted);
+        await using var cluster = await ScaleCluster
+            .StartAsync(workspace, new() { ["BalanceNewCluster"] = false, ["DataGroups"] = groups })
+            .ConfigureAwait(false);
+        var others = (await cluster.Admin.MapAsync(interrupted).ConfigureAwait(false)).Ranges
+            .Count(range => range.Keyspace != ScaleCluster.KeyspaceName);
+        await SplitAsync(cluster, groups, ranges - others ?? groups, interrupted).ConfigureAwait(false);
+        cluster.Processes.PlaceLeaders(options.Leaders);
+
+        new Measurements(workspace).AwaitQuietDisk();
+        var (cpuTime, idle) = (cluster.Processes.CpuTime, Stopwatch.StartNew());
+        await Task.Delay(IdleTime, interrupted).ConfigureAwait(false);
+        var cores = (cluster.Processes.CpuTime - cpuTime) / idle.Elapsed;
+        var mebibytes = cluster.Processes.Nodes().Sum(node => node.WorkingSet64) / (double)(1 << 20);
+
+        await PutAsync(cluster, options.WarmUpSeconds, interrupted).ConfigureAwait(false);
+        var rates = new List<double>();
+        while (rates.Count < options.Rounds)
+        {
+            rates.Add(await PutAsync(cluster, options.Seconds, interrupted).ConfigureAwait(false));
+            Console.Error.WriteLine($"  {groups} groups: {rates[^1]:N0} puts per second");
+        }
+        return new Figures(BenchTable.Median(rates), cores, mebibytes);
+    }
+
+    /// <summary>Cuts the keys into equal parts from the lowest key on, and gives them to the groups in turn.</summary>
+    private static async Task SplitAsync(ScaleCluster cluster, int groups, int parts, CancellationToken interrupted)
+    {
+        var group = (await cluster.ListRangesAsync(interrupted).ConfigureAwait(false)).Single().Range.Group;
+        for (var part = 1; part < parts; part++)
+        {
+            group = group % (ulong)groups + 1;
+            await cluster.Admin.SplitRangeAsync(Keys[(int)((long)Keys.Count * part / parts)],
+                new() { Keyspace = ScaleCluster.KeyspaceName, TargetGroup = group }, interrupted).ConfigureAwait(false);
+            if (part % 100 == 0) Console.Error.WriteLine($"  {part}/{parts} ranges");
+        }
+    }
+
+    /// <summary>Returns the puts per second. A failed put ends the benchmark.</summary>
+    private static async Task<double> PutAsync(ScaleCluster cluster, double seconds, CancellationToken interrupted)
+    {
+        var keys = Enumerable.Range(0, Keys.Count).Select(number => Keys[number]).ToArray();
+        var (value, clock) = (new byte[NumberedKeys.ValueBytes], Stopwatch.StartNew());
+        var puts = await Task.WhenAll(Enumerable.Range(0, Callers).Select(CallAsync)).ConfigureAwait(false);
+        interrupted.ThrowIfCancellationRequested();
+        return puts.Sum() / clock.Elapsed.TotalSeconds;
+
+        async Task<long> CallAsync(int caller)
+        {
+            var (random, count) = (new Random(caller), 0L);
+            for (; clock.Elapsed.TotalSeconds < seconds && !interrupted.IsCancellationRequested; count++)
+                await cluster.Keyspace.PutAsync(keys[random.Next(keys.Length)], value, null, CancellationToken.None)
+                    .ConfigureAwait(false);
+            return count;
+        }
+    }
+}
