@@ -82,6 +82,7 @@ internal static class Kvctl
         root.Add(ImportCommand.Build(builder));
         root.Add(BackupCommand.Build(builder));
         root.Add(RestoreCommand.Build(builder));
+        root.Add(EtcdCommand.Build(builder));
         root.Add(LeaseCommand.Build(builder));
         root.Add(LockCommand.Build(builder));
         root.Add(ElectCommand.Build(builder));

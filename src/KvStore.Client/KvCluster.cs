@@ -3,6 +3,7 @@ using Grpc.Core;
 using KvStore.Client.History;
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Routing;
+using KvStore.Client.Migration;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client;
@@ -26,11 +27,16 @@ public sealed class KvCluster : IKvCluster
         _nodes = new NodeCalls(dispatcher.Connections, dispatcher.Topology);
         _ranges = new RangeCalls(client);
         History = new HistoryCalls(client);
+        Migrations = new KvMigrations(client);
     }
 
     /// <summary>The change logs of the ranges, which continuous backup reads.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IKvHistory History { get; }
+
+    /// <summary>The calls with which a keyspace is migrated from etcd.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public KvMigrations Migrations { get; }
 
     /// <summary>
     /// Fetches the cluster map, which lists the nodes, groups and ranges. The leaders are those known to the responding

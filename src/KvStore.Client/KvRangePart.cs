@@ -9,4 +9,11 @@ namespace KvStore.Client;
 /// <param name="RangeBytes">In the first part, the total size of those keys and their values in bytes.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KvRangePart(ulong Revision, IReadOnlyList<KvEntry> Entries, long RangeKeys = 0,
-    long RangeBytes = 0);
+    long RangeBytes = 0)
+{
+    /// <summary>
+    /// In the first part, the highest revision that the range had before a migration from etcd discarded its history,
+    /// or 0. It may be greater than <see cref="Revision"/>.
+    /// </summary>
+    public ulong DiscardedRevision { get; init; }
+}

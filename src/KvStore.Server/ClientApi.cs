@@ -12,6 +12,7 @@ using KvStore.Server.Leases;
 using KvStore.Server.Locks;
 using KvStore.Server.Membership;
 using KvStore.Server.Metrics;
+using KvStore.Server.Migration;
 using KvStore.Server.Ranges;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
@@ -81,6 +82,7 @@ internal sealed class ClientApi(
             Protocol.V1.Members.BindService(new MembersService(node, router, time)),
             Protocol.V1.Ranges.BindService(new RangesService(node, ranges, router, time)),
             Protocol.V1.Keyspaces.BindService(new KeyspacesService(node, ranges, router, time)),
+            Protocol.V1.Migration.BindService(new MigrationService(node, ranges, limits, time)),
             Protocol.V1.Recovery.BindService(new RecoveryService(node, time)),
             Protocol.V1.Users.BindService(access.Users),
             .. Reflection.Services(),

@@ -62,11 +62,13 @@ internal sealed record LocationOwner(string Path, string ClusterId, DateTimeOffs
 
     /// <summary>
     /// A cluster that is bootstrapped again with the same settings has the same id, but its revisions start over.
+    /// Those of a keyspace also start over when a migration discards its history, but the range reports that.
     /// </summary>
     private void RequireNotBehind(ClusterSurvey cluster)
     {
         foreach (var (range, revision) in Revisions)
-            if (cluster.Ranges.TryGetValue(range, out var current) && current.Revision < revision)
+            if (cluster.Ranges.TryGetValue(range, out var current)
+                && Math.Max(current.Revision, current.DiscardedRevision) < revision)
                 throw new KvBackupException(KvBackupError.Failed,
                     $"{Path} belongs to another cluster with the same id: it has revision {revision} of range {range}, "
                     + $"but this cluster is at revision {current.Revision}, so it was rebuilt or rolled back. {Remedy}");

@@ -99,7 +99,8 @@ internal sealed class RangeReading(Dispatcher dispatcher, KvRangePlace range, Kv
             return (null, FailureReader.Read(e, What));
         }
         var piece = call.ResponseStream.Current;
-        return (new KvRangePart(piece.Header.Revision,
-            [.. piece.Kvs.Select(KvEntry.From)], (long)piece.RangeKeys, (long)piece.RangeBytes), null);
+        var part = new KvRangePart(piece.Header.Revision, [.. piece.Kvs.Select(KvEntry.From)], (long)piece.RangeKeys,
+            (long)piece.RangeBytes) { DiscardedRevision = piece.DiscardedRevision };
+        return (part, null);
     }
 }

@@ -17,9 +17,13 @@ public sealed class PinnedRange : IDisposable
     {
         (_replica, _snapshot) = (replica, owned.Store.Snapshot(at));
         (Keys, Bytes) = (owned.Store.Keys, owned.Store.Bytes);
+        DiscardedRevision = owned.DiscardedRevision;
     }
 
     public Revision Revision => _snapshot.Revision;
+
+    /// <inheritdoc cref="OwnedRange.DiscardedRevision"/>
+    public Revision DiscardedRevision { get; }
 
     /// <summary>Keys that the range holds now.</summary>
     public long Keys { get; }

@@ -212,7 +212,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
 
     private async ValueTask<GetAnswer> GetAsync(GroupReplica replica, GetQuery query)
     {
-        var owned = Owned(replica, query.Route, query.Consistency);
+        var owned = Owned(replica, query.Route, query.Consistency).ForClients();
         owned.RequireReadable(query.At);
         var store = owned.Store;
         replica.Load.CountRead(query.Route.Range, query.Key.Span);

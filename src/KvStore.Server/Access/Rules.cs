@@ -25,6 +25,7 @@ internal static class Rules
             ("Ranges", "List" or "GetBalance") => new(Scope.Metrics, WhenCutOff.ByLastUsers),
             ("Ranges", _) => new(Scope.Cluster),
             ("Cluster", "Verify") => new(Scope.Cluster),
+            ("Migration", _) => new(Scope.Cluster),
             ("Recovery", _) => new(Scope.Cluster, WhenCutOff.OwnersOnly),
             ("Backup", _) or ("Users", "Export") => new(Scope.Backups),
             ("Users", "SignIn") => new(Scope.Anybody, WhenCutOff.ByLastUsers),

@@ -33,6 +33,9 @@ internal static class Subjects
         SetKeyspaceQuotaRequest r => $"keyspace {r.Name}, quota {r.QuotaBytes} bytes",
         DropKeyspaceRequest r => $"keyspace {r.Name}",
         SetBalancingRequest r => r.Action.ToString().ToLowerInvariant(),
+        BeginMigrationRequest r => $"keyspace {r.Keyspace} from {r.Source}",
+        CompleteMigrationRequest r => $"keyspace {r.Keyspace} at revision {r.Revision}",
+        AbandonMigrationRequest r => $"keyspace {r.Keyspace}",
         ReadRangeRequest r => $"range {r.Route?.RangeId}",
         _ => "",
     };

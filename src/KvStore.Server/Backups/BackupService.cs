@@ -170,6 +170,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
             new ReadRangeResponse
             {
                 Header = header, RangeKeys = (ulong)pinned.Keys, RangeBytes = (ulong)pinned.Bytes,
+                DiscardedRevision = pinned.DiscardedRevision.Value,
             }).ConfigureAwait(false);
         var start = request.Start.Memory;
         var clock = new TtlClock(node, range.Group);

@@ -42,6 +42,8 @@ internal static class EtcdErrors
         ErrorCode.InvalidArgument when Says(error, "is written twice in one branch") => EtcdError.DuplicateKey,
         ErrorCode.FailedPrecondition when Says(error, "put: there is no key") => EtcdError.KeyNotFound,
         ErrorCode.FailedPrecondition when Says(error, "this id already exists") => EtcdError.LeaseExists,
+        // Clients retry this code, so one that is switched too early resumes after the cut-over.
+        _ when Says(error, "closed while it is migrated from etcd") => EtcdError.Migrating,
         ErrorCode.Compacted => EtcdError.Compacted,
         ErrorCode.FutureRevision => EtcdError.FutureRevision,
         ErrorCode.LeaseNotFound => EtcdError.LeaseNotFound,

@@ -1,4 +1,5 @@
 using KvStore.Node;
+using KvStore.Node.Reads;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Server.Etcd;
@@ -10,7 +11,14 @@ internal sealed class EtcdRevisions(KvNode node)
     /// <exception cref="NodeException">This node has no replica, or cannot reach the leader.</exception>
     public ValueTask<long> ReadAsync(EtcdKeyspace keyspace, CancellationToken cancellationToken) =>
         node.ReadAsync(keyspace.Route, ReadConsistency.Follower, TimeSpan.Zero, 0,
-            static (owned, _) => ValueTask.FromResult((long)owned.Store.Revision.Value), cancellationToken);
+            static (owned, _) => ValueTask.FromResult((long)owned.ForClients().Store.Revision.Value),
+            cancellationToken);
+
+    /// <exception cref="NodeException">This node's replica shows that the keyspace is being migrated.</exception>
+    public void RequireOpen(EtcdKeyspace keyspace)
+    {
+        if (node.Hears(keyspace.Group)) node.Applied(keyspace.Group).Find(keyspace.Range.Id)?.ForClients();
+    }
 
     /// <summary>Returns the newest revision that this node has applied.</summary>
     /// <exception cref="NodeException">This node has no replica.</exception>

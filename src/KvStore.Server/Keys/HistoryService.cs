@@ -1,5 +1,6 @@
 using Grpc.Core;
 using KvStore.Node;
+using KvStore.Node.Reads;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
@@ -48,7 +49,7 @@ internal sealed class HistoryService(KvNode node, RangeResolver ranges, ITimeSou
         CancellationToken cancellationToken) =>
         node.ReadAsync(new RangeRoute(range.Id, range.Epoch), (ReadConsistency)request.Consistency,
             TimeSpan.FromMilliseconds(request.MaxStalenessMs), 0,
-            static (owned, _) => ValueTask.FromResult(Describe(owned)), cancellationToken).AsTask();
+            static (owned, _) => ValueTask.FromResult(Describe(owned.ForClients())), cancellationToken).AsTask();
 
     private static DescribeHistoryResponse Describe(OwnedRange owned) => new()
     {

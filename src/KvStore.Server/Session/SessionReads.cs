@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Node.Measures;
+using KvStore.Node.Reads;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions;
 using KvStore.Protocol.V1;
@@ -54,7 +55,8 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                 {
                     isRead = await node.ReadAsync(route, new AwaitedKeys(piece.Keys(), LockPatience(piece.Left)),
                         ReadConsistency.Linearizable, TimeSpan.Zero, piece,
-                        static (owned, piece) => piece.ReadAsync(owned), cancellationToken).ConfigureAwait(false);
+                        static (owned, piece) => piece.ReadAsync(owned.ForClients()), cancellationToken)
+                        .ConfigureAwait(false);
                 }
                 catch (NodeException e) when (e.Error.LockedKeys is { Count: > 0 } locked)
                 {

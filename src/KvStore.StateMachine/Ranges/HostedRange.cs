@@ -49,6 +49,9 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
     /// <summary>The migration that fills or has filled the range. Set by <see cref="RangeTable"/>.</summary>
     public RangeMigration? Migration { get; set; }
 
+    /// <summary>The highest revision that the range had before a migration discarded its history, or zero.</summary>
+    public Revision DiscardedRevision { get; set; }
+
     /// <summary>Only the migration writes to the range, and its keys are not attached to their leases yet.</summary>
     public bool IsMigrating => Migration is { IsCompleted: false };
 

@@ -42,6 +42,9 @@ public sealed record OwnedRange(RangeDescriptor Descriptor, RangeReader Store)
     /// <summary>A migration from etcd is filling the range. Only backups may read it.</summary>
     public bool IsMigrating { get; init; }
 
+    /// <summary>The highest revision that the range had before a migration discarded its history, or zero.</summary>
+    public Revision DiscardedRevision { get; init; }
+
     internal HeldHistory Held { get; init; } = HeldHistory.None;
     internal SnapshotHolds SnapshotHolds { get; init; } = SnapshotHolds.None;
 }

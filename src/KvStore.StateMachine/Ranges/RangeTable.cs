@@ -166,6 +166,7 @@ internal sealed class RangeTable
     {
         var cleared = _ranges[range.Descriptor.Id] = NewRange(range.Descriptor, stay);
         (cleared.Held, cleared.SessionFloor) = (range.Held.Lost(), range.SessionFloor);
+        cleared.DiscardedRevision = new Revision(Math.Max(range.DiscardedRevision.Value, range.Revision.Value));
         cleared.RaiseTo(revision);
         PublishChangedSet();
         _store.DropRange(range.Store.Stay);
@@ -248,7 +249,7 @@ internal sealed class RangeTable
             CompactRevision = r.Store.CompactRevision.Value, Held = r.Held.Capture(),
             ExpiringKeys = (ulong)r.Expiries.Count, SnapshotHolds = { r.SnapshotHolds.Capture() },
             Staged = r == Staged, SessionFloor = r.SessionFloor, RequestedCompaction = r.RequestedCompaction.Value,
-            Migration = r.Migration?.Capture(),
+            Migration = r.Migration?.Capture(), DiscardedRevision = r.DiscardedRevision.Value,
         });
 
     private HostedRange NewRange(RangeDescriptor range, Stay stay)
@@ -277,6 +278,7 @@ internal sealed class RangeTable
             Held = HeldHistory.From(state.Held), Expiries = RestoreExpiries(data, state.ExpiringKeys),
             SnapshotHolds = SnapshotHolds.From(state.SnapshotHolds), SessionFloor = state.SessionFloor,
             Migration = state.Migration is { } migration ? new RangeMigration(migration) : null,
+            DiscardedRevision = new Revision(state.DiscardedRevision),
             RequestedCompaction = new Revision(state.RequestedCompaction),
         };
         if (state.Staged) Staged = range;
@@ -310,7 +312,7 @@ internal sealed class RangeTable
                 r => new OwnedRange(r.Value.Descriptor, r.Value.Store)
                 {
                     Held = r.Value.Held, SnapshotHolds = r.Value.SnapshotHolds, IsClosed = r.Value.IsClosed,
-                    IsMigrating = r.Value.IsMigrating,
+                    IsMigrating = r.Value.IsMigrating, DiscardedRevision = r.Value.DiscardedRevision,
                     RequestedCompaction = r.Value.RequestedCompaction,
                 })));
 

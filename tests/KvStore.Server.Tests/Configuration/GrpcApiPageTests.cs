@@ -15,7 +15,7 @@ public sealed class GrpcApiPageTests
             KvReflection.Descriptor, WatchReflection.Descriptor, LeaseReflection.Descriptor, LockReflection.Descriptor,
             ClusterReflection.Descriptor, MembersReflection.Descriptor, RecoveryReflection.Descriptor,
             BackupReflection.Descriptor, UsersReflection.Descriptor, MonitoringReflection.Descriptor,
-            RangesReflection.Descriptor, KeyspacesReflection.Descriptor,
+            RangesReflection.Descriptor, KeyspacesReflection.Descriptor, MigrationReflection.Descriptor,
         ];
         var calls = from file in files
                     from service in file.Services

@@ -55,6 +55,7 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
         ServerCallContext context)
     {
         var keyspace = keyspaces.Of(context);
+        revisions.RequireOpen(keyspace);
         var lease = await FindAsync(keyspace, request, context).ConfigureAwait(false);
         var response = new LeaseTimeToLiveResponse { Header = headers.Of(keyspace), ID = request.ID, TTL = -1 };
         if (lease is null) return response;
@@ -88,6 +89,8 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
         await foreach (var ids in KeepAliveBatches.ReadAsync(requestStream, context.CancellationToken)
             .ConfigureAwait(false))
         {
+            // Until the cut-over, a migrated lease would seem to have expired.
+            revisions.RequireOpen(keyspace);
             var renewed = await _renewals.RenewAsync(keyspace, ids, context).ConfigureAwait(false);
             // A native renewal does not return the TTL, and an id may have been granted again with another one.
             var leases = await Task.WhenAll(ids.Select(id => renewed.Contains(id)

@@ -1,0 +1,59 @@
+using System.Diagnostics;
+using KvStore.Client;
+using KvStore.Client.Migration;
+
+namespace KvStore.Cli.Etcd;
+
+/// <summary>Completes a migration, provided that no client writes to etcd any more.</summary>
+/// <param name="quietPeriod">How long etcd must be without a write.</param>
+internal sealed class CutOver(EtcdSource source, KvMigrations migrations, Replication replication,
+    MigrationReporter reporter, TimeSpan quietPeriod, Func<KvBytes, string> showKey)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly SourceHistory _history = new(source);
+
+    /// <param name="verify">Compares both sides. It runs within the quiet period.</param>
+    /// <exception cref="CommandException">etcd is still written to, or the verification failed.</exception>
+    public async Task<KvMigrationStatus> RunAsync(KvMigrationStatus status,
+        Func<KvMigrationStatus, CancellationToken, Task> verify, CancellationToken cancellationToken)
+    {
+        status = await replication.CatchUpAsync(status, cancellationToken).ConfigureAwait(false);
+        var (quietSince, examined) = (Stopwatch.GetTimestamp(), status.Revision);
+        await verify(status, cancellationToken).ConfigureAwait(false);
+        Dictionary<long, long>? leases = null;
+        while (true)
+        {
+            // The last look at etcd begins after the period has ended.
+            if (Stopwatch.GetElapsedTime(quietSince) >= quietPeriod)
+                leases ??= await source.LeasesAsync(cancellationToken).ConfigureAwait(false);
+            var (head, write) = await FindWriteAsync(examined, cancellationToken).ConfigureAwait(false);
+            if (write is not null)
+                throw new CommandException(ExitCode.Error, $"etcd is still being written to: {write}. Stop or "
+                    + "disconnect all of its clients, and repeat the cut-over. The migration remains in progress.");
+            status = await replication.ReplayAsync(status, head, cancellationToken).ConfigureAwait(false);
+            examined = head;
+            if (leases is not null && status.Revision <= examined) break;
+            reporter.Progress($"checking that nothing is written to etcd after revision {status.Revision}");
+            await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+        }
+        status = await migrations.CompleteAsync(status,
+            leases.ToDictionary(lease => new KvLeaseId((ulong)lease.Key), lease => lease.Value), cancellationToken)
+            .ConfigureAwait(false);
+        reporter.WriteLine($"keyspace '{status.Keyspace}' is open at revision {status.Revision} with {leases.Count} "
+            + "leases; connect the clients to this cluster now");
+        if ((await FindWriteAsync(examined, cancellationToken).ConfigureAwait(false)).Write is { } late)
+            throw new CommandException(ExitCode.Error, "the cut-over is complete, but a client has written to etcd "
+                + $"since: {late}. The keyspace lacks that write. Stop the client, and repeat its writes here.");
+        return status;
+    }
+
+    /// <summary>Returns etcd's revision, and describes a client's write after a revision, if any.</summary>
+    private async Task<(ulong Head, string? Write)> FindWriteAsync(ulong after, CancellationToken cancellationToken)
+    {
+        var head = (await source.HeadAsync(cancellationToken).ConfigureAwait(false)).Revision;
+        var write = await _history.FindClientWriteAsync((long)after, head, cancellationToken).ConfigureAwait(false);
+        return ((ulong)head, write is null
+            ? null : $"the key {showKey(new KvBytes(write.Key.Memory))} changed at revision {write.ModRevision}");
+    }
+}

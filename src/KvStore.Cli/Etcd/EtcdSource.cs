@@ -1,0 +1,163 @@
+using System.Diagnostics;
+using System.Net.Security;
+using System.Security.Authentication;
+using Google.Protobuf;
+using Grpc.Core;
+using Grpc.Net.Client;
+using KvStore.Etcd.V3;
+
+namespace KvStore.Cli.Etcd;
+
+/// <summary>
+/// Reads from the etcd cluster that is migrated, and never writes to it. A call fails over to the other endpoints until
+/// the timeout has passed, and then throws <see cref="CommandException"/>. Thread-safe.
+/// </summary>
+internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenticationOptions tls,
+    (string Name, Password Password)? user, TimeSpan timeout) : IDisposable
+{
+    private const int ConcurrentLeaseCalls = 16;
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
+
+    private readonly GrpcChannel[] _channels = [.. endpoints.Select(endpoint => Open(endpoint, tls))];
+    private volatile int _current;
+    private volatile string? _token;
+
+    /// <summary>As a key, the lowest key. As the end of an interval, the end of all keys.</summary>
+    public static ByteString Unbounded { get; } = ByteString.CopyFrom(0);
+
+    public TimeSpan Timeout => timeout;
+
+    public static ByteString KeyAfter(ReadOnlySpan<byte> key) => ByteString.CopyFrom([.. key, 0]);
+
+    /// <summary>Returns the cluster's id and its current revision.</summary>
+    public async Task<ResponseHeader> HeadAsync(CancellationToken cancellationToken) =>
+        (await RangeAsync(new RangeRequest { Key = Unbounded, CountOnly = true }, cancellationToken)
+            .ConfigureAwait(false)).Header;
+
+    /// <exception cref="SourceCompactedException">The request's revision has been compacted.</exception>
+    public Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
+        CallAsync((channel, options) => new KV.KVClient(channel).RangeAsync(request, options), cancellationToken);
+
+    /// <summary>Returns keys that exist at the revision, in the given order.</summary>
+    /// <exception cref="SourceCompactedException">The revision has been compacted.</exception>
+    public async Task<IEnumerable<KeyValue>> GetAsync(IEnumerable<ByteString> keys, long revision,
+        CancellationToken cancellationToken)
+    {
+        var request = new TxnRequest
+        {
+            Success = { keys.Select(key => new RequestOp { RequestRange = new() { Key = key, Revision = revision } }) },
+        };
+        var response = await CallAsync((channel, options) => new KV.KVClient(channel).TxnAsync(request, options),
+            cancellationToken).ConfigureAwait(false);
+        return response.Responses.SelectMany(each => each.ResponseRange.Kvs);
+    }
+
+    /// <summary>Returns the granted TTL of each lease in seconds.</summary>
+    public async Task<Dictionary<long, long>> LeasesAsync(CancellationToken cancellationToken)
+    {
+        var listed = await CallAsync((channel, options) =>
+            new Lease.LeaseClient(channel).LeaseLeasesAsync(new(), options), cancellationToken).ConfigureAwait(false);
+        var leases = new Dictionary<long, long>();
+        foreach (var chunk in listed.Leases.Chunk(ConcurrentLeaseCalls))
+        {
+            var found = await Task.WhenAll(chunk.Select(lease => CallAsync((channel, options) =>
+                new Lease.LeaseClient(channel).LeaseTimeToLiveAsync(new() { ID = lease.ID }, options),
+                cancellationToken))).ConfigureAwait(false);
+            foreach (var lease in found.Where(lease => lease.GrantedTTL > 0)) leases[lease.ID] = lease.GrantedTTL;
+        }
+        return leases;
+    }
+
+    /// <summary>Opens a stream for one watch, on an endpoint that has just answered and with a fresh token.</summary>
+    public async Task<AsyncDuplexStreamingCall<WatchRequest, WatchResponse>> OpenWatchStreamAsync(
+        CancellationToken cancellationToken)
+    {
+        await HeadAsync(cancellationToken).ConfigureAwait(false);
+        return new Watch.WatchClient(_channels[_current]).Watch(Headers(), cancellationToken: cancellationToken);
+    }
+
+    public void FailOver() => _current = (_current + 1) % _channels.Length;
+
+    public void Dispose()
+    {
+        foreach (var channel in _channels) channel.Dispose();
+    }
+
+    public static bool IsTransient(RpcException error) =>
+        error.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled
+        || error.Status.DebugException is HttpRequestException or IOException;
+
+    private async Task<T> CallAsync<T>(Func<GrpcChannel, CallOptions, AsyncUnaryCall<T>> send,
+        CancellationToken cancellationToken)
+    {
+        var started = Stopwatch.GetTimestamp();
+        for (var attempt = 1; ; attempt++)
+        {
+            var (endpoint, hadToken) = (_current, _token is not null);
+            var deadline = DateTime.UtcNow + timeout;
+            try
+            {
+                if (user is var (name, password) && !hadToken)
+                    _token = (await new Auth.AuthClient(_channels[endpoint]).AuthenticateAsync(
+                        new() { Name = name, Password = password.Text }, null, deadline, cancellationToken)
+                        .ConfigureAwait(false)).Token;
+                return await send(_channels[endpoint], new CallOptions(Headers(), deadline, cancellationToken))
+                    .ConfigureAwait(false);
+            }
+            catch (RpcException e)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                // Every endpoint gets one attempt. Waiting would not help a certificate that is not trusted.
+                var hasTime = attempt < _channels.Length
+                    || (Stopwatch.GetElapsedTime(started) < timeout
+                        && e.Status.DebugException?.GetBaseException() is not AuthenticationException);
+                if (hadToken && hasTime && IsTokenOutdated(e)) _token = null;
+                else if (hasTime && IsTransient(e)) _current = (endpoint + 1) % _channels.Length;
+                else throw Translate(e, endpoints[endpoint]);
+            }
+            await Task.Delay(RetryPause, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private Metadata Headers()
+    {
+        // A member without a leader would otherwise keep a watch open that receives nothing.
+        var headers = new Metadata { { "hasleader", "true" } };
+        if (_token is { } token) headers.Add("token", token);
+        return headers;
+    }
+
+    private static bool IsTokenOutdated(RpcException error) => error.StatusCode == StatusCode.Unauthenticated
+        || error.Status.Detail.EndsWith("revision of auth store is old", StringComparison.Ordinal);
+
+    private static Exception Translate(RpcException error, Uri endpoint)
+    {
+        var detail = error.Status.DebugException?.GetBaseException().Message ?? error.Status.Detail;
+        var source = $"etcd at {endpoint.GetLeftPart(UriPartial.Authority)}";
+        if (detail.EndsWith("has been compacted", StringComparison.Ordinal)) return new SourceCompactedException();
+        if (IsTransient(error))
+            return new CommandException(ExitCode.Unavailable, $"{source} is unavailable: "
+                + $"{(detail.Length > 0 ? detail.TrimEnd('.') : "the call timed out")}. Check --from, and with TLS "
+                + "also --from-ca and --from-cert.");
+        if (error.StatusCode is StatusCode.PermissionDenied or StatusCode.Unauthenticated
+            || detail.Contains("user name is empty", StringComparison.Ordinal)
+            || detail.Contains("authentication failed", StringComparison.Ordinal))
+            return new CommandException(ExitCode.Permission,
+                $"{source} refused access: {detail}. Specify a user who can read all keys with --from-user.");
+        return new CommandException(ExitCode.Error, $"{source} failed: {detail}");
+    }
+
+    private static GrpcChannel Open(Uri endpoint, SslClientAuthenticationOptions tls)
+    {
+        var connections = new SocketsHttpHandler
+        {
+            SslOptions = tls, UseProxy = false, AllowAutoRedirect = false,
+            KeepAlivePingDelay = TimeSpan.FromSeconds(30), KeepAlivePingTimeout = TimeSpan.FromSeconds(20),
+            KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
+        };
+        // With an HttpClient, the channel leaves connecting to the handler and adds no back-off of its own.
+        var client = new HttpClient(connections) { Timeout = System.Threading.Timeout.InfiniteTimeSpan };
+        return GrpcChannel.ForAddress(endpoint,
+            new GrpcChannelOptions { HttpClient = client, DisposeHttpClient = true, MaxReceiveMessageSize = null });
+    }
+}

@@ -1,0 +1,54 @@
+using KvStore.Client;
+using KvStore.Client.Migration;
+using KvStore.Etcd.V3;
+
+namespace KvStore.Cli.Etcd;
+
+/// <summary>Collects the writes that follow the keyspace's revision, and loads them in batches.</summary>
+internal sealed class RecordLoader(KvMigrations migrations, KvMigrationStatus status)
+{
+    /// <summary>A batch is one log entry, which delays the other keyspaces of its group while it is applied.</summary>
+    private const int BatchBytes = 512 << 10, BatchEntries = 2_000;
+
+    private readonly List<KvEntry> _entries = [];
+    private int _bytes;
+    private ulong _after = status.Revision;
+
+    /// <summary>The number of entries of the first entry's revision that earlier batches have carried.</summary>
+    private ulong _skip;
+
+    /// <summary>The newest revision that was added, and the number of its entries so far.</summary>
+    private (ulong Revision, ulong Entries) _newest;
+
+    /// <summary>The newest answer of the cluster. It may be ahead if another process loads the same writes.</summary>
+    public KvMigrationStatus Status { get; private set; } = status;
+
+    public static KvEntry ToEntry(KeyValue record) =>
+        new(new KvBytes(record.Key.Memory), new KvBytes(record.Value.Memory), (ulong)record.CreateRevision,
+            (ulong)record.ModRevision, (ulong)record.Version, new KvLeaseId((ulong)record.Lease));
+
+    /// <summary>Adds the next write in order of revision. A deletion has version 0.</summary>
+    public async Task AddAsync(KeyValue record, CancellationToken cancellationToken)
+    {
+        var entry = ToEntry(record);
+        if (_bytes >= BatchBytes || _entries.Count >= BatchEntries)
+            await SendAsync(entry.ModRevision - 1, cancellationToken).ConfigureAwait(false);
+        if (_newest.Revision != entry.ModRevision) _newest = (entry.ModRevision, 0);
+        if (_entries.Count == 0) _skip = _newest.Entries;
+        _newest.Entries++;
+        _entries.Add(entry);
+        _bytes += record.Key.Length + record.Value.Length;
+    }
+
+    /// <summary>Loads the collected writes. All writes up to the revision must have been added.</summary>
+    public Task FlushAsync(ulong through, CancellationToken cancellationToken) =>
+        through > _after ? SendAsync(through, cancellationToken) : Task.CompletedTask;
+
+    private async Task SendAsync(ulong through, CancellationToken cancellationToken)
+    {
+        var batch = new KvMigrationBatch(_after, _skip, _entries, through);
+        Status = await migrations.LoadAsync(Status, batch, cancellationToken).ConfigureAwait(false);
+        (_after, _bytes) = (through, 0);
+        _entries.Clear();
+    }
+}

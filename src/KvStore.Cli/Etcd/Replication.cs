@@ -1,0 +1,173 @@
+using System.Diagnostics;
+using System.Globalization;
+using Google.Protobuf;
+using KvStore.Client;
+using KvStore.Client.Migration;
+using KvStore.Etcd.V3;
+
+namespace KvStore.Cli.Etcd;
+
+/// <summary>
+/// Brings a keyspace up to date with etcd: it copies the keys of the base revision, and then replays every later
+/// revision. The position is stored in the cluster, so any process can resume.
+/// </summary>
+internal sealed class Replication(EtcdSource source, KvMigrations migrations, MigrationReporter reporter)
+{
+    private const int KeysPerPage = 10_000;
+
+    /// <summary>By default, etcd accepts 128 operations in a transaction.</summary>
+    private const int ValuesPerRead = 64;
+
+    private static readonly TimeSpan LagInterval = TimeSpan.FromSeconds(1);
+
+    private readonly SourceHistory _history = new(source);
+
+    /// <summary>Returns the keyspace's migration from this etcd, and begins one if there is none.</summary>
+    public async Task<KvMigrationStatus> BeginOrResumeAsync(string keyspace, HistoryToCopy history,
+        CancellationToken cancellationToken)
+    {
+        var status = await migrations.DescribeAsync(keyspace, cancellationToken).ConfigureAwait(false);
+        var head = await source.HeadAsync(cancellationToken).ConfigureAwait(false);
+        var name = head.ClusterId.ToString("x", CultureInfo.InvariantCulture);
+        if (status.IsCompleted && status.Source == name && status.Keys > 0) return status;
+        if (status.Id == 0 || status.IsCompleted)
+        {
+            var baseRevision = history == HistoryToCopy.None
+                ? head.Revision : await _history.OldestRevisionAsync(cancellationToken).ConfigureAwait(false);
+            status = await migrations.BeginAsync(keyspace, name, (ulong)baseRevision, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        if (status.Source != name)
+            throw new CommandException(ExitCode.Error, $"keyspace '{keyspace}' is being migrated from the etcd cluster "
+                + $"{status.Source}, but --from names the cluster {name}. Correct --from, or discard that migration "
+                + "with --abandon.");
+        // The status was read first, so another process cannot have moved it past the head.
+        if (status.Revision > (ulong)head.Revision)
+            throw new CommandException(ExitCode.Error, $"etcd is at revision {head.Revision}, but the keyspace already "
+                + $"has revision {status.Revision}, so etcd was probably restored from a snapshot. Discard the "
+                + "migration with --abandon, and start it again.");
+        return status;
+    }
+
+    /// <summary>Loads everything that was written before the call.</summary>
+    public async Task<KvMigrationStatus> CatchUpAsync(KvMigrationStatus status, CancellationToken cancellationToken)
+    {
+        status = await CopyBaseAsync(status, cancellationToken).ConfigureAwait(false);
+        var head = await source.HeadAsync(cancellationToken).ConfigureAwait(false);
+        return await ReplayAsync(status, (ulong)head.Revision, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Loads new writes until another process completes the migration.</summary>
+    public async Task<KvMigrationStatus> FollowAsync(KvMigrationStatus status, CancellationToken cancellationToken)
+    {
+        status = await CatchUpAsync(status, cancellationToken).ConfigureAwait(false);
+        reporter.WriteLine($"caught up at revision {status.Revision}; following etcd until the cut-over");
+        while (!status.IsCompleted)
+        {
+            try
+            {
+                status = await RefreshAsync(status, cancellationToken).ConfigureAwait(false);
+                status = await ReplayAsync(status, ulong.MaxValue, cancellationToken).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is KvException { IsTransient: true }
+                or CommandException { Code: ExitCode.Unavailable })
+            {
+                reporter.WriteLine($"warning: {e.Message.TrimEnd('.')}; trying again");
+                await Task.Delay(LagInterval, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        return status;
+    }
+
+    /// <summary>Loads the revisions up to <paramref name="until"/>, and possibly some later ones.</summary>
+    public async Task<KvMigrationStatus> ReplayAsync(KvMigrationStatus status, ulong until,
+        CancellationToken cancellationToken)
+    {
+        if (status.Revision >= until || status.IsCompleted) return status;
+        var loader = new RecordLoader(migrations, status);
+        var received = status.Revision;
+        var (measuredAt, currentAt) = (Stopwatch.GetTimestamp(), Stopwatch.GetTimestamp());
+        var request = new WatchCreateRequest { StartRevision = (long)received + 1 };
+        await foreach (var response in _history.ReadAsync(request, cancellationToken).ConfigureAwait(false))
+        {
+            if (response.CompactRevision > 0) throw Compacted(received + 1);
+            foreach (var change in response.Events)
+                await loader.AddAsync(change.Kv, cancellationToken).ConfigureAwait(false);
+            if (response.Events is [.., var last])
+                (received, currentAt) =
+                    ((ulong)last.Kv.ModRevision - (response.Fragment ? 1UL : 0), Stopwatch.GetTimestamp());
+            if (ReferenceEquals(response, SourceHistory.Idle) || received >= until)
+                await loader.FlushAsync(received, cancellationToken).ConfigureAwait(false);
+            if (received >= until || loader.Status.IsCompleted) break;
+            if (Stopwatch.GetElapsedTime(measuredAt) < LagInterval) continue;
+
+            status = await RefreshAsync(status, cancellationToken).ConfigureAwait(false);
+            if (status.IsCompleted) return status;
+            var head = (ulong)(await source.HeadAsync(cancellationToken).ConfigureAwait(false)).Revision;
+            reporter.Progress($"revision {status.Revision} of {head}, lag {(long)(head - status.Revision)} revisions, "
+                + $"{status.Keys} keys");
+            measuredAt = Stopwatch.GetTimestamp();
+            if (head <= received) currentAt = measuredAt;
+            else if (Stopwatch.GetElapsedTime(currentAt) > source.Timeout + 2 * LagInterval)
+                throw _history.Interrupted($"it did not deliver revision {received + 1}");
+        }
+        return loader.Status;
+    }
+
+    /// <summary>A range stores records in order of revision, so the keys are listed and sorted first.</summary>
+    private async Task<KvMigrationStatus> CopyBaseAsync(KvMigrationStatus status, CancellationToken cancellationToken)
+    {
+        if (status.Revision >= status.BaseRevision) return status;
+        var (loader, revision) = (new RecordLoader(migrations, status), (long)status.BaseRevision);
+        try
+        {
+            var keys = await ListAsync(revision, (long)status.Revision, cancellationToken).ConfigureAwait(false);
+            var copied = 0;
+            foreach (var chunk in keys.OrderBy(each => each.Modified).Select(each => each.Key).Chunk(ValuesPerRead))
+            {
+                reporter.Progress($"copying revision {revision}: {copied} of {keys.Count} keys");
+                foreach (var record in await source.GetAsync(chunk, revision, cancellationToken).ConfigureAwait(false))
+                    await loader.AddAsync(record, cancellationToken).ConfigureAwait(false);
+                copied += chunk.Length;
+            }
+        }
+        catch (SourceCompactedException)
+        {
+            throw Compacted(status.BaseRevision);
+        }
+        await loader.FlushAsync(status.BaseRevision, cancellationToken).ConfigureAwait(false);
+        return loader.Status;
+    }
+
+    /// <summary>Returns, in key order, the keys of a revision that were last modified after another one.</summary>
+    private async Task<List<(ByteString Key, long Modified)>> ListAsync(long revision, long modifiedAfter,
+        CancellationToken cancellationToken)
+    {
+        var keys = new List<(ByteString, long)>();
+        var request = new RangeRequest
+        {
+            Key = EtcdSource.Unbounded, RangeEnd = EtcdSource.Unbounded, Revision = revision, KeysOnly = true,
+            Limit = KeysPerPage,
+        };
+        while (true)
+        {
+            var page = await source.RangeAsync(request, cancellationToken).ConfigureAwait(false);
+            keys.AddRange(page.Kvs.Where(kv => kv.ModRevision > modifiedAfter).Select(kv => (kv.Key, kv.ModRevision)));
+            if (!page.More) return keys;
+            request.Key = EtcdSource.KeyAfter(page.Kvs[^1].Key.Span);
+            reporter.Progress($"listing revision {revision}: {keys.Count} keys");
+        }
+    }
+
+    private async Task<KvMigrationStatus> RefreshAsync(KvMigrationStatus status, CancellationToken cancellationToken)
+    {
+        var now = await migrations.DescribeAsync(status.Keyspace, cancellationToken).ConfigureAwait(false);
+        return now.Id == status.Id
+            ? now : throw new CommandException(ExitCode.Error, "the migration has been abandoned");
+    }
+
+    private static CommandException Compacted(ulong revision) => new(ExitCode.Error,
+        $"etcd has compacted revision {revision}, which the migration still needs. Discard the migration with "
+        + "--abandon and start it again. If this happens repeatedly, pause the compaction of etcd or use "
+        + "--skip-history.");
+}

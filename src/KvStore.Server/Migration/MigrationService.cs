@@ -1,0 +1,140 @@
+using System.Text;
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Calls;
+using KvStore.Node.Time;
+using KvStore.Protocol.V1;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Protos.Commands;
+using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
+using KeyValue = KvStore.Protocol.V1.KeyValue;
+using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
+using V1 = KvStore.Protocol.V1;
+
+namespace KvStore.Server.Migration;
+
+/// <summary>Implements kvstore.v1.Migration. Each call is one command in the log of the keyspace's group.</summary>
+internal sealed class MigrationService(KvNode node, RangeResolver ranges, RequestLimits limits, ITimeSource time)
+    : V1.Migration.MigrationBase
+{
+    private const int SourceLengthMax = 256;
+    private const int KeyBytesShown = 100;
+
+    public override Task<MigrationStatus> Describe(DescribeMigrationRequest request, ServerCallContext context) =>
+        ProposeAsync(request.Keyspace, () => new Migrate(), context);
+
+    public override Task<MigrationStatus> Begin(BeginMigrationRequest request, ServerCallContext context) =>
+        ProposeAsync(request.Keyspace, () =>
+        {
+            if (request.Source.Length is 0 or > SourceLengthMax)
+                throw Invalid($"source: must have 1 to {SourceLengthMax} characters");
+            if (request.BaseRevision == 0) throw Invalid("base_revision: revisions begin at 1");
+            return new Migrate { Begin = new() { Source = request.Source, BaseRevision = request.BaseRevision } };
+        }, context);
+
+    public override Task<MigrationStatus> Load(LoadRecordsRequest request, ServerCallContext context) =>
+        ProposeAsync(request.Keyspace, () => new Migrate
+        {
+            Migration = request.Id,
+            Load = new()
+            {
+                After = request.After, Skip = request.Skip, Through = request.Through,
+                Records = { request.Records.Select(ToRecord) },
+            },
+        }, context);
+
+    public override Task<MigrationStatus> Complete(CompleteMigrationRequest request, ServerCallContext context) =>
+        ProposeAsync(request.Keyspace, () => new Migrate
+        {
+            Migration = request.Id,
+            Complete = new()
+            {
+                Revision = request.Revision, Leases = { request.Leases.Select(ToRecord) },
+                LeaseBytesMax = (ulong)limits.LeaseBytesMax,
+            },
+        }, context);
+
+    public override Task<MigrationStatus> Abandon(AbandonMigrationRequest request, ServerCallContext context) =>
+        ProposeAsync(request.Keyspace, () => new Migrate { Migration = request.Id, Abandon = new() }, context);
+
+    private LoadedRecord ToRecord(KeyValue record)
+    {
+        if (record.Key.Length is 0 or > CommandLimits.KeyBytesMax)
+            throw Invalid($"{Describe(record)} has {record.Key.Length} bytes; keys have 1 to "
+                + $"{CommandLimits.KeyBytesMax}");
+        if (record.Value.Length > limits.Commands.ValueBytesMax)
+            throw Invalid($"{Describe(record)} has a value of {record.Value.Length} bytes, but the setting "
+                + $"ValueBytesMax is {limits.Commands.ValueBytesMax}");
+        return new LoadedRecord
+        {
+            Key = record.Key, Value = record.Value, CreateRevision = record.CreateRevision,
+            ModRevision = record.ModRevision, Version = record.Version, Lease = record.Lease,
+        };
+    }
+
+    private static LoadedLease ToRecord(MigratedLease lease) =>
+        lease.Id == 0 || lease.TtlSeconds == 0 || lease.TtlSeconds > LeaseLimits.TimeToLiveMax.TotalSeconds
+            ? throw Invalid($"leases: the id {lease.Id} or the TTL of {lease.TtlSeconds} s is out of range")
+            : new LoadedLease { Lease = lease.Id, TimeToLiveUs = lease.TtlSeconds * 1_000_000 };
+
+    private static string Describe(KeyValue record) =>
+        $"the key '{Encoding.UTF8.GetString(record.Key.Span[..Math.Min(record.Key.Length, KeyBytesShown)])}' at "
+        + $"revision {record.ModRevision}";
+
+    private async Task<MigrationStatus> ProposeAsync(string keyspace, Func<Migrate> build, ServerCallContext context)
+    {
+        try
+        {
+            var range = RangeOf(keyspace);
+            var command = build();
+            (command.RangeId, command.Epoch) = (range.Id.Value, range.Epoch);
+            var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+            node.Propose(range.Group, new GroupCommand { Migrate = command }, CallTime.Deadline(context, time),
+                CallRetry.UntilAnswered, (_, result, error) =>
+                {
+                    if (error is null) done.SetResult(result);
+                    else done.SetException(new NodeException(error));
+                });
+            return StatusOf(await done.Task.ConfigureAwait(false), ranges.KeyspaceOf(range));
+        }
+        catch (NodeException e)
+        {
+            throw Errors.ToRpc(e.Error);
+        }
+    }
+
+    private RangeDescriptor RangeOf(string keyspace)
+    {
+        if (ranges.Map.ClusterVersion is < ClusterVersions.Migrating and var version)
+            throw Error(NodeErrorCode.FailedPrecondition, $"the cluster version is {version}, but a migration "
+                + $"requires version {ClusterVersions.Migrating}: run kvctl cluster upgrade");
+        var range = ranges.Resolve(keyspace, [], route: null);
+        return range.IsEtcd ? range
+            : throw Error(NodeErrorCode.FailedPrecondition, $"keyspace '{ranges.KeyspaceOf(range)}' is not an etcd "
+                + "keyspace; migrate into 'etcd', or into a keyspace that was created for the etcd API");
+    }
+
+    private static MigrationStatus StatusOf(CommandResult result, string keyspace)
+    {
+        if (result.Status == CommandStatus.FailedPrecondition)
+            throw Error(NodeErrorCode.FailedPrecondition,
+                $"keyspace '{keyspace}': {Encoding.UTF8.GetString(result.Response!)}");
+        if (result.Status != CommandStatus.Ok)
+            throw Error(NodeErrorCode.Unavailable,
+                $"keyspace '{keyspace}' is moving, or has not been created in its group yet; try again");
+        var progress = MigrationProgress.Parser.ParseFrom(result.Response);
+        var state = progress.State ?? new MigrationState();
+        return new MigrationStatus
+        {
+            Id = state.Id, Source = state.Source, BaseRevision = state.BaseRevision, Revision = state.Revision,
+            Completed = state.Completed, Keys = progress.Keys,
+        };
+    }
+
+    private static NodeException Invalid(string message) => Error(NodeErrorCode.InvalidArgument, message);
+
+    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
+}
