@@ -19,9 +19,9 @@ rm "$wrapper"
 # The user blue may access every keyspace, so only the port selects one. The user green is selected by its permission.
 certs=$PWD/.kvstore/certs
 {
+  for name in blue green; do "$kvctl" keyspace create $name --etcd; done
   "$kvctl" user init kvctl
   for name in blue green; do
-    "$kvctl" keyspace create $name --etcd
     "$kvctl" role add $name
     "$kvctl" user add $name --role $name
     "$kvctl" cert create client $name --directory "$certs"

@@ -37,7 +37,7 @@ public sealed class SelectedScan(RangeSnapshot snapshot, ReadOnlyMemory<byte> st
         ? snapshot.Scan(from, to).Select(entry => (entry, entry.Value.Length))
         : snapshot.KeysWithValueLengths(from, to, order);
 
-    /// <summary>A key outside the interval is not looked up, because the caller may not be allowed to read it.</summary>
+    /// <summary>A key outside the interval is ignored, because the caller may lack permission to read it.</summary>
     private KeyValue? Find(ReadOnlyMemory<byte> key) =>
         key.IsEmpty || key.Span.SequenceCompareTo(start.Span) < 0
         || (!end.IsEmpty && key.Span.SequenceCompareTo(end.Span) >= 0)
