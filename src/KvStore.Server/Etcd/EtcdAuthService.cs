@@ -16,10 +16,11 @@ internal sealed class EtcdAuthService(EtcdKeyspaces keyspaces, EtcdHeaders heade
         ServerCallContext context)
     {
         if (!await HasUsersAsync(context).ConfigureAwait(false)) throw EtcdError.AuthenticationNotEnabled.ToException();
+        var signIn = native.Unary<Native.SignInRequest, Native.SignInResponse>("kvstore.v1.Users", "SignIn");
         try
         {
-            var signedIn = await native.Unary<Native.SignInRequest, Native.SignInResponse>("kvstore.v1.Users", "SignIn")(
-                new() { Name = request.Name, Password = request.Password }, context).ConfigureAwait(false);
+            var signedIn =
+                await signIn(new() { Name = request.Name, Password = request.Password }, context).ConfigureAwait(false);
             return new AuthenticateResponse { Header = HeaderOf(context), Token = signedIn.Token };
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unauthenticated)

@@ -7,7 +7,7 @@ using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Etcd;
 
-/// <summary>Describes the nodes as etcd members. Every node is a member, because every node serves every call.</summary>
+/// <summary>Describes the nodes as etcd members. Every node is a member, because it serves every call.</summary>
 internal sealed class EtcdMembers(KvNode node, RangeResolver ranges, EtcdPortList ports)
 {
     public IEnumerable<Member> Of(EtcdKeyspace keyspace, ServerCallContext context)

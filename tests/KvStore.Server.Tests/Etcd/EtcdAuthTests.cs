@@ -26,7 +26,8 @@ public sealed class EtcdAuthTests(UserCluster cluster) : IClassFixture<UserClust
         var (auth, locks) = (new Auth.AuthClient(calls), new Lock.LockClient(calls));
         var maintenance = new Maintenance.MaintenanceClient(calls);
         Assert.True((await auth.AuthStatusAsync(new())).Enabled);
-        await RefusedAsync(EtcdError.AuthenticationFailed, auth.AuthenticateAsync(new() { Name = name, Password = "x" }));
+        await RefusedAsync(EtcdError.AuthenticationFailed,
+            auth.AuthenticateAsync(new() { Name = name, Password = "x" }));
         var signedIn = await auth.AuthenticateAsync(new() { Name = name, Password = UserCluster.Password });
         var token = new Metadata { { "token", signedIn.Token } };
 
@@ -62,7 +63,8 @@ public sealed class EtcdAuthTests(UserCluster cluster) : IClassFixture<UserClust
         var members = (await PostAsync(anonymous, "cluster/member/list", new { }))["members"]!.AsArray();
         Assert.Equal(cluster.Homes.Select(home => $"https://{home.Options.ClientAddress}"),
             members.Select(member => (string)member!["clientURLs"]![0]!));
-        Assert.Equal(EtcdError.UserNameEmpty.Status.Detail, (string?)(await PostAsync(anonymous, "kv/put", put))["error"]);
+        Assert.Equal(EtcdError.UserNameEmpty.Status.Detail,
+            (string?)(await PostAsync(anonymous, "kv/put", put))["error"]);
         Assert.NotNull((await PostAsync(certified, "kv/put", put))["header"]);
 
         var signedIn = await PostAsync(anonymous, "auth/authenticate", new { name, password = UserCluster.Password });
@@ -73,12 +75,12 @@ public sealed class EtcdAuthTests(UserCluster cluster) : IClassFixture<UserClust
 
         async Task<JsonNode> PostAsync(HttpClient http, string path, object body)
         {
-            using var request =
-                new HttpRequestMessage(HttpMethod.Post, $"https://{cluster.Homes[node].Options.ClientAddress}/v3/{path}")
-                {
-                    Content = JsonContent.Create(body), Version = Version.Parse(version),
-                    VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-                };
+            var url = $"https://{cluster.Homes[node].Options.ClientAddress}/v3/{path}";
+            using var request = new HttpRequestMessage(HttpMethod.Post, url)
+            {
+                Content = JsonContent.Create(body), Version = Version.Parse(version),
+                VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            };
             using var response = await http.SendAsync(request);
             return JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
         }

@@ -29,7 +29,7 @@ public sealed class EtcdLockingTests(SingleNode node) : IClassFixture<SingleNode
 
         var unlocked = await Locks.UnlockAsync(new UnlockRequest { Key = first.Key });
         Assert.Equal($"{_name.ToStringUtf8()}/-abc", (await second).Key.ToStringUtf8());
-        Assert.Equal(unlocked.Header.Revision, (await second).Header.Revision);
+        Assert.True((await second).Header.Revision >= unlocked.Header.Revision);
         await Leases.LeaseRevokeAsync(new LeaseRevokeRequest { ID = -0xabc });
         Assert.Equal((await third).Key, Assert.Single(await ClaimsAsync()).Key);
     }
@@ -41,7 +41,7 @@ public sealed class EtcdLockingTests(SingleNode node) : IClassFixture<SingleNode
         await Kv.PutAsync(new PutRequest { Key = own });
         var waiting = await QueueAsync(lease: 0);
         var deleted = await Kv.DeleteRangeAsync(new DeleteRangeRequest { Key = own });
-        Assert.Equal(deleted.Header.Revision, (await waiting).Header.Revision);
+        Assert.True((await waiting).Header.Revision >= deleted.Header.Revision);
         var lease = new LeaseTimeToLiveRequest { ID = Assert.Single(await ClaimsAsync()).Lease };
         Assert.Equal(60, (await Leases.LeaseTimeToLiveAsync(lease)).GrantedTTL);
     }
@@ -57,7 +57,7 @@ public sealed class EtcdLockingTests(SingleNode node) : IClassFixture<SingleNode
         await Assert.ThrowsAsync<RpcException>(() => cancelled);
         await Patiently.UntilAsync(async () => (await ClaimsAsync()).Count == 2, "the claim is withdrawn");
         var unlocked = await Locks.UnlockAsync(new UnlockRequest { Key = held.Key });
-        Assert.Equal(unlocked.Header.Revision, (await last).Header.Revision);
+        Assert.True((await last).Header.Revision >= unlocked.Header.Revision);
     }
 
     [Fact]

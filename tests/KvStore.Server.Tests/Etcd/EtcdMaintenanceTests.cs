@@ -52,6 +52,7 @@ public sealed class EtcdMaintenanceTests(SingleNode node) : IClassFixture<Single
         Assert.Equal((1000, "memberID:1 alarm:NOSPACE "), (status.DbSizeQuota, Assert.Single(status.Errors)));
         // The group learns of a quota shortly after the cluster map does.
         await Patiently.UntilAsync(async () => await PutNewKeyAsync() != "", "a put is refused");
+        Assert.Equal(EtcdError.NoSpace.Status.Detail, await PutNewKeyAsync());
 
         await client.Keyspaces.SetQuotaAsync("etcd", null);
         await Patiently.UntilAsync(async () => (await Maintenance.AlarmAsync(new())).Alarms.Count == 0, "no alarm");
@@ -67,13 +68,15 @@ public sealed class EtcdMaintenanceTests(SingleNode node) : IClassFixture<Single
         string[] served = ["MemberList", "Authenticate", "AuthStatus"];
         MethodDescriptor[] leftOut =
         [
-            .. Cluster.Descriptor.Methods.Concat(Auth.Descriptor.Methods).Where(method => !served.Contains(method.Name)),
+            .. Cluster.Descriptor.Methods.Concat(Auth.Descriptor.Methods)
+                .Where(method => !served.Contains(method.Name)),
             .. KvStore.Etcd.V3.Maintenance.Descriptor.Methods.Where(method => method.Name is "Snapshot" or "Downgrade"),
         ];
         var bytes = Marshallers.Create(message => message, message => message);
         foreach (var method in leftOut)
         {
-            var untyped = new Method<byte[], byte[]>(MethodType.Unary, method.Service.FullName, method.Name, bytes, bytes);
+            var untyped =
+                new Method<byte[], byte[]>(MethodType.Unary, method.Service.FullName, method.Name, bytes, bytes);
             var refusal = await Assert.ThrowsAsync<RpcException>(
                 () => _channel.CreateCallInvoker().AsyncUnaryCall(untyped, null, default, []).ResponseAsync);
             Assert.Equal(StatusCode.Unimplemented, refusal.StatusCode);
@@ -104,8 +107,10 @@ public sealed class EtcdMaintenanceTests(SingleNode node) : IClassFixture<Single
         var errors = new HashSet<string>();
         await Patiently.UntilAsync(async () =>
         {
-            foreach (var member in members) errors.Add(await OutcomeAsync(member.MoveLeaderAsync(new() { TargetID = 9 })));
-            return errors.IsSupersetOf([EtcdError.NotLeader.Status.Detail, EtcdError.BadLeaderTransferee.Status.Detail]);
+            foreach (var member in members)
+                errors.Add(await OutcomeAsync(member.MoveLeaderAsync(new() { TargetID = 9 })));
+            return errors.Contains(EtcdError.NotLeader.Status.Detail)
+                && errors.Contains(EtcdError.BadLeaderTransferee.Status.Detail);
         }, "a follower and the leader have refused");
         await Patiently.UntilAsync(async () =>
         {
@@ -119,7 +124,17 @@ public sealed class EtcdMaintenanceTests(SingleNode node) : IClassFixture<Single
         await Patiently.UntilAsync(
             async () => await OutcomeAsync(kv.PutAsync(new() { Key = ByteString.CopyFromUtf8("a") })) == "", "a put");
         var hashes = new HashSet<uint>();
-        foreach (var member in members) hashes.Add((await member.HashKVAsync(new() { Revision = 2 })).Hash);
+        foreach (var member in members)
+        {
+            await Patiently.UntilAsync(async () =>
+            {
+                var call = member.HashKVAsync(new() { Revision = 2 });
+                if (await OutcomeAsync(call) != "") return false;
+                hashes.Add((await call).Hash);
+                return true;
+            }, "the member reaches a leader");
+        }
+
         Assert.Single(hashes);
 
         disks[2].IsFull = true;

@@ -71,7 +71,8 @@ public sealed class JsonGatewayTests(SingleNode node) : IClassFixture<SingleNode
 
         var (status, refusal) = await SendAsync("/v3/watch", """{"create_request":1}""");
         Assert.Equal(HttpStatusCode.BadRequest, status);
-        Assert.Equal([3, 3, 400], ((string[])["code", "grpc_code", "http_code"]).Select(n => (int)refusal["error"]![n]!));
+        var error = refusal["error"]!;
+        Assert.Equal((3, 3, 400), ((int)error["code"]!, (int)error["grpc_code"]!, (int)error["http_code"]!));
     }
 
     [Fact]
@@ -124,7 +125,7 @@ public sealed class JsonGatewayTests(SingleNode node) : IClassFixture<SingleNode
     public async Task Probes_answer_as_etcd_does(string path, string expected) =>
         Assert.Equal(expected, await _http.GetStringAsync(new Uri(path, UriKind.Relative)));
 
-    /// <summary>The headers are those of a script or a form on another site, and of a page after DNS rebinding.</summary>
+    /// <summary>The headers are those of a script or a form on another site, or of a rebound page.</summary>
     [Theory]
     [InlineData("127.0.0.1", "Origin", "http://other.example")]
     [InlineData("127.0.0.1", "Origin", "null")]
@@ -157,7 +158,7 @@ public sealed class JsonGatewayTests(SingleNode node) : IClassFixture<SingleNode
         Assert.False(response.Headers.Contains("Access-Control-Allow-Origin"));
     }
 
-    /// <summary>Browsers use only HTTP/1.1 without TLS, so a rebound page cannot call the gRPC services either.</summary>
+    /// <summary>Without TLS, browsers use only HTTP/1.1, so a rebound page cannot use gRPC either.</summary>
     [Theory]
     [InlineData("/kvstore.v1.Cluster/GetMap")]
     [InlineData("/etcdserverpb.Cluster/MemberList")]

@@ -28,7 +28,8 @@ public sealed class HttpVersionSwitchTests : IAsyncLifetime
         var port = await StartAsync(Never);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false })
         {
-            DefaultRequestVersion = Version.Parse(version), DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            DefaultRequestVersion = Version.Parse(version),
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
         };
         Assert.Equal(expected, await http.GetStringAsync(new Uri($"http://{port}/")));
     }

@@ -26,7 +26,8 @@ internal sealed class GatewayMethods : ServiceBinderBase
         try
         {
             var request = await RequestsOf(method, http).ReadSingleAsync().ConfigureAwait(false);
-            var response = (IMessage)await handler!(request, new GatewayCall(method.FullName, http)).ConfigureAwait(false);
+            var response =
+                (IMessage)await handler!(request, new GatewayCall(method.FullName, http)).ConfigureAwait(false);
             await JsonResponses.WriteAsync(http, json => ProtobufToJson.Write(json, response)).ConfigureAwait(false);
         }
         catch (RpcException e)
