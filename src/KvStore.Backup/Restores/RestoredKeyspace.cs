@@ -13,7 +13,7 @@ internal sealed record RestoredKeyspace(StoredKeyspace Definition, IReadOnlyList
     /// <summary>Returns the keyspaces that were created and not dropped before a second, or before the end.</summary>
     public static List<RestoredKeyspace> At(long? second, BackupManifest full, List<LogSegment> segments)
     {
-        if (full.Definitions is not { } first) return [];
+        var first = full.Definitions ?? new KeyspaceSet(IsComplete: false, LastId: 0, [], []);
         var before = second ?? long.MaxValue;
         var newest = first.Live.ToDictionary(keyspace => (keyspace.Id, keyspace.Name),
             keyspace => (Definition: keyspace, Ranges: (IReadOnlyList<IStoredRange>)full.Ranges));
