@@ -24,6 +24,8 @@ internal static class Rules
             ("Backup", "StartAbove" or "PrepareRestore") => new(Scope.Cluster),
             ("Ranges", "List" or "GetBalance") => new(Scope.Metrics, WhenCutOff.ByLastUsers),
             ("Ranges", _) => new(Scope.Cluster),
+            ("Keyspaces", "List") => new(Scope.Metrics, WhenCutOff.ByLastUsers),
+            ("Keyspaces", _) => new(Scope.Cluster),
             ("Cluster", "Verify") => new(Scope.Cluster),
             ("Migration", _) => new(Scope.Cluster),
             ("Recovery", _) => new(Scope.Cluster, WhenCutOff.OwnersOnly),

@@ -23,7 +23,7 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
     public const uint BackupHoldsMax = 512;
 
     private const int IntervalsMax = 1000;
-    private const int KeyspacesMax = 64;
+    private const int KeyspacesMax = StateMachine.Placement.KeyspaceRules.KeyspacesMax;
 
     private readonly NodeSnapshots _snapshots = new(node);
 

@@ -49,6 +49,16 @@ public sealed class KeyspaceTests(SingleNode node) : IClassFixture<SingleNode>
         Assert.Equal(["x"], await keys.ScanAsync(KvRange.All).Select(entry => entry.KeyText).ToListAsync());
     }
 
+    [Fact]
+    public async Task The_snapshot_of_a_backup_may_name_as_many_keyspaces_as_a_cluster_can_have()
+    {
+        await using var client = await node.ConnectAsync();
+
+        var ranges = await client.Cluster.History.SnapshotAsync(new([.. Enumerable.Repeat("etcd", 256)], KvRange.All));
+
+        Assert.Equal("etcd", Assert.Single(ranges).Range.Keyspace);
+    }
+
     [Theory]
     [InlineData(KvTransport.Session)]
     [InlineData(KvTransport.Unary)]
