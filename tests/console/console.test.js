@@ -30,6 +30,14 @@ describe("a cluster without users", () => {
     await page.close();
   });
 
+  test("the overview shows the age of the last full backup", async () => {
+    const page = await cluster.open("overview");
+    await page.getByText("None recorded").waitFor();
+    await cluster.kvctl("backup", "create", "backups");
+    await page.getByText(/^Completed .* ago$/).waitFor();
+    await page.close();
+  });
+
   test("a key that fails to load does not show the previous key's value", async () => {
     await cluster.import([["pair/a", "first"], ["pair/b", "second"]]);
     const page = await cluster.open("keys?prefix=pair/&key=pair/a");
@@ -149,6 +157,15 @@ describe("a cluster without users", () => {
       }, `${cluster.origin}/console/api/`);
       assert.deepEqual(outcomes, ["rejected", "rejected"]);
       await assert.rejects(cluster.kvctl("get", "forged"), { code: 3 });
+
+      // The browser sends this request to the etcd gateway without asking first, and only hides the response.
+      const gateway = "http://127.0.0.1:7101/v3/kv/put";
+      const put = { method: "POST", body: JSON.stringify({ key: btoa("forged"), value: btoa("1") }) };
+      await page.evaluate(async ({ url, init }) => { await fetch(url, { ...init, mode: "no-cors" }); },
+        { url: gateway, init: put });
+      await assert.rejects(cluster.kvctl("get", "forged", "--keyspace", "etcd"), { code: 3 });
+      assert.equal((await fetch(gateway, put)).status, 200);
+      assert.equal(await cluster.kvctl("get", "forged", "--keyspace", "etcd"), "1");
     } finally {
       await page.close();
       other.close();

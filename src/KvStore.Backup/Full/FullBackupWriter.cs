@@ -121,13 +121,28 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
                     : await WriteUsersAsync(backup, cancellationToken).ConfigureAwait(false),
             ];
             var newestLeases = await GrantProbeLeasesAsync(map, cancellationToken).ConfigureAwait(false);
-            return await backup.FinishAsync(files.OfType<BackupFile>(), newestLeases, cancellationToken)
+            var stored = await backup.FinishAsync(files.OfType<BackupFile>(), newestLeases, cancellationToken)
                 .ConfigureAwait(false);
+            if (isOneSnapshot && ranges.Count == map.Ranges.Count) await RecordAsync().ConfigureAwait(false);
+            return stored;
         }
         catch (Exception e) when (e is not KvBackupException { Error: KvBackupError.Corrupt })
         {
             notices.Inform($"{backup.Folder.Path} is unfinished. Run the same backup within an hour to resume it.");
             throw;
+        }
+    }
+
+    /// <summary>The backup is complete, so neither a failure nor a cancellation may report it as unfinished.</summary>
+    private async Task RecordAsync()
+    {
+        try
+        {
+            await cluster.History.RecordBackupAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (KvException e)
+        {
+            notices.Warn($"the backup is complete, but the cluster's metrics may not show it: {e.Message}");
         }
     }
 

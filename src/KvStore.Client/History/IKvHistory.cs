@@ -64,5 +64,12 @@ public interface IKvHistory
     IAsyncEnumerable<KvEntry> ScanAsync(KvRangeRevision snapshot, KvRange keys,
         CancellationToken cancellationToken = default) => throw NoSnapshots();
 
+    /// <summary>
+    /// Records that a full backup of all keyspaces has just completed, so that the nodes' metrics and the web console
+    /// can show its age. The default implementation records nothing.
+    /// </summary>
+    /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
+    Task RecordBackupAsync(CancellationToken cancellationToken = default) => Task.CompletedTask;
+
     private NotSupportedException NoSnapshots() => new($"{GetType().Name} does not implement snapshots.");
 }

@@ -57,6 +57,10 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
             (node, options) => node.ReleaseHistoryAsync(new ReleaseHistoryRequest { Name = name }, options),
             cancellationToken).ConfigureAwait(false)).Released;
 
+    public Task RecordBackupAsync(CancellationToken cancellationToken = default) =>
+        CallAsync("record", "record backup", group: 0,
+            (node, options) => node.RecordBackupAsync(new RecordBackupRequest(), options), cancellationToken);
+
     public Task<IReadOnlyList<KvRangeRevision>> SnapshotAsync(KvSnapshotScope scope,
         CancellationToken cancellationToken = default) => _snapshots.TakeAsync(scope, cancellationToken);
 

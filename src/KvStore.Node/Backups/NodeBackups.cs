@@ -86,6 +86,14 @@ internal sealed class NodeBackups(KvNode node)
                 "number or lease_number is too large: the counters would overflow");
     }
 
+    /// <summary>Notes the completion of a full backup in the cluster map, for monitoring.</summary>
+    public Task RecordAsync(DateTimeOffset completed, MonotonicTime deadline)
+    {
+        MapOf(ClusterVersions.MovingRanges, "recording a backup");
+        var change = new ChangeClusterMap { RecordBackup = (ulong)completed.ToUnixTimeSeconds() };
+        return ProposeAsync(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, deadline);
+    }
+
     private bool HasRangeMoved(ClusterMap before) =>
         node.Map is { } now && before.Ranges.Any(range => now.Find(range.Id)?.Epoch != range.Epoch);
 

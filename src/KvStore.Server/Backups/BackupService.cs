@@ -130,6 +130,13 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
         Released = await _backups.ReleaseAsync(request.Name, CallTime.Deadline(context, time)).ConfigureAwait(false),
     });
 
+    public override Task<RecordBackupResponse> RecordBackup(RecordBackupRequest request, ServerCallContext context) =>
+        AnswerAsync(async () =>
+    {
+        await _backups.RecordAsync(DateTimeOffset.UtcNow, CallTime.Deadline(context, time)).ConfigureAwait(false);
+        return new RecordBackupResponse();
+    });
+
     /// <summary>
     /// Backups take version 0 for a deletion, so a key whose version wrapped to 0 under an earlier release is reported
     /// with version 1. A key whose lease ends with its keys is reported with the remaining TTL of that lease.

@@ -4,13 +4,16 @@ using KvStore.Node.Backups;
 
 namespace KvStore.Server.Metrics;
 
-/// <summary>What a node tells of continuous backups. It is replicated state: a backup that has died is seen.</summary>
+/// <summary>Reports backups from replicated state, so that a backup process that has died is noticed.</summary>
 internal static class BackupMetrics
 {
     public static void Describe(Meter meter, KvNode node)
     {
-        PerHold("kvstore_backup_age_seconds",
-            hold => Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeSeconds() - (long)hold.SavedSecond),
+        meter.CreateObservableGauge<long>("kvstore_backup_full_age_seconds",
+            () => node.Map is { LastBackupSecond: > 0 and var second } ? [new Measurement<long>(AgeOf(second))] : [],
+            description: "Time since the newest full backup of all keyspaces completed. The series is absent before "
+            + "the first one. Investigate if it exceeds the interval of your backups.");
+        PerHold("kvstore_backup_age_seconds", hold => AgeOf(hold.SavedSecond),
             "Time since the newest recovery point that `kvctl backup run` has stored, by backup and range. Investigate "
             + "if it reaches minutes.");
         PerHold("kvstore_backup_held_bytes", hold => hold.HeldBytes,
@@ -30,4 +33,7 @@ internal static class BackupMetrics
                       select new Measurement<long>(value(hold), new("backup", hold.Name), new("range", hold.Range.Value)),
                 description: description);
     }
+
+    private static long AgeOf(ulong unixSecond) =>
+        Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeSeconds() - (long)unixSecond);
 }

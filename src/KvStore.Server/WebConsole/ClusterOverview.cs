@@ -16,7 +16,8 @@ internal sealed record GroupView(ulong Id, ulong? Leader, ulong? Keys, ReplicaVi
 internal sealed record ActivityView(string Text, double? Progress);
 
 internal sealed record OverviewView(ProblemView[] Problems, NodeView[] Nodes, GroupView[] Groups,
-    ActivityView[] Activities, uint ClusterVersion, double? BackupAgeSeconds, double? CertificateSeconds);
+    ActivityView[] Activities, uint ClusterVersion, double? BackupAgeSeconds, double? FullBackupAgeSeconds,
+    double? CertificateSeconds);
 
 /// <summary>Combines the cluster map with the reports of all nodes.</summary>
 internal static class ClusterOverview
@@ -33,7 +34,8 @@ internal static class ClusterOverview
         NodeView[] nodes = [.. reports.Select(report => ViewOf(report, groups))];
         return new OverviewView([.. ClusterProblems.Find(reports, groups).OrderByDescending(each => each.IsCritical)],
             nodes, groups, [.. HandOffs(ranges.Result), .. Activities(map, byId, nodes)], map.ClusterVersion,
-            NodeReport.BackupAgeSeconds(reports), reports.Min(report => report.CertificateSeconds));
+            NodeReport.BackupAgeSeconds(reports), reports.Min(report => report.Max("backup_full_age_seconds")),
+            reports.Min(report => report.CertificateSeconds));
     }
 
     private static GroupView ViewOf(GroupDescriptor group, Dictionary<ulong, NodeReport> reports)

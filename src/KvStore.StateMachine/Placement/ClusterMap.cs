@@ -45,7 +45,7 @@ public sealed class ClusterMap
         IReadOnlyList<GroupDescriptor>? groups = null, ReplicaId? lastReplica = null, int? replicasPerGroup = null,
         IReadOnlyList<RangeDescriptor>? ranges = null, RangeId? lastRange = null,
         IReadOnlyList<HandOff>? handOffs = null, IReadOnlyList<HandOff>? endedHandOffs = null,
-        BalancingMode? balancing = null,
+        BalancingMode? balancing = null, ulong? lastBackupSecond = null,
         DroppedKeyspaces? dropped = null, IReadOnlyList<KeyspaceDescriptor>? keyspaces = null) =>
         new(ClusterId, Revision + 1, clusterVersion ?? ClusterVersion, nodes ?? Nodes, groups ?? Groups,
             ranges ?? Ranges, keyspaces ?? Keyspaces, lastNode ?? LastNode, lastReplica ?? LastReplica)
@@ -54,6 +54,7 @@ public sealed class ClusterMap
             HandOffs = handOffs ?? HandOffs, EndedHandOffs = endedHandOffs ?? EndedHandOffs, Floors = Floors,
             StoredLastRange = lastRange ?? (ranges is null ? StoredLastRange : LastRange),
             Balancing = balancing ?? Balancing, Dropped = dropped ?? Dropped,
+            LastBackupSecond = lastBackupSecond ?? LastBackupSecond,
         };
 
     /// <summary>The first map of the next epoch. It skips revisions, which lost nodes may have shown clients.</summary>
@@ -63,7 +64,7 @@ public sealed class ClusterMap
         {
             ReplicasPerGroup = ReplicasPerGroup, Recoveries = [.. Recoveries, recovery],
             HandOffs = HandOffs, EndedHandOffs = EndedHandOffs, Floors = Floors, Balancing = Balancing,
-            Dropped = Dropped,
+            Dropped = Dropped, LastBackupSecond = LastBackupSecond,
             StoredLastRange = ClusterVersion < ClusterVersions.MovingRanges
                 ? StoredLastRange : new RangeId(LastRange.Value + RangeIdsSkipped),
         };
@@ -81,6 +82,8 @@ public sealed class ClusterMap
     public int ReplicasPerGroup { get; init; }
     /// <summary>Whether the cluster adds groups and moves ranges by itself.</summary>
     public BalancingMode Balancing { get; init; }
+    /// <summary>The Unix second at which the newest full backup of all keyspaces completed, or zero.</summary>
+    public ulong LastBackupSecond { get; init; }
     /// <summary>Each time that a quorum was lost for good, oldest first. Their number is the cluster's epoch.</summary>
     public IReadOnlyList<RecoveryMark> Recoveries { get; init; } = [];
     /// <summary>The hand-offs that have not ended, in order of id. A group takes part in at most one.</summary>

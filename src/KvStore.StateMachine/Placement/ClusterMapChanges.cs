@@ -40,6 +40,8 @@ internal static class ClusterMapChanges
                 SetBalancing(map, (BalancingMode)command.SetBalancing),
             ChangeClusterMap.ChangeOneofCase.AddGroup when map.ClusterVersion >= ClusterVersions.MovingRanges =>
                 GroupChanges.Add(map, command.AddGroup),
+            ChangeClusterMap.ChangeOneofCase.RecordBackup when map.ClusterVersion >= ClusterVersions.MovingRanges =>
+                MapChange.To(map.Next(lastBackupSecond: command.RecordBackup)),
             ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadChanges.Apply(map, command.SpreadPrefix),
             >= ChangeClusterMap.ChangeOneofCase.CreateKeyspace and <= ChangeClusterMap.ChangeOneofCase.ConfirmDrop =>
                 KeyspaceChanges.Apply(map, command),

@@ -41,6 +41,7 @@ internal static class ClusterMapRecords
             StoredLastRange = new RangeId(record.LastRangeId),
             Floors = new CounterFloors(record.FloorNumber, record.FloorLeaseNumber),
             Balancing = (BalancingMode)record.Balancing, Dropped = record.DroppedKeyspaces ?? new(),
+            LastBackupSecond = record.LastBackupSecond,
         };
 
     /// <summary>The next revision of the map, whose floors are at least those of a restore.</summary>
@@ -76,6 +77,7 @@ internal static class ClusterMapRecords
         LastRangeId = map.StoredLastRange.Value,
         FloorNumber = map.Floors.Number, FloorLeaseNumber = map.Floors.LeaseNumber,
         Balancing = (uint)map.Balancing, DroppedKeyspaces = map.Dropped.Recent.Count > 0 ? map.Dropped : null,
+        LastBackupSecond = map.LastBackupSecond,
     };
 
     public static NodeRecord ToRecord(NodeDescriptor node) =>

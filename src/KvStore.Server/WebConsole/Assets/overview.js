@@ -62,8 +62,10 @@ function groupsCard(groups) {
 }
 
 /** @param {Overview} overview */
-function factsCard({ backupAgeSeconds: backup, certificateSeconds: certificate, clusterVersion }) {
+function factsCard({ backupAgeSeconds: backup, fullBackupAgeSeconds: full, certificateSeconds: certificate, clusterVersion }) {
   return card("Backup and security", h("dl", {},
+    h("dt", {}, "Last full backup"),
+    h("dd", {}, full === null ? "None recorded" : `Completed ${duration(full * 1000)} ago`),
     h("dt", {}, "Continuous backup"),
     h("dd", {}, backup === null ? "Not running" : `Newest recovery point ${duration(backup * 1000)} ago`),
     h("dt", {}, "Node certificates"),

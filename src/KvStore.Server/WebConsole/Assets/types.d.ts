@@ -17,7 +17,8 @@ interface Replica { node: number; role: string; lag: number | null }
 interface Group { id: number; leader: number | null; keys: number | null; replicas: Replica[] }
 interface Overview {
   problems: Problem[]; nodes: NodeInfo[]; groups: Group[]; activities: { text: string; progress: number | null }[];
-  clusterVersion: number; backupAgeSeconds: number | null; certificateSeconds: number | null;
+  clusterVersion: number; backupAgeSeconds: number | null; fullBackupAgeSeconds: number | null;
+  certificateSeconds: number | null;
 }
 interface Chart { title: string; summary: string; svg: string }
 interface RangeInfo {
