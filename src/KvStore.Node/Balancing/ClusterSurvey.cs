@@ -14,6 +14,9 @@ internal sealed record ClusterSurvey(ClusterMap Map, IReadOnlyList<GroupSurvey> 
     /// <summary>Why no hand-off should begin in the whole cluster, or null.</summary>
     public string? Obstacle { get; init; }
 
+    /// <summary>Whether some group is far from its share, but too little data is involved to move any.</summary>
+    public bool IsTooSmall { get; init; }
+
     /// <summary>The operations per second above which a group is too busy.</summary>
     public double LoadLimit { get; init; }
 

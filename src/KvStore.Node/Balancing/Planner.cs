@@ -34,7 +34,9 @@ internal static class Planner
             ?? survey.Groups.Select(group => group.Obstacle).FirstOrDefault(each => each is not null);
         if (problem is null)
             return survey.Obstacle is not null ? (BalanceState.Waiting, survey.Obstacle)
-                : (BalanceState.Balanced, "no group is far enough from its share of the data or the load");
+                : survey.IsTooSmall
+                    ? (BalanceState.Balanced, "the groups differ in size, but by too little data to be worth a move")
+                : (BalanceState.Balanced, "every group is close to its share of the data, and none is too busy");
         var left = survey.Groups
             .SelectMany(group => new[] { policy.LoadDelay - group.BusyFor, policy.SizeDelay - group.UnevenFor })
             .Where(time => time > TimeSpan.Zero).Min();

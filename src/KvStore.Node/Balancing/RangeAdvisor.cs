@@ -17,7 +17,8 @@ internal static class RangeAdvisor
         var bytesMax = Math.Max(
             BalancingPolicy.IsFullyReplicated(groups) ? policy.MoveBytes / 4 : policy.ClusterBytesMin,
             BalancingPolicy.SizeHigh * shared.Sum(range => reports[range.Id].Bytes) / groups.Count);
-        return shared.SelectMany(range => AdviceOf(reports[range.Id]), (range, advice) => (range.Id, Advice: advice))
+        return shared.Where(range => !HandOffRules.IsPinned(map, range))
+            .SelectMany(range => AdviceOf(reports[range.Id]), (range, advice) => (range.Id, Advice: advice))
             .ToLookup(each => each.Id, each => each.Advice);
 
         IEnumerable<RangeAdvice> AdviceOf(RangeReport report)

@@ -53,17 +53,18 @@ internal sealed class Surveyor(BalancingPolicy policy)
             : BalancingPolicy.IsFullyReplicated(groups) ? policy.MoveBytes : 0;
         var elapsed = now - (_surveyedAt ?? now);
         _surveyedAt = now;
+        var isTooSmall = false;
         return new ClusterSurvey(map, [.. groups.Select(SurveyOf)], history, now)
         {
-            LoadLimit = loadLimit, Obstacle = ObstacleOf(map, groups, now),
+            LoadLimit = loadLimit, Obstacle = ObstacleOf(map, groups, now), IsTooSmall = isTooSmall,
         };
 
         GroupSurvey SurveyOf(GroupDescriptor group, int index)
         {
             var trend = _groups[group.Id];
             var (bytes, share) = (trend.Bytes ?? 0, (long)(_weights[index] * total / groups.Count));
-            var isUneven = Math.Abs(bytes - share) > tolerated
-                && (bytes > (1 + _tolerances[index]) * share || bytes < BalancingPolicy.SizeLow * share);
+            var isUneven = bytes > (1 + _tolerances[index]) * share || bytes < BalancingPolicy.SizeLow * share;
+            if (isUneven && Math.Abs(bytes - share) <= tolerated) (isUneven, isTooSmall) = (false, true);
             trend.UnevenSince = isUneven ? trend.UnevenSince ?? now : null;
             var isBusy = trend.Load > loadLimit;
             // A short dip must not restart the wait, and separate bursts must not add up.

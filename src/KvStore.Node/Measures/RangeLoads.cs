@@ -82,8 +82,8 @@ internal sealed class RangeLoads
             ? rate : null;
 
     /// <summary>Whether the range is busy, but too few of its requests have been sampled so far.</summary>
-    public bool IsSampling(RangeId range) =>
-        _ranges.TryGetValue(range, out var load) && load.Requests is { } requests && requests.ToArray() is null;
+    public bool IsSampling(RangeId range) => RateOf(range) >= 2 * SampledRateMin
+        && _ranges.TryGetValue(range, out var load) && load.Requests is { } requests && requests.ToArray() is null;
 
     /// <summary>Returns the keys of recently sampled requests, oldest first, or null if there are too few.</summary>
     public List<byte[]>? RequestsOf(RangeDescriptor range)
@@ -107,7 +107,8 @@ internal sealed class RangeLoads
             load.OperationsRated = operations;
             var weight = load.PerSecond < 0 ? 0 : Math.Exp(-(elapsed / Memory));
             Volatile.Write(ref load.PerSecond, weight * load.PerSecond + (1 - weight) * rate);
-            load.Requests = load.PerSecond < SampledRateMin ? null : load.Requests ?? new RequestSamples();
+            if (load.PerSecond >= SampledRateMin) load.Requests ??= new RequestSamples();
+            else if (load.PerSecond < SampledRateMin / 2) load.Requests = null;
             if (owned.Find(range) is null) _ranges.TryRemove(range, out _);
         }
         foreach (var range in owned.All) _ranges.GetOrAdd(range.Descriptor.Id, static _ => new Load());

@@ -82,6 +82,8 @@ public sealed class RangeReports
         var group = new GroupStatistics { LeaderNode = role.Leader.Value, FromLeader = role.IsLeader };
         var profiles = role.IsLeader && machine is not null && _view().Map is { } map
             ? _profiles.GetOrAdd(replica.Group, static _ => new()).Of(machine.Owned, map, replica.Load) : [];
+        foreach (var unled in _profiles.Keys.Where(id => _view().Find(id)?.View.IsLeader != true))
+            _profiles.TryRemove(unled, out _);
         var moving = machine?.HandOffs.Outgoing?.HandOff;
         foreach (var owned in machine?.Owned.All ?? [])
         {
