@@ -1,5 +1,4 @@
 using KvStore.Node.Measures;
-using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 

@@ -3,7 +3,6 @@ using KvStore.Node.Calls;
 using KvStore.Node.HandOffs;
 using KvStore.Node.Measures;
 using KvStore.Raft;
-using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;

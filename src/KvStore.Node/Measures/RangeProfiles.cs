@@ -1,4 +1,3 @@
-using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Ranges;
