@@ -1,11 +1,9 @@
 using System.Text;
-using Google.Protobuf;
 using KvStore.Node.Watches;
 using KvStore.Simulation.Checks;
 using KvStore.Simulation.Clients;
 using KvStore.Simulation.CrossGroup;
 using KvStore.Simulation.Running;
-using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
@@ -18,15 +16,15 @@ namespace KvStore.Simulation.Workloads;
 /// </summary>
 internal sealed class WatchWorkload : IWorkload
 {
-    private const int Keys = 8, BurstMax = 12;
+    private const int Keys = 8;
     private static readonly string[] Prefixes = ["aw/", "hw/", "pw/", "xw/"];
 
     private readonly SimulationRun _run;
     private readonly CommittedWrites _log;
     private readonly WatchCheck _check;
+    private readonly BurstWrites _writes = new(Prefixes, Keys);
     private readonly List<WatchLeg> _current = [];
     private bool _isLooking;
-    private long _values;
 
     public WatchWorkload(SimulationRun run, string name)
     {
@@ -47,7 +45,7 @@ internal sealed class WatchWorkload : IWorkload
     public async Task RunAsync(SimulatedClient client)
     {
         if (!_isLooking) Look();
-        var writes = _run.CrossesGroups ? new BlindWrites(Prefixes, Keys).RunAsync(client) : WriteAsync(client);
+        var writes = _run.CrossesGroups ? new BlindWrites(Prefixes, Keys).RunAsync(client) : _writes.RunAsync(client);
         await Task.WhenAll(writes, WatchAsync(client));
     }
 
@@ -87,51 +85,6 @@ internal sealed class WatchWorkload : IWorkload
             _log.Look();
             await _run.Cluster.DelayAsync(TimeSpan.FromMilliseconds(50));
         }
-    }
-
-    private async Task WriteAsync(SimulatedClient client)
-    {
-        while (!client.IsOver)
-        {
-            var prefix = client.Random.Pick(Prefixes);
-            for (var left = 1 + client.Random.Next(BurstMax); left > 0 && !client.IsOver; left--)
-            {
-                var key = $"{prefix}{client.Random.Next(Keys)}";
-                await client.WriteAsync(key, client.Random.Next(100) switch
-                {
-                    < 20 => new Command { Delete = new Delete { Key = ByteString.CopyFromUtf8(key) } },
-                    < 75 => new Command
-                    {
-                        Put = new Put { Key = ByteString.CopyFromUtf8(key), Value = NewValue(client) },
-                    },
-                    _ => Transaction(client, prefix),
-                });
-            }
-            await client.ThinkAsync();
-        }
-    }
-
-    private ByteString NewValue(SimulatedClient client) => ByteString.CopyFromUtf8($"{client.Number}.{++_values}");
-
-    /// <summary>Several keys in one revision, of which a watch must tell all or none.</summary>
-    private Command Transaction(SimulatedClient client, string prefix)
-    {
-        var transaction = new Transaction();
-        foreach (var number in Enumerable.Range(0, Keys))
-        {
-            if (client.Random.Chance(50)) continue;
-            var key = ByteString.CopyFromUtf8($"{prefix}{number}");
-            transaction.Success.Add(client.Random.Chance(30)
-                ? new TransactionOperation { Delete = new TransactionDelete { Key = key } }
-                : new TransactionOperation { Put = new TransactionPut { Key = key, Value = NewValue(client) } });
-        }
-        // A transaction without a key is refused.
-        if (transaction.Success.Count == 0)
-        {
-            var put = new TransactionPut { Key = ByteString.CopyFromUtf8($"{prefix}0"), Value = NewValue(client) };
-            transaction.Success.Add(new TransactionOperation { Put = put });
-        }
-        return new Command { Transaction = transaction };
     }
 
     private async Task WatchAsync(SimulatedClient client)

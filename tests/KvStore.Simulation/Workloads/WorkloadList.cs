@@ -28,6 +28,7 @@ internal static class WorkloadList
         ("lock-without-fencing", run => new LockWorkload(run, Fencing.Off), Runs.WhenNamed),
         ("election", run => new ElectionWorkload(run), Runs.Elections),
         ("watch", run => new WatchWorkload(run, "watch"), Runs.WhenNamed),
+        ("watch-progress", run => new WatchProgressWorkload(run), Runs.WhenNamed),
         ("lease", run => new LeaseWorkload(run), Runs.Usual),
         ("lease-deadlines", run => new LeaseDeadlines(run), Runs.WhenNamed),
         ("sessions", run => new AbandonedSessions(run), Runs.Usual),
@@ -57,7 +58,7 @@ internal static class WorkloadList
     }
 
     /// <summary>These workloads follow ranges by their ids.</summary>
-    public static bool NeedsFixedRanges(string name) => name is "cross-restore" or "lease-deadlines";
+    public static bool NeedsFixedRanges(string name) => name is "cross-restore" or "lease-deadlines" or "watch-progress";
 
     private static bool IsNamed(string name, Runs runs, string names) =>
         names.Split(',').Any(given => given == name || given == AllAcrossGroups && runs == Runs.AcrossGroups);
