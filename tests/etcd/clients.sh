@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# etcdctl and the stock clients for Python, Node.js and .NET work: keys, transactions, watches, leases and locks.
+# quick: every client
+set -euo pipefail
+. "$(dirname "$0")/support/lib.sh"
+clients=$root/tests/etcd/clients
+# Debian's Python packages belong to Debian's interpreter, which need not be the first on the PATH.
+python=/usr/bin/python3
+
+if [ $mode = install ]; then
+  install_debian etcd-client python3-etcd3 python3-etcd3gw
+  command -v npm >/dev/null || install_debian nodejs npm
+  ! command -v npm >/dev/null || (cd "$clients" && npm ci --ignore-scripts --no-audit --no-fund --no-update-notifier)
+  exit 0
+fi
+command -v etcdctl >/dev/null || missing etcdctl
+$python -c 'import etcd3, etcd3gw' 2>/dev/null || missing "python3-etcd3 or python3-etcd3gw"
+[ -d "$clients/node_modules/etcd3" ] || missing "npm's etcd3"
+
+start_cluster
+IFS=, read -ra addresses <<<"${endpoints//http:\/\//}"
+
+# try NAME COMMAND...: runs a client, which prints what it has checked.
+try() {
+  timeout 120 "${@:2}" >client.out 2>client.err || { cat client.out client.err; fail "$1 failed"; }
+  echo "= $1: $(tail -n 1 client.out)"
+}
+
+try etcdctl "$clients/etcdctl.sh" "$endpoints"
+try python3-etcd3 $python "$clients/python_etcd3.py" "${addresses[0]}"
+try python3-etcd3gw $python "$clients/python_etcd3gw.py" "${addresses[1]}"
+try "etcd3 for Node.js" node "$clients/node-etcd3.js" "${addresses[@]}"
+# The program is built outside the repository, whose build settings do not apply to it.
+cp "$clients/DotnetEtcd.cs" .
+dotnet build DotnetEtcd.cs --artifacts-path dotnet -o dotnet/out -v q --disable-build-servers -p:NuGetAudit=false \
+  >build.out 2>&1 || { cat build.out; fail "the program for dotnet-etcd did not build"; }
+try dotnet-etcd dotnet dotnet/out/DotnetEtcd.dll "$endpoints"
