@@ -22,7 +22,7 @@ k() {
 
 # eventually WHAT COMMAND...
 eventually() {
-  local end=$((SECONDS + 180))
+  local end=$((SECONDS + 90))
   until "${@:2}" >/dev/null 2>&1; do
     [ $SECONDS -lt $end ] || { tail -n 5 ./*.log; fail "timed out waiting until $1"; }
     sleep 0.3
@@ -75,7 +75,7 @@ etcdctl --endpoints $source compaction --physical \
   "$(etcdctl --endpoints $source get none -w fields | sed -n 's/^"Revision" : //p')" >/dev/null
 start_api_server
 
-for kind in configmaps secrets; do k get --raw "/api/v1/namespaces/default/$kind?watch=1" >$kind.watch & done
+for kind in configmaps secrets; do k get --raw "/api/v1/namespaces/default/$kind?watch=1&resourceVersion=0" >$kind.watch 2>>kubectl.log & done
 for kind in configmaps secrets; do eventually "the watch on $kind has begun" has_seen $kind.watch ADDED:old; done
 create before
 migrate >follower.out 2>follower.log &

@@ -15,6 +15,9 @@ public sealed class PinnedRange : IDisposable
 
     internal PinnedRange(GroupReplica replica, OwnedRange owned, Revision? at)
     {
+        // A backup takes a new snapshot after this error, whereas a future revision would stop it.
+        if (at > owned.Store.Revision && at <= owned.DiscardedRevision)
+            throw new CompactedException(at.Value, owned.DiscardedRevision);
         (_replica, _snapshot) = (replica, owned.Store.Snapshot(at));
         (Keys, Bytes) = (owned.Store.Keys, owned.Store.Bytes);
         DiscardedRevision = owned.DiscardedRevision;

@@ -84,6 +84,9 @@ public sealed class MigrateTests : IDisposable
         AssertFailed(1, "etcd has compacted revision 3", await scene.MigrateAsync("--once"));
         AssertState("none", await scene.RunAsync("--abandon", "-o", "json"));
         Assert.Null(await keyspace.GetAsync("a"));
+        var range = (await scene.Cluster.Client.Cluster.MapAsync()).Ranges.Single(each => each.Keyspace == "etcd");
+        await Assert.ThrowsAsync<KvCompactedException>(
+            async () => await scene.Cluster.Client.Cluster.ReadRangeAsync(range, revision: 2).FirstAsync());
 
         await migrations.BeginAsync("etcd", "other", baseRevision: 1);
         AssertFailed(1, "is being migrated from the etcd cluster other", await scene.MigrateAsync("--once"));

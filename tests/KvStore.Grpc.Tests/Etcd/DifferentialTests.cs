@@ -74,8 +74,8 @@ public sealed class DifferentialTests(ITestOutputHelper output)
             var actual = await sent;
             findings.Compare(request, expected, actual);
             facts.Learn(request, expected);
-            // After a write that only one side has made, all later answers would differ.
-            if (request is not RangeRequest && expected.Revision != actual.Revision) findings.AssertNone();
+            // After different writes, all later answers would differ, and a watch could wait forever.
+            if (request is not RangeRequest && expected != actual) findings.AssertNone();
         }
     }
 }
