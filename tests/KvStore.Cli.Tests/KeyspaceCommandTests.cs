@@ -61,7 +61,8 @@ public sealed class KeyspaceCommandTests(SingleNode node) : IClassFixture<Single
     private async Task<string?> ListedAsync(string name) =>
         JsonSerializer.Deserialize<JsonElement>(await SucceedAsync("keyspace list --output json")).EnumerateArray()
             .Where(row => row.GetProperty("keyspace").GetString() == name)
-            .Select(row => string.Join(' ', row.EnumerateObject().Select(cell => cell.Value))).SingleOrDefault();
+            .Select(row => string.Join(' ', row.EnumerateObject().Take(7).Select(cell => cell.Value)))
+            .SingleOrDefault();
 
     private Task<CliRun> RunAsync(string line) =>
         CliRun.OfAsync([.. line.Split(' '), "--timeout", "60s"], node.Endpoint);
