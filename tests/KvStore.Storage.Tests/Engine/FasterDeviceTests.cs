@@ -1,9 +1,11 @@
+using System.Runtime.Versioning;
 using KvStore.Storage.Engine;
 using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Tests.Engine;
 
+[SupportedOSPlatform("linux")]
 public sealed class FasterDeviceTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("kvstore-device-");
