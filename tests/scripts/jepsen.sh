@@ -19,4 +19,5 @@ run register pause
 run register partition
 run set clock
 run cas transfer
+run etcd kill,pause,partition
 if [ "$(id -u)" -eq 0 ]; then run counter power,disk; else echo "skipped power and disk: need root (loop devices)"; fi

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Grpc.Core;
 using KvStore.Client;
 using KvStore.Jepsen.Processes;
 using KvStore.Linearizability;
@@ -48,11 +49,11 @@ internal sealed class Actor(ActorRole role, ClusterClient client, Recorder recor
             recorder.Add(entry with { Out = answer, Outcome = Outcome.Completed, Return = recorder.Now });
             return true;
         }
-        catch (KvException e) when (effect == Effect.None || !e.OutcomeUnknown)
+        catch (Exception e) when (e is KvException or RpcException && (effect == Effect.None || !MayHaveApplied(e)))
         {
             recorder.Add(entry with { Error = e.Message, Outcome = Outcome.Failed, Return = recorder.Now });
         }
-        catch (KvException e)
+        catch (Exception e) when (e is KvException or RpcException)
         {
             recorder.Add(entry with { Error = e.Message, Outcome = Outcome.Unknown, Return = recorder.Now });
             _name = recorder.NewClient();
@@ -60,6 +61,9 @@ internal sealed class Actor(ActorRole role, ClusterClient client, Recorder recor
 
         return false;
     }
+
+    private static bool MayHaveApplied(Exception error) =>
+        error is RpcException etcd ? EtcdOutcome.IsUnknown(etcd) : ((KvException)error).OutcomeUnknown;
 
     private enum Effect
     {

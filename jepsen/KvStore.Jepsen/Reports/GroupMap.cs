@@ -3,18 +3,18 @@ using KvStore.Client;
 
 namespace KvStore.Jepsen.Reports;
 
-/// <summary>Which group a key of the default keyspace belongs to.</summary>
+/// <summary>Which group a key of one keyspace belongs to.</summary>
 internal sealed class GroupMap
 {
     private readonly List<(byte[] Start, ulong Group)> _ranges = [];
 
     public static GroupMap Empty { get; } = new();
 
-    public static GroupMap From(KvClusterMap map)
+    public static GroupMap From(KvClusterMap map, string keyspace = "default")
     {
         var groups = new GroupMap();
         // By start, as the map gives them.
-        foreach (var range in map.Ranges.Where(r => r.Keyspace == "default"))
+        foreach (var range in map.Ranges.Where(r => r.Keyspace == keyspace))
             groups._ranges.Add((range.Keys.Start.Memory.ToArray(), range.Group));
         return groups;
     }

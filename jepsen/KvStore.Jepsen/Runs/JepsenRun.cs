@@ -87,8 +87,8 @@ internal sealed class JepsenRun
     {
         try
         {
-            await _workload.PrepareAsync(new WorkloadSite(control, _recorder, _options.Directory), cancellationToken)
-                .ConfigureAwait(false);
+            var site = new WorkloadSite(control, _recorder, _options.Directory, cluster.Endpoints);
+            await _workload.PrepareAsync(site, cancellationToken).ConfigureAwait(false);
             var problem = await StormAsync(cluster, leaders, control, actors, cancellationToken).ConfigureAwait(false);
             cancellationToken.ThrowIfCancellationRequested();
             if (problem is not null) return problem;
@@ -101,11 +101,12 @@ internal sealed class JepsenRun
         }
     }
 
-    private static async Task<GroupMap> GroupsAsync(ProcessCluster cluster, CancellationToken cancellationToken)
+    private async Task<GroupMap> GroupsAsync(ProcessCluster cluster, CancellationToken cancellationToken)
     {
         await using var client = await KvClient.ConnectAsync(cluster.Endpoints,
             new KvClientOptions { ConnectTimeout = TimeSpan.FromSeconds(60) }, cancellationToken).ConfigureAwait(false);
-        return GroupMap.From(await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false));
+        return GroupMap.From(await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false),
+            _workload.Keyspace);
     }
 
     // Load and faults; then healing with the load still on.

@@ -33,6 +33,8 @@ internal static class RunCommand
                 $"--nemesis: packets cannot be combined with {other.Name}, which needs proxies between the nodes");
         if (nemeses.Any(n => n is RecoveryNemesis)) workload = LossyHistory.Adapt(workload);
         var isSecure = arguments.Text("secure") is not null;
+        if (isSecure && !workload.SupportsTls)
+            throw new UsageException($"--secure: the clients of the workload {workload.Name} do not use TLS");
         if (isSecure) nemeses = [.. nemeses, new TlsNemesis()];
         var directory = arguments.Text("out")
             ?? Path.Combine(ResultsDirectory(),

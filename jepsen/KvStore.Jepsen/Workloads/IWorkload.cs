@@ -8,6 +8,9 @@ namespace KvStore.Jepsen.Workloads;
 /// </summary>
 internal interface IWorkload
 {
+    /// <summary>The keyspace of its keys, by which the report assigns operations to groups.</summary>
+    string Keyspace => "default";
+
     /// <summary>Whether the check requires watches that compaction never ends.</summary>
     bool NeedsHistory => false;
 

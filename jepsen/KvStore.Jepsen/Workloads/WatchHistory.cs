@@ -19,11 +19,16 @@ internal static class WatchHistory
     public const string Whole = "whole";
 
     /// <exception cref="UsageException">A line is broken.</exception>
-    public static Judgement Judge(string file, CancellationToken cancellationToken)
+    public static Judgement Judge(string file, CancellationToken cancellationToken) =>
+        Judge(file, HistoryFile.Read(file), cancellationToken);
+
+    /// <summary>Judges a part of the entries of a file.</summary>
+    /// <exception cref="UsageException">A line is broken.</exception>
+    public static Judgement Judge(string file, IEnumerable<Entry> history, CancellationToken cancellationToken)
     {
         var nothing = LinearizabilityChecker.Check(History.Of([]), cancellation: cancellationToken);
         var (feeds, events, stretches) = (0, 0, 0);
-        foreach (var feed in HistoryFile.Read(file).GroupBy(e => e.Key, StringComparer.Ordinal))
+        foreach (var feed in history.GroupBy(e => e.Key, StringComparer.Ordinal))
         {
             cancellationToken.ThrowIfCancellationRequested();
             var entries = feed.ToList();

@@ -1,4 +1,5 @@
 using KvStore.Jepsen.Workloads.AcrossRanges;
+using KvStore.Jepsen.Workloads.EtcdApi;
 
 namespace KvStore.Jepsen.Workloads;
 
@@ -16,6 +17,9 @@ internal sealed record WorkloadKind(string Name, string Summary, Func<IWorkload>
     /// cluster.
     /// </summary>
     public bool CallsWaitForOthers { get; init; }
+
+    /// <summary>Whether its clients can switch to TLS during a run.</summary>
+    public bool SupportsTls { get; init; } = true;
 }
 
 /// <summary>All workloads.</summary>
@@ -50,6 +54,11 @@ internal static class WorkloadList
         new("set", "keys that are only added, and scans that must see them", () => new SetWorkload(), SetHistory.Judge),
         new("watch", "puts, deletes, and resumed watches that must report all of them",
             () => new WatchWorkload(), WatchHistory.Judge),
+        new("etcd", "gets, puts, compare-and-swaps and resumed watches through the etcd API, at any node",
+            () => new EtcdWorkload(), EtcdHistory.Judge)
+        {
+            SupportsTls = false,
+        },
         new("lease", "leases with keys in all groups, which must not expire early or leave keys behind",
             () => new LeaseWorkload(), LeaseHistory.Judge)
         {

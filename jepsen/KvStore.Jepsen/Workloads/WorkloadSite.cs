@@ -7,4 +7,6 @@ namespace KvStore.Jepsen.Workloads;
 /// <param name="Client">A client with default timeouts.</param>
 /// <param name="Recorder">The run's recorder. Its clock starts again when the load begins.</param>
 /// <param name="Directory">The output directory of the run.</param>
-internal sealed record WorkloadSite(ClusterClient Client, Recorder Recorder, string Directory);
+/// <param name="Endpoints">The client address of each node, without a scheme.</param>
+internal sealed record WorkloadSite(ClusterClient Client, Recorder Recorder, string Directory,
+    IReadOnlyList<string> Endpoints);

@@ -29,6 +29,7 @@ public sealed class CommandLineTests : IDisposable
         "--color: unknown option; expected one of --workload, --nemesis, --time, --nodes, --clients, --seed, --out, "
         + "--plant, --server, --secure, --kvctl")]
     [InlineData("--workload cas --secure yes", "'yes': expected --option value")]
+    [InlineData("--workload etcd --nemesis kill --secure", "--secure: the clients of the workload etcd do not use TLS")]
     [InlineData("--workload cas --nemesis", "--nemesis: expected a value after it")]
     public async Task A_wrong_command_line_is_refused_in_one_line(string line, string message)
     {

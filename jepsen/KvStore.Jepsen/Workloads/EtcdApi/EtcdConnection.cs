@@ -1,0 +1,43 @@
+using Grpc.Core;
+using Grpc.Net.Client;
+using KvStore.Etcd.V3;
+
+namespace KvStore.Jepsen.Workloads.EtcdApi;
+
+/// <summary>The channels of one sequential client, which calls one node at a time and never retries a call.</summary>
+internal sealed class EtcdConnection(IReadOnlyList<string> endpoints, Random random) : IDisposable
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2), Backoff = TimeSpan.FromMilliseconds(100);
+
+    private readonly GrpcChannel[] _channels = [.. endpoints.Select(Open)];
+    private int _node = random.Next(endpoints.Count);
+
+    public KV.KVClient Kv => new(_channels[_node]);
+
+    public Watch.WatchClient Watches => new(_channels[_node]);
+
+    /// <summary>Whether the last call has failed.</summary>
+    public bool HasFailed { get; private set; }
+
+    /// <summary>Returns the options of a unary call that starts now.</summary>
+    public static CallOptions Limited() => new(deadline: DateTime.UtcNow + Timeout);
+
+    /// <summary>Notes the outcome of a call. The client changes nodes after a failure, and sometimes without.</summary>
+    public bool Record(bool isAnswered)
+    {
+        HasFailed = !isAnswered;
+        if (HasFailed || random.Next(30) == 0) _node = (_node + random.Next(1, _channels.Length)) % _channels.Length;
+        return isAnswered;
+    }
+
+    public void Dispose()
+    {
+        foreach (var channel in _channels) channel.Dispose();
+    }
+
+    private static GrpcChannel Open(string endpoint) => GrpcChannel.ForAddress($"http://{endpoint}", new()
+    {
+        HttpHandler = new SocketsHttpHandler { UseProxy = false }, DisposeHttpClient = true,
+        InitialReconnectBackoff = Backoff, MaxReconnectBackoff = Backoff,
+    });
+}

@@ -1,0 +1,124 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Etcd.V3;
+using KvStore.Jepsen.Recording;
+
+namespace KvStore.Jepsen.Workloads.EtcdApi;
+
+/// <summary>Writes and watches the keys of one prefix, and records both for <see cref="WatchHistory"/>.</summary>
+/// <param name="start">A revision of the keyspace before the first write.</param>
+internal sealed class EtcdFeed(long start)
+{
+    public const string Prefix = "feed/";
+    private const string PrefixEnd = "feed0";
+    private const int Keys = 6;
+    private static readonly TimeSpan FinalPatience = TimeSpan.FromSeconds(30);
+
+    private readonly ConcurrentDictionary<Actor, Cursor> _cursors = new();
+    private int _values;
+    private int _watches;
+
+    public Task<bool> WriteAsync(Actor actor, EtcdConnection etcd)
+    {
+        var key = $"{Prefix}{actor.Random.Next(Keys)}";
+        if (actor.Random.Next(5) > 0) return PutAsync(actor, etcd, key, _ => { });
+        return actor.WriteAsync(Prefix, WatchHistory.Delete, key, async _ =>
+        {
+            var request = new DeleteRangeRequest { Key = ByteString.CopyFromUtf8(key) };
+            var response = await etcd.Kv.DeleteRangeAsync(request, EtcdConnection.Limited());
+            return response.Deleted > 0 ? (JsonNode)response.Header.Revision : null;
+        });
+    }
+
+    /// <summary>Resumes the client's watch for up to two seconds. Sometimes it starts a new watch from now.</summary>
+    public Task<bool> WatchAsync(Actor actor, EtcdConnection etcd)
+    {
+        if (!_cursors.TryGetValue(actor, out var cursor) || actor.Random.Next(8) == 0)
+            _cursors[actor] = cursor = new Cursor(Interlocked.Increment(ref _watches));
+        var duration = TimeSpan.FromMilliseconds(actor.Random.Next(200, 2000));
+        return actor.ReadAsync(Prefix, WatchHistory.Watch, _ => FollowAsync(etcd, cursor, duration, null));
+    }
+
+    /// <summary>Writes a last key and records the whole history up to that write.</summary>
+    public async Task<bool> ReadWholeAsync(Actor actor, EtcdConnection etcd)
+    {
+        long last = 0;
+        if (!await PutAsync(actor, etcd, Prefix + "end", revision => last = revision).ConfigureAwait(false))
+            return false;
+        return await actor.ReadAsync(Prefix, WatchHistory.Whole,
+            _ => FollowAsync(etcd, new Cursor(0) { Revision = start }, FinalPatience, last)).ConfigureAwait(false);
+    }
+
+    private Task<bool> PutAsync(Actor actor, EtcdConnection etcd, string key, Action<long> acknowledged)
+    {
+        var value = $"v{Interlocked.Increment(ref _values)}";
+        var request = new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) };
+        return actor.WriteAsync(Prefix, WatchHistory.Put, new JsonArray(key, value), async _ =>
+        {
+            var revision = (await etcd.Kv.PutAsync(request, EtcdConnection.Limited())).Header.Revision;
+            acknowledged(revision);
+            return revision;
+        });
+    }
+
+    /// <summary>
+    /// Follows one stream until <paramref name="goal"/>. Without a goal it follows until the stream breaks or the time
+    /// is over, and requests progress after every few events.
+    /// </summary>
+    private static async Task<JsonNode?> FollowAsync(EtcdConnection etcd, Cursor cursor, TimeSpan duration, long? goal)
+    {
+        var (from, events, isCreated) = (cursor.Revision, new JsonArray(), false);
+        using var call = etcd.Watches.Watch(deadline: DateTime.UtcNow + duration);
+        try
+        {
+            await call.RequestStream.WriteAsync(new WatchRequest
+            {
+                CreateRequest = new WatchCreateRequest
+                {
+                    Key = ByteString.CopyFromUtf8(Prefix), RangeEnd = ByteString.CopyFromUtf8(PrefixEnd),
+                    StartRevision = from + 1 ?? 0,
+                },
+            }).ConfigureAwait(false);
+            while (goal is null || cursor.Revision < goal)
+            {
+                var response = await NextAsync(call.ResponseStream).ConfigureAwait(false);
+                if (response.Created) (from, isCreated) = (cursor.Revision ??= response.Header.Revision, true);
+                else cursor.Revision = response.Events.LastOrDefault()?.Kv.ModRevision ?? response.Header.Revision;
+                foreach (var change in response.Events)
+                    events.Add(new JsonArray(change.Kv.ModRevision, change.Kv.Key.ToStringUtf8(),
+                        change.Type == Event.Types.EventType.Delete ? null : change.Kv.Value.ToStringUtf8()));
+                if (goal is null && response.Events.Count > 0 && events.Count % 3 == 0)
+                    await call.RequestStream.WriteAsync(new WatchRequest { ProgressRequest = new() })
+                        .ConfigureAwait(false);
+            }
+        }
+        catch (RpcException) when (isCreated && goal is null)
+        {
+            // The events before the deadline or the failure count, and the next stream resumes after them.
+            return Segment();
+        }
+        return Segment();
+
+        JsonObject Segment() =>
+            new() { ["watch"] = cursor.Watch, ["from"] = from, ["through"] = cursor.Revision, ["events"] = events };
+    }
+
+    /// <summary>Clients treat a cancellation or the end of the stream as final, so no fault may cause either.</summary>
+    private static async Task<WatchResponse> NextAsync(IAsyncStreamReader<WatchResponse> responses)
+    {
+        if (!await responses.MoveNext(CancellationToken.None).ConfigureAwait(false))
+            throw new InvalidOperationException("a node closed a watch stream without an error");
+        return responses.Current.Canceled
+            ? throw new InvalidOperationException($"a node canceled a watch: {responses.Current}") : responses.Current;
+    }
+
+    private sealed class Cursor(int watch)
+    {
+        public int Watch => watch;
+
+        /// <summary>The client has all events up to this revision. It is null before the first confirmation.</summary>
+        public long? Revision { get; set; }
+    }
+}

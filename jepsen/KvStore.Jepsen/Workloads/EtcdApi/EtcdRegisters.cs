@@ -1,0 +1,66 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using Google.Protobuf;
+using KvStore.Etcd.V3;
+using KvStore.Jepsen.Recording;
+
+namespace KvStore.Jepsen.Workloads.EtcdApi;
+
+/// <summary>Gets, puts and compare-and-swap transactions on a few keys. Every value is written once.</summary>
+internal sealed class EtcdRegisters
+{
+    private readonly KeyRing _keys = new("etcd", 4, TimeSpan.FromSeconds(10));
+    /// <summary>The last value that any client has seen of each key, so that many swaps succeed.</summary>
+    private readonly ConcurrentDictionary<string, string?> _guesses = new();
+    private int _values;
+
+    public IReadOnlyList<string> UsedKeys => _keys.Used;
+
+    public Task<bool> GetAsync(Actor actor, EtcdConnection etcd, string? key = null)
+    {
+        key ??= _keys.Pick(actor.Random);
+        return actor.ReadAsync(key, "get", async _ =>
+            _guesses[key] = ValueOf(await etcd.Kv.RangeAsync(Get(key), EtcdConnection.Limited())));
+    }
+
+    public Task<bool> PutAsync(Actor actor, EtcdConnection etcd)
+    {
+        var (key, value) = (_keys.Pick(actor.Random), NewValue());
+        return actor.WriteAsync(key, "put", value, async _ =>
+        {
+            await etcd.Kv.PutAsync(Put(key, value), EtcdConnection.Limited());
+            _guesses[key] = value;
+            return null;
+        });
+    }
+
+    public Task<bool> SwapAsync(Actor actor, EtcdConnection etcd)
+    {
+        var (key, value) = (_keys.Pick(actor.Random), NewValue());
+        var expected = _guesses.GetValueOrDefault(key);
+        var guard = expected is null
+            ? new Compare { Target = Compare.Types.CompareTarget.Mod, ModRevision = 0 }
+            : new Compare { Target = Compare.Types.CompareTarget.Value, Value = ByteString.CopyFromUtf8(expected) };
+        guard.Key = ByteString.CopyFromUtf8(key);
+        var request = new TxnRequest
+        {
+            Compare = { guard }, Success = { new RequestOp { RequestPut = Put(key, value) } },
+            Failure = { new RequestOp { RequestRange = Get(key) } },
+        };
+        return actor.WriteAsync(key, "cas", new JsonArray(expected, value), async _ =>
+        {
+            var response = await etcd.Kv.TxnAsync(request, EtcdConnection.Limited());
+            _guesses[key] = response.Succeeded ? value : ValueOf(response.Responses[0].ResponseRange);
+            return response.Succeeded;
+        });
+    }
+
+    private string NewValue() => $"v{Interlocked.Increment(ref _values)}";
+
+    private static RangeRequest Get(string key) => new() { Key = ByteString.CopyFromUtf8(key) };
+
+    private static PutRequest Put(string key, string value) =>
+        new() { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) };
+
+    private static string? ValueOf(RangeResponse response) => response.Kvs.SingleOrDefault()?.Value.ToStringUtf8();
+}

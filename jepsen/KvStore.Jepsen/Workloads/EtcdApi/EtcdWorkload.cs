@@ -1,0 +1,88 @@
+using System.Collections.Concurrent;
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Etcd.V3;
+using KvStore.Jepsen.Recording;
+
+namespace KvStore.Jepsen.Workloads.EtcdApi;
+
+/// <summary>
+/// Uses only the etcd API, at any node. Writers change registers and a feed. Readers get the registers and watch the
+/// feed.
+/// </summary>
+internal sealed class EtcdWorkload : IWorkload
+{
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(15), StartPatience = TimeSpan.FromSeconds(60);
+
+    private readonly ConcurrentDictionary<Actor, EtcdConnection> _connections = new();
+    private readonly EtcdRegisters _registers = new();
+    private IReadOnlyList<string> _endpoints = [];
+    private EtcdFeed? _feed;
+
+    public string Keyspace => "etcd";
+
+    public bool NeedsHistory => true;
+
+    /// <summary>Waits until the cluster serves the etcd API, and reads the revision at which the feed starts.</summary>
+    public async Task PrepareAsync(WorkloadSite site, CancellationToken cancellationToken)
+    {
+        _endpoints = site.Endpoints;
+        using var etcd = new EtcdConnection(_endpoints, new Random(0));
+        var request = new RangeRequest { Key = ByteString.CopyFromUtf8(EtcdFeed.Prefix) };
+        var limit = DateTime.UtcNow + StartPatience;
+        while (_feed is null)
+        {
+            try
+            {
+                _feed = new EtcdFeed((await etcd.Kv.RangeAsync(request, EtcdConnection.Limited())).Header.Revision);
+            }
+            catch (RpcException) when (DateTime.UtcNow < limit)
+            {
+                await Task.Delay(Rest, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    public async Task StepAsync(Actor actor, CancellationToken stop)
+    {
+        var etcd = ConnectionOf(actor);
+        // A client reads after a failure, because many writes of unknown outcome make the history expensive to check.
+        var operation = (actor.Role, actor.Random.Next(100)) switch
+        {
+            _ when etcd.HasFailed => _registers.GetAsync(actor, etcd),
+            (ActorRole.Reader, < 5) => _feed!.WatchAsync(actor, etcd),
+            (ActorRole.Reader, _) or (_, < 25) => _registers.GetAsync(actor, etcd),
+            (_, < 65) => _registers.SwapAsync(actor, etcd),
+            (_, < 75) => _registers.PutAsync(actor, etcd),
+            _ => _feed!.WriteAsync(actor, etcd),
+        };
+        etcd.Record(await operation.ConfigureAwait(false));
+        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+    }
+
+    public async Task<bool> FinishAsync(Actor actor)
+    {
+        var etcd = ConnectionOf(actor);
+        return await FinalReads.AllAsync(_registers.UsedKeys,
+                key => AttemptAsync(_registers.GetAsync(actor, etcd, key))).ConfigureAwait(false)
+            && await FinalReads.RepeatAsync(() => AttemptAsync(_feed!.ReadWholeAsync(actor, etcd)))
+                .ConfigureAwait(false);
+
+        // Unlike the SDK, these calls fail at once while a node or its connection is still recovering.
+        async Task<bool> AttemptAsync(Task<bool> read)
+        {
+            if (etcd.Record(await read.ConfigureAwait(false))) return true;
+            await Task.Delay(TimeSpan.FromSeconds(1)).ConfigureAwait(false);
+            return false;
+        }
+    }
+
+    public Task CleanUpAsync()
+    {
+        foreach (var connection in _connections.Values) connection.Dispose();
+        return Task.CompletedTask;
+    }
+
+    private EtcdConnection ConnectionOf(Actor actor) =>
+        _connections.GetOrAdd(actor, _ => new EtcdConnection(_endpoints, actor.Random));
+}
