@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using KvStore.Bench.Suite.EtcdApi;
 using KvStore.Bench.Suite.Scale;
 
 namespace KvStore.Bench.Suite;
@@ -24,6 +25,12 @@ internal static class BenchSuite
                 if (options.OtherCheckout is { } other) new CheckoutComparison(workspace, new(other)).Run(output);
                 break;
             case SuiteKind.Scale: ScaleBench.Run(workspace, options.Scale!, output); break;
+            case SuiteKind.EtcdApi:
+                new EtcdApiComparison(workspace, options.EtcdApi!).RunAsync(output).GetAwaiter().GetResult();
+                break;
+            case SuiteKind.EtcdCompaction:
+                new CompactionBench(workspace, options.EtcdApi!).RunAsync(output).GetAwaiter().GetResult();
+                break;
             case SuiteKind.Tls: new TlsComparison(workspace).Run(output); break;
             case SuiteKind.Restart: RestartBench.Run(workspace, output); break;
             case SuiteKind.Checkout: new CheckoutComparison(workspace, new(options.OtherCheckout!)).Run(output); break;

@@ -47,6 +47,22 @@ internal sealed class LocalCluster : IDisposable
         }
     }
 
+    /// <summary>Starts a cluster of only one node, which serves clients on <paramref name="port"/>.</summary>
+    public static LocalCluster StartSingle(Workspace workspace, int port, Dictionary<string, object> settings)
+    {
+        var cluster = new LocalCluster(workspace, workspace.Checkout, port, secure: false, settings);
+        try
+        {
+            cluster.Local("up", "--base-port", port, "--nodes", 1);
+            return cluster;
+        }
+        catch
+        {
+            cluster.Dispose();
+            throw;
+        }
+    }
+
     public void Local(params object[] arguments)
     {
         var command = new Command(_checkout.Kvctl, ["local", .. arguments, "--directory", _directory])

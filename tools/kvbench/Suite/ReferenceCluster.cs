@@ -5,7 +5,7 @@ namespace KvStore.Bench.Suite;
 /// <summary>Three nodes of another store that serves etcd's API.</summary>
 internal sealed class ReferenceCluster : IDisposable
 {
-    private const int EtcdPort = 7641, EtcdPeerPort = 7651, DotNextPort = 7661, ProbesMax = 50;
+    private const int EtcdPort = 7641, EtcdPeerOffset = 10, DotNextPort = 7661, ProbesMax = 50;
     private readonly List<Process> _nodes = [];
     private readonly Workspace _workspace;
     private readonly string _target, _directory;
@@ -29,13 +29,14 @@ internal sealed class ReferenceCluster : IDisposable
     public static string? EtcdVersion() =>
         new Command("sh", "-c", "etcd --version").TryRun() is (0, var output, _) ? output.Split('\n')[0] : null;
 
-    public static ReferenceCluster StartEtcd(Workspace workspace)
+    public static ReferenceCluster StartEtcd(Workspace workspace, int port = EtcdPort)
     {
-        var members = string.Join(',', Enumerable.Range(1, 3).Select(id => $"n{id}={Url(EtcdPeerPort, id)}"));
-        return new(workspace, "etcd", [Workspace.Endpoints(EtcdPort)], (id, data) => new Command("etcd",
+        var peerPort = port + EtcdPeerOffset;
+        var members = string.Join(',', Enumerable.Range(1, 3).Select(id => $"n{id}={Url(peerPort, id)}"));
+        return new(workspace, "etcd", [Workspace.Endpoints(port)], (id, data) => new Command("etcd",
             "--name", $"n{id}", "--data-dir", data,
-            "--listen-client-urls", Url(EtcdPort, id), "--advertise-client-urls", Url(EtcdPort, id),
-            "--listen-peer-urls", Url(EtcdPeerPort, id), "--initial-advertise-peer-urls", Url(EtcdPeerPort, id),
+            "--listen-client-urls", Url(port, id), "--advertise-client-urls", Url(port, id),
+            "--listen-peer-urls", Url(peerPort, id), "--initial-advertise-peer-urls", Url(peerPort, id),
             "--initial-cluster", members, "--initial-cluster-state", "new", "--log-level", "error"));
 
         static string Url(int firstPort, int id) => $"http://127.0.0.1:{firstPort + id - 1}";

@@ -8,4 +8,6 @@ internal enum SuiteKind
     Restart,
     Transactions,
     Scale,
+    EtcdApi,
+    EtcdCompaction,
 }

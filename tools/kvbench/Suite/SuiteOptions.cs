@@ -1,4 +1,5 @@
 using System.Globalization;
+using KvStore.Bench.Suite.EtcdApi;
 using KvStore.Bench.Suite.Scale;
 
 namespace KvStore.Bench.Suite;
@@ -16,6 +17,8 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         tools/bench --secure [--clients 1000]        compares a cluster with TLS and users with a plain one
         tools/bench --restart                        measures a node's restart time and memory use
         tools/bench --scale                          measures moves, growth and balancing, in about 20 minutes
+        tools/bench --api etcd [--ours-only]         compares the etcd API with etcd under Kubernetes' load
+        tools/bench --api etcd --compaction          measures the pauses of one large node during a compaction
 
           --rounds N                  rounds, of which the median is printed (default 5, or 3 with --secure and
                                       --transactions, or 2 with --transactions --against)
@@ -29,12 +32,18 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
           --clients N                 clients that connect at once (default 1000)
 
         {ScaleOptions.Usage}
+
+        {EtcdApiOptions.Usage}
         """;
 
-    private static readonly string[] Switches = ["--secure", "--restart", "--transactions", "--scale", "--ours-only"];
+    private static readonly string[] Switches =
+        ["--secure", "--restart", "--transactions", "--scale", "--compaction", "--ours-only"];
 
     /// <summary>Null unless the kind is <see cref="SuiteKind.Scale"/>.</summary>
     public ScaleOptions? Scale { get; init; }
+
+    /// <summary>Null without <c>--api etcd</c>.</summary>
+    public EtcdApiOptions? EtcdApi { get; init; }
 
     public double WarmUpSeconds => Kind is SuiteKind.Tls or SuiteKind.Transactions ? 1 : 3;
 
@@ -45,18 +54,26 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             [.. args.Where(argument => !Switches.Contains(argument))],
             "tools/bench --help");
         var other = arguments.Take("against");
-        var kind = args.Contains("--secure") ? SuiteKind.Tls : args.Contains("--restart") ? SuiteKind.Restart
+        var kind = EtcdApiOptions.TakeKind(arguments, args) is { } etcdKind ? etcdKind
+            : args.Contains("--secure") ? SuiteKind.Tls : args.Contains("--restart") ? SuiteKind.Restart
             : args.Contains("--transactions") ? SuiteKind.Transactions : args.Contains("--scale") ? SuiteKind.Scale
             : other is null ? SuiteKind.Etcd : SuiteKind.Checkout;
         var callers = arguments.Take("callers")
-            ?? (kind == SuiteKind.Tls ? "64 256" : other is null ? "1 64 256" : "128");
-        var rounds = kind switch { SuiteKind.Tls => 3, SuiteKind.Transactions => other is null ? 3 : 2, _ => 5 };
+            ?? (kind is SuiteKind.Tls or SuiteKind.EtcdApi ? "64 256" : other is null ? "1 64 256" : "128");
+        var rounds = kind switch
+        {
+            SuiteKind.Tls or SuiteKind.EtcdApi => 3, SuiteKind.Transactions => other is null ? 3 : 2, _ => 5,
+        };
+        var seconds = kind switch
+        {
+            SuiteKind.Transactions or SuiteKind.EtcdApi => 2, SuiteKind.EtcdCompaction => 30, _ => 3,
+        };
         var keys = kind switch { SuiteKind.Restart => 1_000_000, SuiteKind.Scale => 2_000_000, _ => 10_000 };
         var peer = arguments.Take("peer");
         if (peer is not (null or "dotnext")) throw new UsageException($"--peer is '{peer}'; expected dotnext");
         var options = new SuiteOptions(kind,
             Rounds: (int)arguments.Take("rounds", rounds, 1, 1000),
-            Seconds: arguments.Take("seconds", kind == SuiteKind.Transactions ? 2 : 3, 0.1, 3600),
+            Seconds: arguments.Take("seconds", seconds, 0.1, 3600),
             Callers: [.. callers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(CallerCount)],
             Keys: (int)arguments.Take("keys", keys, 1, 100_000_000),
             Clients: (int)arguments.Take("clients", 1000, 1, 20_000),
@@ -65,6 +82,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             OtherCheckout: other is null ? null : Path.GetFullPath(other))
         {
             Scale = kind == SuiteKind.Scale ? ScaleOptions.Take(arguments) : null,
+            EtcdApi = kind is SuiteKind.EtcdApi or SuiteKind.EtcdCompaction ? EtcdApiOptions.Take(arguments) : null,
         };
         arguments.End();
         return options;

@@ -1,0 +1,30 @@
+namespace KvStore.Bench.Suite.EtcdApi;
+
+/// <summary>The options of <c>tools/bench --api etcd</c>.</summary>
+internal sealed record EtcdApiOptions(double Gigabytes, int BasePort)
+{
+    public const string Usage = """
+        With --api etcd, whose defaults are 3 rounds of 2 seconds with "64 256" callers:
+          --gigabytes N                   --compaction: the size of the keyspace (default 10)
+          --seconds N                     --compaction: how long to measure after the history is gone (default 30)
+          --base-port N                   the first port of the clusters (default 7601)
+        """;
+
+    /// <summary>Returns the benchmark that <c>--api</c> selects, or null without that option.</summary>
+    /// <exception cref="UsageException">The API is unknown, or the options select two benchmarks.</exception>
+    public static SuiteKind? TakeKind(Arguments arguments, string[] args)
+    {
+        var (api, compacts) = (arguments.Take("api"), args.Contains("--compaction"));
+        if (api is null) return compacts ? throw new UsageException("--compaction needs --api etcd") : null;
+        if (api != "etcd") throw new UsageException($"--api is '{api}'; expected etcd");
+        if (args.Intersect(["--secure", "--restart", "--transactions", "--scale", "--against", "--peer"])
+            .FirstOrDefault() is { } other)
+            throw new UsageException($"--api cannot be combined with {other}");
+        return compacts ? SuiteKind.EtcdCompaction : SuiteKind.EtcdApi;
+    }
+
+    /// <exception cref="UsageException">An argument is out of range.</exception>
+    public static EtcdApiOptions Take(Arguments arguments) => new(
+        Gigabytes: arguments.Take("gigabytes", 10, 0.01, 200),
+        BasePort: (int)arguments.Take("base-port", 7601, 1024, 65_000));
+}
