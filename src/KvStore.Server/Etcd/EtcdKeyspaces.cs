@@ -3,7 +3,6 @@ using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
 using KvStore.Server.Routes;
-using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Etcd;
 
