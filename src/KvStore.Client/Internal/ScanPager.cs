@@ -67,11 +67,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             var covered = Intervals.Overlap(cursor.Behind, cursor.Part) ?? Clip(cursor.Behind, cursor.Route);
             if (!page.Next.IsEmpty && page.Kvs.Count > 0)
                 covered = Through(covered, page.Kvs[^1].Key.Memory, options.Order);
-            // A count names no keys, so it can only start its range again. Its pages are therefore reported together.
-            page.Count += cursor.Counted;
-            cursor.Counted = countOnly == CountOnly.Yes && !page.Next.IsEmpty ? page.Count : 0;
-            if (countOnly == CountOnly.No || page.Next.IsEmpty)
-                yield return new ScanPage(page, covered) { HasSeveralSnapshots = hasSeveralSnapshots.Value };
+            yield return new ScanPage(page, covered) { HasSeveralSnapshots = hasSeveralSnapshots.Value };
             limit -= page.Kvs.Count;
             if (limit <= 0) yield break;
             cursor.Resume = page.Next;
@@ -102,7 +98,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (dispatcher.Now >= deadline) throw Expired(failure);
-            if (Aim(cursor, attempt) is { } connection)
+            if (Aim(cursor, attempt, countOnly) is { } connection)
             {
                 try
                 {
@@ -148,7 +144,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             ? ReplicaChoice.Leader : ReplicaChoice.Any;
 
     /// <summary>Points the cursor at the range that holds what is left. Null: nobody knows where that is.</summary>
-    private NodeConnection? Aim(Cursor cursor, int attempt)
+    private NodeConnection? Aim(Cursor cursor, int attempt, CountOnly countOnly)
     {
         if (First(cursor.Left) is not { } route) return null;
         if (cursor.KeyspaceId is { } begun && begun != route.KeyspaceId)
@@ -156,7 +152,8 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         if (!cursor.Resume.IsEmpty && cursor.Route!.RangeId != route.RangeId)
         {
             // The range was replaced between two pages. The new ranges continue its revisions.
-            cursor.Counted = 0;
+            if (countOnly == CountOnly.Yes)
+                throw new KvUnavailableException("count: a range moved during the count; retry the call");
             cursor.Resume = ByteString.Empty;
             cursor.Left = cursor.Behind;
             if (First(cursor.Left) is not { } next) return null;
@@ -254,8 +251,6 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         /// <summary>The keys of a range that takes several pages, and the revision of the first page.</summary>
         public (KvRange Keys, ulong Revision)? Snapshot;
         public ByteString Resume = ByteString.Empty;
-        /// <summary>The keys that earlier pages of a count have found in this range.</summary>
-        public ulong Counted;
         public RangeRoute? Route;
         /// <summary>The keyspace of the pages so far, or null before the first one.</summary>
         public ulong? KeyspaceId;
