@@ -35,7 +35,8 @@ public sealed class RangeCommandTests(SingleNode node) : IClassFixture<SingleNod
         {
             var spread = await RunAsync("range", "spread", "pet/");
             Assert.Equal(0, spread.ExitCode);
-            Assert.Contains("not comparable", spread.Error, StringComparison.Ordinal);
+            Assert.Contains("\nkvctl: revisions of different units are not comparable\n", spread.Error,
+                StringComparison.Ordinal);
         }
         await JsonAsync("range", "split", "pet/0005");
 

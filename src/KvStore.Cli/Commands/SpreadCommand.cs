@@ -5,6 +5,15 @@ namespace KvStore.Cli.Commands;
 
 internal static class SpreadCommand
 {
+    private static readonly string[] Consequences =
+    [
+        "ranges can now be split inside this prefix. Its colocation units end at the next '/'",
+        "transactions over several units stay atomic and need no change, but take longer if they span groups",
+        "revisions of different units are not comparable",
+        "a plain scan or count of several units reads one snapshot per range",
+        "a watch has no order across units, and needs a resume token instead of a start revision",
+    ];
+
     public static Command Build(CommandBuilder builder)
     {
         var prefix = new BytesArgument<string>("PREFIX") { Description = "The prefix, which must end with /" };
@@ -22,14 +31,7 @@ internal static class SpreadCommand
         var bytes = context.Keys.Read(prefix);
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
         await client.Cluster.SpreadPrefixAsync(bytes, null, cancellationToken).ConfigureAwait(false);
-        context.Console.Error.WriteLine("""
-            kvctl: ranges can now be split inside this prefix. Keys stay together only if they also share the next
-            segment, up to its '/'. For programs that use several such units, this means:
-              * Transactions stay atomic and need no change. Those that span groups take longer.
-              * Revisions of different units are not comparable.
-              * A plain scan or count reads one snapshot per range.
-              * A watch has no order across units, and needs a resume token instead of a start revision.
-            """);
+        foreach (var line in Consequences) context.Console.Error.WriteLine($"kvctl: {line}");
         context.Print(
             CommandResult.List(["keyspace", "spread_prefix"], [[context.Keyspace, context.Keys.Write(bytes)]]));
         return ExitCode.Ok;

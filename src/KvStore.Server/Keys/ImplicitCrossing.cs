@@ -1,6 +1,5 @@
 using System.Buffers;
 using KvStore.Protocol.V1;
-using KvStore.Protocol.Wire;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Transactions;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;

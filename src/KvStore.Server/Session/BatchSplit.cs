@@ -1,6 +1,5 @@
 using System.Buffers;
 using KvStore.Protocol.V1;
-using KvStore.Protocol.Wire;
 using KvStore.StateMachine.Entries;
 
 namespace KvStore.Server.Session;
