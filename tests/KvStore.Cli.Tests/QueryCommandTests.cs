@@ -20,7 +20,7 @@ public sealed class QueryCommandTests(SingleNode node) : IClassFixture<SingleNod
     }
 
     [Theory]
-    [InlineData("compact 1", "select one with --key")]
+    [InlineData("compact 1", "select one with --range-of")]
     [InlineData("scan --sort-by version", "extends beyond range")]
     [InlineData("scan a/ --snapshot --revision 1", "cannot be combined")]
     public async Task Bad_input_is_refused_with_its_cause(string line, string cause)

@@ -14,7 +14,7 @@ internal static class CompactCommand
             Description = "The oldest revision to keep. Without it, nothing is discarded",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        var key = new BytesOption<string?>("--key")
+        var key = new BytesOption<string?>("--range-of")
         {
             Description = "Any key of the range; required if the keyspace has several ranges", HelpName = "KEY",
         };
@@ -22,7 +22,7 @@ internal static class CompactCommand
             CommandBuilder.New("compact",
                 "Discards the history of one range before a revision, and prints the oldest and the newest revision "
                 + "that can be read. Current values are not affected. Requires cluster version 3.",
-                "kvctl compact --key user/1");
+                "kvctl compact --range-of user/1");
         command.Add(revision);
         command.Add(key);
         return builder.Runs(command, (parsed, context, token) => RunAsync(parsed.GetValue(revision),
@@ -49,6 +49,6 @@ internal static class CompactCommand
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         if (map.Ranges.Count(range => range.Keyspace == keyspace) > 1)
             throw new CommandException(ExitCode.Usage,
-                "the keyspace has several ranges, each with its own revisions; select one with --key");
+                "the keyspace has several ranges, each with its own revisions; select one with --range-of");
     }
 }
