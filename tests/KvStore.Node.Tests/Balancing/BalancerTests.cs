@@ -98,7 +98,7 @@ public sealed class BalancerTests
         world.RunUntil(() => world.RangeOf("a").Id == world.RangeOf("d").Id, Limit, () => Summary(world));
 
         Assert.Equal(("1", "2"), (world.Get("a"), world.Get("d")));
-        Assert.False(world.Map.HandOffs.Concat(world.Map.EndedHandOffs).Any(handOff => handOff.DropsHistory));
+        Assert.DoesNotContain(world.Map.HandOffs.Concat(world.Map.EndedHandOffs), handOff => handOff.DropsHistory);
     }
 
     [Fact]
