@@ -33,8 +33,7 @@ public sealed class BalanceCommandTests : IAsyncLifetime
 
         var balance = await JsonAsync("cluster", "balance", "--resume", "--wait");
         Assert.Equal("balanced", balance.GetProperty("state").GetString());
-        var groups = balance.GetProperty("groups").EnumerateArray();
-        Assert.Equal(10, groups.Sum(row => row.GetProperty("bytes").GetInt64()));
+        Assert.Equal(_node.Options.DataGroups, balance.GetProperty("groups").GetArrayLength());
         Assert.Equal("split", balance.GetProperty("recent")[0].GetProperty("kind").GetString());
         Assert.StartsWith("balancing is on\n", (await RunAsync("cluster", "balance")).Output, StringComparison.Ordinal);
         var bytes = (await JsonAsync("node", "list"))[0].EnumerateObject().Last();

@@ -5,8 +5,8 @@ namespace KvStore.Cli.Commands;
 /// <summary>Adds up the keys and values of the groups that have a replica on each node.</summary>
 internal static class NodeBytes
 {
-    /// <summary>The rest of the node list must not wait long for a cluster in trouble.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+    /// <summary>A working node answers within a second, even if some groups have no leader.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// A node is missing from the result if the size of one of its ranges is unknown. The result is empty if the user
