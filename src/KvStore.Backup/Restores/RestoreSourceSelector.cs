@@ -41,8 +41,9 @@ internal sealed class RestoreSourceSelector
         // The log after a backup of all keyspaces also has those that were created later.
         var eligible = backups.Finished.FindAll(backup =>
             backup.Manifest.Definitions is { IsComplete: true } || backup.Manifest.Keyspaces.Any(target.Includes));
-        var unknown =
-            new KvBackupException(KvBackupError.NotFound, $"{newest.Folder.Path} has no keyspace '{target.Keyspace}'");
+        var unknown = new KvBackupException(KvBackupError.NotFound,
+            $"{newest.Folder.Path} has no keyspace '{target.Keyspace}'. If it was dropped, choose an earlier recovery "
+            + "point (kvctl: --at).");
         if (eligible.Count == 0) throw unknown;
         var logs = await LogCatalog.ReadAsync(storage, eligible, cancellationToken).ConfigureAwait(false);
         logs.WarnOfCorruption(notices);

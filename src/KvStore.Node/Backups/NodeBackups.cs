@@ -1,6 +1,7 @@
 using KvStore.Node.Calls;
 using KvStore.Node.Transactions;
 using KvStore.Raft;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Placement;
@@ -31,6 +32,10 @@ internal sealed class NodeBackups(KvNode node)
                 LatestSecond = (ulong)result.Number,
             },
             CommandStatus.FailedPrecondition => throw Refusal((HoldRefusal)result.Number, hold.Name),
+            CommandStatus.EpochNotMatch when node.Map is { } map
+                && map.Find(new RangeId(hold.Route.RangeId)) is { } range
+                && map.Find(range.Keyspace) is { Drop: not null } dropped =>
+                throw Error(NodeErrorCode.NotFound, $"the keyspace '{dropped.Name}' has been dropped"),
             CommandStatus.EpochNotMatch => throw Error(NodeErrorCode.Unavailable,
                 "the range is moving, or has not been created in its group yet; try again"),
             _ => throw Error(NodeErrorCode.FutureRevision,

@@ -135,18 +135,18 @@ public sealed class NodeKeyspaces
     /// not in it. A node that does not answer cannot mislead clients, so its failure is not an error.
     /// </summary>
     private Task AnnounceAsync(ClusterMap map) => Task.WhenAll(
-        map.Nodes.Where(node => node is { IsExpected: false, IsGivenUp: false }).Select(node =>
+        map.Nodes.Where(node => node is { IsExpected: false, IsGivenUp: false }).Select(async node =>
         {
             var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _calls.CheckAt(node.Id, new RangeCheck { AwaitedMapRevision = map.Revision }, _time.Now + NodePatience,
                 (_, _, _) => done.SetResult());
-            return done.Task;
+            await done.Task;
         }));
 
     private Task<CommandResult> CallAsync(GroupId group, GroupCommand command, MonotonicTime deadline) =>
         AskAsync(completed => _calls.Call(group, command, deadline, CallRetry.UntilAnswered, completed));
 
-    private static Task<CommandResult> AskAsync(Action<Action<LogIndex, CommandResult, NodeError?>> send)
+    private static async Task<CommandResult> AskAsync(Action<Action<LogIndex, CommandResult, NodeError?>> send)
     {
         var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         send((_, result, error) =>
@@ -154,7 +154,8 @@ public sealed class NodeKeyspaces
             if (error is null) done.SetResult(result);
             else done.SetException(new NodeException(error));
         });
-        return done.Task;
+        // Task.WhenAll would continue this task on the thread pool, where the simulator cannot schedule it.
+        return await done.Task;
     }
 
     private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));

@@ -17,7 +17,8 @@ internal static class KeyspaceMetrics
                 return Measure(keyspace => led.GetValueOrDefault(keyspace.Id));
             },
             description: "Size of the keys and values in the ranges that this node leads, by keyspace. The sum over "
-                + "all nodes is the size of the keyspace. Investigate if it approaches `kvstore_keyspace_quota_bytes`.");
+                + "all nodes is the size of the keyspace. Investigate if it approaches "
+                + "`kvstore_keyspace_quota_bytes`.");
         meter.CreateObservableGauge("kvstore_keyspace_quota_bytes",
             () => Measure(keyspace => (long)(keyspace.Quota?.Bytes ?? 0)),
             description: "Storage quota, by keyspace, or 0 if it has none.");
