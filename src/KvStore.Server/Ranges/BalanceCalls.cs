@@ -1,6 +1,5 @@
 using Grpc.Core;
 using KvStore.Node;
-using KvStore.Node.Balancing;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.Server.Requests;
