@@ -25,6 +25,8 @@ await() {
 export KVSTORE_WalTargetMebibytes=64 KVSTORE_WalSegmentMebibytes=4 KVSTORE_DiskReserveMebibytes=32 KVSTORE_RecordMemoryMebibytes=32
 # The scrubber would repair the truncated stores below before a read finds them.
 export KVSTORE_ScrubIntervalSeconds=0
+# The limit on log lines below assumes five groups, and balancing could add one when the fourth node joins.
+export KVSTORE_BalanceNewCluster=false
 run local up
 run put a 1
 run local kill 3

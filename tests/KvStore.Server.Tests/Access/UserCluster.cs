@@ -47,6 +47,8 @@ public sealed class UserCluster : IAsyncLifetime
             Homes[i].Options = Authority.Secure(Homes[i].Options with
             {
                 NodeId = (ulong)i + 1, Founders = founders, ReplicasPerGroup = 1,
+                // Balancing would add groups a few seconds after the start, in the middle of some test.
+                BalanceNewCluster = false,
                 // A busy machine does not make a leader look lost.
                 HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 2000,
                 ElectionTimeoutMaxMilliseconds = 2500,

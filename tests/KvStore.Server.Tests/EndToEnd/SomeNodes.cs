@@ -30,8 +30,10 @@ public sealed class SomeNodes : IAsyncDisposable
         for (var i = 0; i < founders.Length; i++) nodes._homes[i].Options = nodes._homes[i].Options with
         {
             NodeId = (ulong)i + 1, Founders = founders, ReplicasPerGroup = replicas,
-                // A background pass could repair a corrupt file before a test has verified it.
-                ScrubIntervalSeconds = 0,
+            // Tests rely on the first placement, to which balancing would add groups while they run.
+            BalanceNewCluster = false,
+            // A background pass could repair a corrupt file before a test has verified it.
+            ScrubIntervalSeconds = 0,
             // A busy machine does not make a leader look lost.
             HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 500, ElectionTimeoutMaxMilliseconds = 1000,
         };

@@ -39,6 +39,8 @@ internal sealed class AgeingCluster : IAsyncDisposable
             {
                 NodeId = (ulong)i + 1, Founders = founders, ReplicasPerGroup = 1, HeartbeatMilliseconds = 50,
                 ElectionTimeoutMinMilliseconds = 1000, ElectionTimeoutMaxMilliseconds = 1500,
+                // Balancing would add groups, whose first elections would coincide with the jumps of the clock.
+                BalanceNewCluster = false,
             }, TlsMode.Required);
         RenewCertificates();
         _servers.AddRange(
