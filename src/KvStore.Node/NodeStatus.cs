@@ -18,7 +18,13 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     LogIndex Commit, LogIndex Applied, LogIndex Last, LogIndex First,
     long Keys, ulong StateHash, int Sessions, string? StoppedReason)
 {
+    /// <summary>The <see cref="StoppedReason"/> of a replica that has left its group and awaits its deletion.</summary>
+    internal const string RemovedReason = "it was removed from the group";
+
     public string? Alarm { get; init; }
+
+    /// <summary>Whether a fault has stopped the replica. A move or a rebuild is not a fault.</summary>
+    internal bool HasFailed => StoppedReason is not (null or RemovedReason);
 
     /// <summary>Of the entry at <see cref="Last"/>.</summary>
     public Term LastTerm { get; init; }

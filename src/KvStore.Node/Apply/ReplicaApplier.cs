@@ -375,7 +375,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     /// <summary>Stops a replica that was removed from its group, and hides its state from readers.</summary>
     public void Retire()
     {
-        TryEnd("it was removed from the group");
+        TryEnd(ReplicaStatus.RemovedReason);
         Replica.Machine = null;
     }
 

@@ -145,7 +145,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
         answer.Bytes = (ulong)status.PassBytes;
         answer.Corruptions.AddRange(status.PassFindings.Select(
             each => new Corruption { Path = each.Path, Problem = each.Problem, Remedy = each.Remedy }));
-        answer.Corruptions.AddRange(node.Status().Replicas.Where(each => each.StoppedReason is not null).Select(
+        answer.Corruptions.AddRange(node.Status().Replicas.Where(each => each.HasFailed).Select(
             each => new Corruption
             {
                 Path = $"groups/{each.Group}", Problem = $"the replica has stopped: {each.StoppedReason}",

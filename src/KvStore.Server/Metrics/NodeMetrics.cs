@@ -128,7 +128,7 @@ internal sealed class NodeMetrics : IDisposable
         PerReplica("kvstore_replica_keys", r => r.Keys, "Live keys, by group.");
         PerReplica("kvstore_replica_sessions", r => r.Sessions, "Client sessions, by group.");
         Gauges("kvstore_replica_stopped",
-            () => _node.Status().Replicas.Select(r => Of(r.StoppedReason is null ? 0 : 1, GroupOf(r))),
+            () => _node.Status().Replicas.Select(r => Of(r.HasFailed ? 1 : 0, GroupOf(r))),
             "1 if the replica has stopped because of corruption, by group. Investigate if it is 1.");
         Counters("kvstore_elections_won_total", () => Running().Select(r => Of(r.TimesLed, GroupOf(r))),
             "Elections that this node has won, by group. Investigate if several occur within 15 minutes.");

@@ -1,3 +1,5 @@
+using KvStore.Node;
+
 namespace KvStore.Server.Tests.EndToEnd;
 
 public sealed class ScrubTests
@@ -26,4 +28,12 @@ public sealed class ScrubTests
             (await client.Cluster.MapAsync()).Groups.Single(each => each.Id == group) is { Wanted.Count: 0 } found
             && found.Replicas.Any(replica => replica.Node == 3 && isExpected(replica.Id));
     }
+
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData(ReplicaStatus.RemovedReason, false)]
+    [InlineData("a record fails its checksum", true)]
+    public void A_replica_that_was_only_removed_from_its_group_has_not_failed(string? reason, bool hasFailed) =>
+        Assert.Equal(hasFailed, new ReplicaStatus(default, default, default, default, default, default, default,
+            default, default, Keys: 0, StateHash: 0, Sessions: 0, reason).HasFailed);
 }
