@@ -26,7 +26,7 @@ internal sealed class EtcdApi
         var keyspaces = new EtcdKeyspaces(ranges, ports, access.Gate);
         var revisions = new EtcdRevisions(node);
         var headers = new EtcdHeaders(node, revisions);
-        var relay = new EtcdRelay(node, router, keyspaces, stopping);
+        var relay = new EtcdRelay(node, router, keyspaces, access.Gate, stopping);
         var alarms = new EtcdAlarms(node, ranges, router, revisions, disk);
         var status = new EtcdStatus(node, keyspaces, revisions, headers, relay, alarms);
         // Lock and Election are built on the services that are registered here.

@@ -2,6 +2,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Etcd;
 using KvStore.Node;
+using KvStore.Server.Access;
 using KvStore.Server.Grpc;
 using KvStore.Server.Routes;
 
@@ -11,7 +12,8 @@ namespace KvStore.Server.Etcd;
 /// Relays whole calls from a node that has no replica of the keyspace, because replicas move and the endpoint lists of
 /// etcd clients do not. The handlers behind the relay can therefore read this node's replica.
 /// </summary>
-internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspaces, CancellationToken stopping)
+internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspaces, AccessGate gate,
+    CancellationToken stopping)
 {
     /// <summary>Relays the unary calls of a service.</summary>
     public ServerServiceDefinition Wrap(ServerServiceDefinition service)
@@ -39,12 +41,28 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
             ? here(request, context) : RelayAsync(keyspace, request, context, effect, here, there);
     }
 
-    private Task<TResponse> RelayAsync<TRequest, TResponse>(EtcdKeyspace keyspace, TRequest request,
+    private async Task<TResponse> RelayAsync<TRequest, TResponse>(EtcdKeyspace keyspace, TRequest request,
         ServerCallContext context, CallEffect effect, Func<TRequest, ServerCallContext, Task<TResponse>> here,
-        Func<GrpcChannel, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there) =>
-        router.ServeAsync(context, new Routing(ReplicaWanted.Leader, effect), () => keyspaces.Of(context),
+        Func<GrpcChannel, TRequest, CallOptions, AsyncUnaryCall<TResponse>> there)
+    {
+        await RefuseAnonymousAsync(context).ConfigureAwait(false);
+        return await router.ServeAsync(context, new Routing(ReplicaWanted.Leader, effect), () => keyspaces.Of(context),
             static found => found.Group, _ => here(request, context),
-            (channel, options) => there(channel, request, With(options, keyspace)).ResponseAsync);
+            (channel, options) => there(channel, request, With(options, keyspace)).ResponseAsync).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// In a cluster without users, the serving node accepts a forwarded anonymous caller, because the first node may
+    /// still allow plain text. Only this node can therefore enforce its requirement of a client certificate.
+    /// </summary>
+    private async ValueTask RefuseAnonymousAsync(ServerCallContext context)
+    {
+        if (Caller.Of(context) is not { Kind: CallerKind.Nobody } caller) return;
+        var demand = new AccessRequest(context.Method, Scope.User);
+        if (gate.Check(caller, demand) is not null
+            && await gate.DecideAsync(caller, demand, context.CancellationToken).ConfigureAwait(false) is { } refusal)
+            throw new NodeException(refusal);
+    }
 
     private async Task ServeAsync<TRequest, TResponse>(Method<TRequest, TResponse> method,
         IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses, ServerCallContext context,
