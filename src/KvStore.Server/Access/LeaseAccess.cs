@@ -52,6 +52,11 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         var (caller, method, cancellationToken) = (Caller.Of(context), context.Method, context.CancellationToken);
         try
         {
+            // A migrated lease has no granter, so only this check keeps the users of other keyspaces away from it.
+            if (keyspace is not null && new AccessRequest(method, Scope.Keys) { Keyspace = keyspace.Name } is var inside
+                && Lacks(context, inside)
+                && await gate.DecideAsync(caller, inside, cancellationToken).ConfigureAwait(false) is { } outsider)
+                return outsider;
             if (await FindGranterAsync(context, new LeaseId(lease), keyspace).ConfigureAwait(false) is not { } user)
                 return LeaseService.NotFound(lease).Error;
             // Who held it before the cluster had users goes on.

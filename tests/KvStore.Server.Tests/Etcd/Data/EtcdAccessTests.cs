@@ -88,6 +88,16 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
 
     [Theory]
     [MemberData(nameof(Nodes))]
+    public async Task Only_users_of_its_keyspace_renew_a_lease_without_a_granter(int node)
+    {
+        var asNode = new EtcdCaller(cluster.Dial(cluster.Homes[0].Options.TlsCertificateFile, node));
+        var lease = (await asNode.GrantAsync()).ID;
+        await DeniedAsync((await AddAsync("outsider", node, UserCluster.On("l/"))).KeepAliveAsync(lease));
+        Assert.Equal([(lease, 3600)], await (await AddAsync("insider", node, On("l/"))).KeepAliveAsync(lease));
+    }
+
+    [Theory]
+    [MemberData(nameof(Nodes))]
     public async Task A_caller_without_a_user_is_refused(int node)
     {
         var etcd = new EtcdCaller(cluster.Dial(null, node));
