@@ -209,7 +209,8 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         var ended = new List<AttachedKey>();
         foreach (var (key, lease) in staged.Keys)
         {
-            if (leases.IsLive(lease)) leases.Attach(lease, key);
+            // An etcd client may have chosen the id of a lease that has ended.
+            if (leases.IsUsableIn(lease, range.Descriptor.Keyspace)) leases.Attach(lease, key);
             else ended.Add(key);
         }
         foreach (var keys in ended.Chunk(LeaseLimits.EndsPerEntryMax))

@@ -96,6 +96,22 @@ public sealed class HandOffStateTests : IDisposable
     }
 
     [Fact]
+    public void AMovedKeyIsNotAttachedToAnEtcdLeaseThatReusesTheIdOfItsEndedLease()
+    {
+        var etcd = KeyspaceId.Etcd.Value;
+        _cluster.Apply(2, CreateRange(range: 99, start: "", end: "", group: 2, keyspace: etcd));
+        var lease = PutWithLease("a");
+        var handOff = _cluster.Begin("a", 2);
+        _cluster.RunUntil(handOff, _ => _cluster.Map.FindHandOff(handOff.Id)!.Phase == HandOffPhase.Committed);
+        _cluster.Apply(1, new() { RevokeLease = new() { Lease = lease } });
+        _cluster.Apply(2, new() { EndLeases = new() { Leases = { lease } } });
+        var reuse = new GrantLease { Lease = lease, KeyspaceId = etcd, TimeToLiveUs = Second };
+        Assert.Equal((long)lease, _cluster.Apply(2, new() { GrantLease = reuse }).Number);
+        _cluster.Run(handOff);
+        Assert.Null(_cluster.Get("a"));
+    }
+
+    [Fact]
     public void ALeaseWithAChosenIdKeepsItsKeysInItsGroup()
     {
         PutWithLease("a", chosen: 77);
