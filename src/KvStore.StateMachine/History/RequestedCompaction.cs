@@ -1,5 +1,6 @@
 using System.Text;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
@@ -13,6 +14,7 @@ internal static class RequestedCompaction
 {
     public static CommandResult Apply(RangeTable ranges, HostedRange range, Revision revision, EffectHash hash)
     {
+        if (range.IsMigrating) return MigrationCommands.Closed;
         if (revision > range.Revision)
             return Refused(CommandStatus.FutureRevision,
                 $"revision {revision} has not been reached; the newest is {range.Revision}");

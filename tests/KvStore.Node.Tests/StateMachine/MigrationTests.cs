@@ -87,6 +87,16 @@ public sealed class MigrationTests : IDisposable
     }
 
     [Fact]
+    public void A_client_cannot_compact_the_history_that_is_being_copied()
+    {
+        Begin(baseRevision: 1);
+        Load(after: 1, through: 3, Record("a", 2), Record("b", 3));
+        var compact = new CompactRange { RangeId = RangeNumber, Epoch = Epoch, Revision = 3, Requested = true };
+        Assert.Equal(CommandStatus.FailedPrecondition, Apply(new() { CompactRange = compact }).Status);
+        Assert.Equal(0UL, Range.RequestedCompaction.Value);
+    }
+
+    [Fact]
     public void A_load_after_a_gap_or_out_of_order_changes_nothing()
     {
         Begin(baseRevision: 1);
