@@ -1,5 +1,8 @@
 using KvStore.Backup;
+using KvStore.Backup.Files;
+using KvStore.Backup.Storage;
 using KvStore.Client;
+using KvStore.Client.History;
 using KvStore.Server.Tests.EndToEnd;
 using KvStore.Testing;
 
@@ -107,6 +110,84 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task A_resumed_restore_of_a_dropped_keyspace_sets_an_exceeded_quota_last()
+    {
+        await CreateAsync("orders", "full");
+        await Client.Keyspaces.SetQuotaAsync("orders", 1);
+        using var store = new KvBackupStore(_home);
+        await store.CreateBackupAsync(Client);
+        await Client.Keyspaces.DropAsync("orders");
+        var options = new KvRestoreOptions { Prefix = new KvRestorePrefix("") { Keyspace = "orders" } };
+
+        await Assert.ThrowsAsync<OperationCanceledException>(() => store.RestoreAsync(Client,
+            options with { Progress = new FirstReport(() => throw new OperationCanceledException()) }));
+        await store.RestoreAsync(Client, options);
+
+        Assert.Equal(["full=full"], await ReadAsync(Client, "orders"));
+        Assert.Equal(1, (await Client.Cluster.MapAsync()).Keyspaces.Single(each => each.Name == "orders").QuotaBytes);
+    }
+
+    [Fact]
+    public async Task A_keyspace_is_restored_from_a_log_that_follows_a_full_backup_without_definitions()
+    {
+        using var store = new KvBackupStore(_home);
+        using var stop = new CancellationTokenSource();
+        var restorable = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var saving = store.RunContinuousBackupAsync(Client,
+            new() { Interval = TimeSpan.FromSeconds(0.25), OnRestorable = _ => restorable.TrySetResult() }, stop.Token);
+        await await Task.WhenAny(restorable.Task, saving).WaitAsync(Patiently.Limit);
+        await CreateAsync("orders", "later");
+        var at = await NextSecondAsync();
+        await Patiently.UntilAsync(
+            async () => (await store.ListRecoveryWindowsAsync()).Any(window => window.Until >= at),
+            "the write is restorable");
+        await Client.Keyspaces.DropAsync("orders");
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => saving);
+        var path = Assert.Single(Directory.GetFiles(_home, BackupFolder.ManifestName, SearchOption.AllDirectories));
+        var folder = new BackupFolder(new DirectoryStorage(Path.GetDirectoryName(path)!), "");
+        var manifest = await folder.ReadManifestAsync(null, default);
+        File.Delete(path);
+        await folder.FinishAsync(manifest with { Definitions = null }, null, default);
+
+        await store.RestoreAsync(Client,
+            new() { RecoveryPoint = at, Prefix = new KvRestorePrefix("") { Keyspace = "orders" } });
+
+        Assert.Equal(["later=later"], await ReadAsync(Client, "orders"));
+    }
+
+    [Fact]
+    public async Task A_backup_that_loses_a_keyspace_in_every_attempt_fails_with_a_backup_error()
+    {
+        await Client.PutAsync("a", "an earlier range, which reports progress");
+        await CreateAsync("scratch", "key");
+        using var store = new KvBackupStore(_home);
+        await using var admin = _source.CreateClient();
+        var replace = new EveryReport(() => Task.Run(async () =>
+        {
+            await admin.Keyspaces.DropAsync("scratch");
+            await admin.Keyspaces.CreateAsync("scratch");
+            await admin.Keyspace("scratch").PutAsync("key", "key");
+        }).Wait());
+
+        var error = await Assert.ThrowsAsync<KvBackupException>(
+            () => store.CreateBackupAsync(Client, new() { Parallelism = 1, Progress = replace }));
+
+        Assert.Contains("dropped during each of", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_survey_before_a_backup_finds_the_keyspaces_that_an_old_map_lacks()
+    {
+        var old = await Client.Cluster.MapAsync();
+        await Client.Keyspaces.CreateAsync("orders");
+
+        var survey = await KvVersionSurvey.TakeAsync(Client, old);
+
+        Assert.Contains(survey.NewerMap!.Ranges, range => range.Keyspace == "orders");
+    }
+
     /// <summary>Returns a recovery point that follows all earlier calls and precedes all later ones.</summary>
     private static async Task<DateTimeOffset> NextSecondAsync()
     {
@@ -124,6 +205,11 @@ public sealed class KeyspaceBackupTests : IAsyncLifetime
     private static async Task<List<string>> ReadAsync(KvClient client, string keyspace) =>
         await client.Keyspace(keyspace).ScanAsync(KvRange.All).Select(entry => $"{entry.KeyText}={entry.ValueText}")
             .ToListAsync();
+
+    private sealed class EveryReport(Action action) : IProgress<KvBackupProgress>
+    {
+        public void Report(KvBackupProgress value) => action();
+    }
 
     private sealed class FirstReport(Action action) : IProgress<KvBackupProgress>
     {

@@ -50,9 +50,13 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
             {
                 return await create().ConfigureAwait(false);
             }
-            catch (KvException) when (attempt < DropsMax && _created.Count > 0)
+            catch (KvException e) when (_created.Count > 0)
             {
                 if (await AreKeyspacesLiveAsync(cancellationToken).ConfigureAwait(false)) throw;
+                if (attempt == DropsMax)
+                    throw new KvBackupException(KvBackupError.Failed,
+                        $"a keyspace was dropped during each of {DropsMax} attempts. Run the backup when no keyspace "
+                        + "is being dropped, or select the lasting ones (kvctl: --keyspaces).", e);
                 notices.Warn("a keyspace was dropped during the backup, which starts again");
             }
         }
@@ -86,7 +90,9 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     private Task<(KvClusterMap Map, ClusterSurvey Survey)> SurveyAsync(CancellationToken cancellationToken) =>
         CurrentMap.UseAsync(cluster, time, async current =>
         {
-            var map = RangeSelection.WithoutDropping(current);
+            // A node that is cut off returns its last map, and the backup would silently lack the newer keyspaces.
+            var nodes = await cluster.SurveyVersionAsync(current, cancellationToken).ConfigureAwait(false);
+            var map = RangeSelection.WithoutDropping(nodes.NewerMap ?? current);
             return (map, await ClusterSurvey.TakeAsync(cluster, map.ClusterId, map.Ranges, cancellationToken)
                 .ConfigureAwait(false));
         }, cancellationToken);

@@ -30,7 +30,7 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
         return missing;
     }
 
-    /// <summary>The restore of a prefix leaves a keyspace that already exists as it is.</summary>
+    /// <summary>Creates the missing keyspaces without their quotas, which the saved keys may exceed.</summary>
     public async Task PrepareAsync(RestoreSource source, CancellationToken cancellationToken)
     {
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
@@ -39,7 +39,6 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
         {
             var (name, options) = (keyspace.Definition.Name, keyspace.Definition.ToOptions());
             var existing = map.Keyspaces.FirstOrDefault(other => other.Name == name);
-            if (existing is not null && !target.IsWholeCluster) continue;
             if (existing is { IsEtcd: false } && options.IsEtcd)
                 notices.Warn($"the keyspace '{name}' was not created with --etcd, so the etcd API cannot serve it");
             if (existing is not null && existing.Sharding != options.Sharding)
@@ -50,10 +49,8 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
             if (existing is null)
             {
                 notices.Inform($"creating the keyspace '{name}'");
-                // The saved keys may exceed their quota, so a complete restore sets it last.
-                options = options with { QuotaBytes = target.IsWholeCluster ? null : options.QuotaBytes };
-                await client.Keyspaces.CreateAsync(name, options with { IfNotExists = true }, cancellationToken)
-                    .ConfigureAwait(false);
+                options = options with { QuotaBytes = null, IfNotExists = true };
+                await client.Keyspaces.CreateAsync(name, options, cancellationToken).ConfigureAwait(false);
             }
             foreach (var prefix in keyspace.Definition.SpreadPrefixes ?? [])
                 await client.Cluster.SpreadPrefixAsync(Convert.FromHexString(prefix), name, cancellationToken)
@@ -66,8 +63,8 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
     public async Task FinishAsync(RestoreSource source, CancellationToken cancellationToken)
     {
         var limited =
-            source.Keyspaces.Select(keyspace => keyspace.Definition).Where(each => each.QuotaBytes > 0).ToList();
-        if (!target.IsWholeCluster || limited.Count == 0) return;
+            Selected(source, target).Select(each => each.Definition).Where(each => each.QuotaBytes > 0).ToList();
+        if (limited.Count == 0) return;
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         foreach (var keyspace in limited)
         {

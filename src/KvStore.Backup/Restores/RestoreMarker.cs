@@ -14,9 +14,16 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
 {
     private const string Keyspace = "system";
     private const string Prefix = "restore";
+    private const string CreatesSuffix = " creates";
 
     private readonly string _key =
         target.IsWholeCluster ? Prefix : $"{Prefix}/{target.Into}/{Convert.ToHexStringLower(target.As.Span)}";
+
+    /// <summary>
+    /// Whether the target gets the definitions of the backup's keyspaces. The restore of a prefix applies them only to
+    /// a keyspace that was missing when the restore was first started.
+    /// </summary>
+    public bool RestoresDefinitions { get; private set; } = target.IsWholeCluster;
 
     /// <summary>Whether a key is this restore's marker. A backup that was taken during a restore contains it.</summary>
     public bool Is(string keyspace, KvBytes key) => keyspace == Keyspace && key == (KvBytes)_key;
@@ -32,19 +39,24 @@ internal sealed class RestoreMarker(IBackupCluster cluster, RestoreTarget target
             + $"{(source.At is { } at ? RecoveryPoints.Format(at) : "newest")} ";
         if (await cluster.GetAsync(Keyspace, _key, cancellationToken).ConfigureAwait(false) is { } started)
         {
-            if (!started.StartsWith(identity, StringComparison.Ordinal)
-                || !int.TryParse(started.AsSpan(identity.Length), NumberStyles.None, null, out var segments)
+            var creates = started.EndsWith(CreatesSuffix, StringComparison.Ordinal);
+            var progress = creates ? started[..^CreatesSuffix.Length] : started;
+            if (!progress.StartsWith(identity, StringComparison.Ordinal)
+                || !int.TryParse(progress.AsSpan(identity.Length), NumberStyles.None, null, out var segments)
                 || segments > source.Segments.Count)
                 throw new KvBackupException(KvBackupError.Failed,
                     $"a different restore into this target is unfinished ({started}). Run that restore again, or "
                     + $"delete its keys and then its marker: kvctl del --keyspace {Keyspace} {_key}");
             notices.Inform("resuming an unfinished restore");
+            RestoresDefinitions |= creates || KeyspaceRestorer.FindMissing(source, target, map).Count > 0;
             return source.Through(source.Segments[..segments], source.At);
         }
         await RequireEmptyAsync(map, cancellationToken).ConfigureAwait(false);
         if (target.IsWholeCluster)
             await cluster.PrepareRestoreAsync(source.Revision, source.Leases, cancellationToken).ConfigureAwait(false);
-        await cluster.PutAsync(Keyspace, _key, $"{identity}{source.Segments.Count}", null, cancellationToken)
+        else RestoresDefinitions = KeyspaceRestorer.FindMissing(source, target, map).Count > 0;
+        var suffix = RestoresDefinitions && !target.IsWholeCluster ? CreatesSuffix : "";
+        await cluster.PutAsync(Keyspace, _key, $"{identity}{source.Segments.Count}{suffix}", null, cancellationToken)
             .ConfigureAwait(false);
         return source;
     }

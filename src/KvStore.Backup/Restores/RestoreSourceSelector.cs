@@ -38,9 +38,11 @@ internal sealed class RestoreSourceSelector
         var backups = await BackupCatalog.ReadAsync(storage, cancellationToken).ConfigureAwait(false);
         var newest = backups.RequireNewest();
         backups.WarnOfUnreadable(notices);
-        // The log after a backup of all keyspaces also has those that were created later.
+        // The log after a backup of all keyspaces also has those that were created later. A backup of format 1 does
+        // not say whether it has all keyspaces.
         var eligible = backups.Finished.FindAll(backup =>
-            backup.Manifest.Definitions is { IsComplete: true } || backup.Manifest.Keyspaces.Any(target.Includes));
+            backup.Manifest.Definitions is not { IsComplete: false }
+            || backup.Manifest.Keyspaces.Any(target.Includes));
         var unknown = new KvBackupException(KvBackupError.NotFound,
             $"{newest.Folder.Path} has no keyspace '{target.Keyspace}'. If it was dropped, choose an earlier recovery "
             + "point (kvctl: --at).");

@@ -56,11 +56,12 @@ internal sealed class Restorer
         _notices.Inform($"restoring {source.Describe()}");
         _recoveryPoint = source.At is { } at
             ? DateTimeOffset.FromUnixTimeSeconds(at) : source.Segments.LastOrDefault()?.Written;
+        var keyspaces = _marker.RestoresDefinitions ? Keyspaces : null;
         try
         {
-            if (Keyspaces is not null) await Keyspaces.PrepareAsync(source, cancellationToken).ConfigureAwait(false);
+            if (keyspaces is not null) await keyspaces.PrepareAsync(source, cancellationToken).ConfigureAwait(false);
             await RestoreAsync(source, progress, cancellationToken).ConfigureAwait(false);
-            if (Keyspaces is not null) await Keyspaces.FinishAsync(source, cancellationToken).ConfigureAwait(false);
+            if (keyspaces is not null) await keyspaces.FinishAsync(source, cancellationToken).ConfigureAwait(false);
             await _marker.EndAsync(cancellationToken).ConfigureAwait(false);
         }
         catch

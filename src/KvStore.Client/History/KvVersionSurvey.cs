@@ -19,6 +19,9 @@ public sealed record KvVersionSurvey(int Version, bool IsComplete)
     /// <summary>Whether the cluster has snapshots and transactions across ranges.</summary>
     public bool HasSnapshots => Version >= ClusterVersionCheck.Required;
 
+    /// <summary>The newest map that a node has returned, or null if none is newer than the given map.</summary>
+    public KvClusterMap? NewerMap { get; init; }
+
     /// <summary>Asks each node of the map for its own map, and waits up to 3 s for the answers.</summary>
     /// <param name="client">The client. Other implementations than <see cref="KvClient"/> ask no node.</param>
     /// <param name="map">Lists the nodes.</param>
@@ -31,18 +34,23 @@ public sealed record KvVersionSurvey(int Version, bool IsComplete)
         var answers = await Task.WhenAll(map.Nodes
             .Where(node => node.State is not (KvNodeState.Expected or KvNodeState.Lost))
             .Select(node => AskAsync(connected.Dispatcher, node.Id, cancellationToken))).ConfigureAwait(false);
-        return new(Math.Max(map.ClusterVersion, answers.Max() ?? 0), !answers.Contains(null));
+        var maps = answers.OfType<KvClusterMap>().ToList();
+        return new(maps.Append(map).Max(each => each.ClusterVersion), maps.Count == answers.Length)
+        {
+            NewerMap = maps.Where(each => each.Revision > map.Revision).MaxBy(each => each.Revision),
+        };
     }
 
     /// <summary>Returns null if the node has not answered.</summary>
-    private static async Task<int?> AskAsync(Dispatcher dispatcher, ulong node, CancellationToken cancellationToken)
+    private static async Task<KvClusterMap?> AskAsync(Dispatcher dispatcher, ulong node,
+        CancellationToken cancellationToken)
     {
         if (dispatcher.Topology.AddressOf(node) is not { } address) return null;
         try
         {
             var map = await dispatcher.Connections.To(address).Cluster.GetMapAsync(new GetMapRequest(),
                 new CallOptions(null, DateTime.UtcNow + AnswerTimeMax, cancellationToken)).ConfigureAwait(false);
-            return dispatcher.Topology.Learn(map, address) is null ? (int)map.ClusterVersion : null;
+            return dispatcher.Topology.Learn(map, address) is null ? KvClusterMap.From(map) : null;
         }
         catch (RpcException)
         {

@@ -42,6 +42,9 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     /// <summary>The version that other nodes report, if they are ahead.</summary>
     public int NewerClusterVersion { get; set; }
 
+    /// <summary>A keyspace that is missing from the map that kvctl is told, but that other nodes report.</summary>
+    public string? NewerKeyspace { get; set; }
+
     /// <summary>A range whose holds get no answer.</summary>
     public ulong Unreachable { get; set; }
 
@@ -57,10 +60,14 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
             new KvRange(range.Start.ToArray(), range.End.ToArray())))];
 
     public Task<KvClusterMap> MapAsync(CancellationToken cancellationToken) => Task.FromResult(
-        new KvClusterMap(Convert.ToHexString(world.Map.ClusterId.Span), 0, ClusterVersion, [], [], Ranges));
+        new KvClusterMap(Convert.ToHexString(world.Map.ClusterId.Span), 0, ClusterVersion, [], [],
+            NewerKeyspace is null ? Ranges : Ranges.FindAll(range => range.Keyspace != NewerKeyspace)));
 
     public Task<KvVersionSurvey> SurveyVersionAsync(KvClusterMap map, CancellationToken cancellationToken) =>
-        Task.FromResult(new KvVersionSurvey(Math.Max(ClusterVersion, NewerClusterVersion), IsComplete: true));
+        Task.FromResult(new KvVersionSurvey(Math.Max(ClusterVersion, NewerClusterVersion), IsComplete: true)
+        {
+            NewerMap = NewerKeyspace is null ? null : map with { Ranges = Ranges },
+        });
 
     public List<KvEntry> Entries(string keyspace) =>
         [.. Ranges.Where(range => range.Keyspace == keyspace).SelectMany(range => Read(range, 0, default).Entries)];

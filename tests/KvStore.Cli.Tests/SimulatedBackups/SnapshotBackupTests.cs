@@ -81,6 +81,14 @@ public sealed class SnapshotBackupTests
     }
 
     [Fact]
+    public void A_backup_has_the_keyspaces_that_the_map_of_a_lagging_node_lacks()
+    {
+        using var scene = NewScene();
+        scene.Cluster.NewerKeyspace = "default";
+        Assert.Contains("default", Done(scene.CreateAsync(scene.Cluster)).Manifest.Keyspaces);
+    }
+
+    [Fact]
     public void A_backup_that_loses_every_snapshot_fails_with_the_remedy()
     {
         using var scene = NewScene(heldBytesMax: 1);
