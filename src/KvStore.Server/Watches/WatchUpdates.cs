@@ -34,7 +34,7 @@ internal static class WatchUpdates
     {
         var piece = watch.Piece!;
         // A watch of the future must not be resumed before its first revision.
-        var revision = Math.Max(piece.Revision.Value, watch.Watch!.First.Value - 1);
+        var revision = Math.Max(piece.Revision.Value, watch.Watch?.First.Value - 1 ?? 0);
         var update = new WatchUpdate { WatchId = watch.Id, Header = Header(watch.Range!, revision) };
         bytes = EventOverheadBytes;
         switch (piece.Kind)

@@ -28,7 +28,7 @@ public sealed class ReplicaApplierTests : IDisposable
             new ApplierServices(options, null!, null!, null!, NullLogger.Instance)
             {
                 Time = null!, MapApplied = null!, Checkpointed = null!, LockWaits = new(),
-                LongApply = null!, Budgets = new NodeBudgets(options),
+                LongApply = new LongApplyPool(new IdleHost(), failure), Budgets = new NodeBudgets(options),
             });
     }
 
@@ -71,4 +71,18 @@ public sealed class ReplicaApplierTests : IDisposable
 
     private void Apply(Entry entry, Configuration? members = null) =>
         _applier.Do(ApplyJob.Apply(_applier, new ApplyJob.Committed([entry], [], members)));
+
+    /// <summary>Never runs a worker, so that a long entry stays unfinished.</summary>
+    private sealed class IdleHost : IWorkerHost, IWakeup
+    {
+        public IWakeup Start(IWorker worker) => this;
+
+        public void DoAll(IReadOnlyList<Action> steps) => throw new NotSupportedException();
+
+        public void Stop() => throw new NotSupportedException();
+
+        public void Wake()
+        {
+        }
+    }
 }
