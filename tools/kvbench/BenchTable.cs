@@ -45,6 +45,20 @@ internal sealed class BenchTable
             run.GetProperty("p99_us").GetDouble()));
     }
 
+    public bool HasEtcd => _runs.Exists(r => r.Target == "etcd");
+
+    /// <summary>The median ratio to etcd's unary calls, or null if either side was not measured.</summary>
+    public double? ThroughputRatio(string target, string op, int callers) =>
+        MedianRatio(Of(target, op, callers, ""), EtcdUnary(op, callers), r => r.OpsPerSecond);
+
+    /// <summary>The median ratio to etcd's p50, or null if either side was not measured.</summary>
+    public double? LatencyRatio(string target, string op, int callers) =>
+        MedianRatio(Of(target, op, callers, ""), EtcdUnary(op, callers), r => r.P50);
+
+    /// <summary>The median ratio to etcd's transactions with equally many puts in flight, or null.</summary>
+    public double? Txn64Ratio(string target, int callers) =>
+        MedianRatio(Of(target, "put", callers, ""), EtcdTxn64(callers), r => r.OpsPerSecond);
+
     public void Write(TextWriter output)
     {
         if (_runs.Exists(r => r.Phase == SecurePhase)) WriteBesidePlain(output);
@@ -80,8 +94,8 @@ internal sealed class BenchTable
             var name = target switch { "session" => "KvStore Session", "unary" => "KvStore unary",
                 "dotnext" => "DotNext", _ => "etcd" };
             var isOurs = IsOurs(target);
-            var etcd = Of("etcd", op == "get" ? "get" : "put", callers, op == "get" ? "fresh" : "");
-            var batches = op == "put" ? Of("etcd", "txn64", callers / EtcdTarget.PutsPerTransaction, "") : [];
+            var etcd = EtcdUnary(op == "get" ? "get" : "put", callers);
+            var batches = op == "put" ? EtcdTxn64(callers) : [];
             var best = op == "put"
                 ? _runs.Where(r => r.Op == "txn64").GroupBy(r => r.Callers).Select(g => g.ToList()).MaxBy(
                     g => Median(g.Select(r => r.OpsPerSecond))) ?? [] : [];
@@ -89,17 +103,22 @@ internal sealed class BenchTable
                 $"| {name} {op}{(phase.Length > 0 ? $" ({phase})" : "")} | {callers} | {Median(group.Select(r => r.OpsPerSecond)):N0} | {Median(group.Select(r => r.P50)):N0} | {Median(group.Select(r => r.P99)):N0} | {Ratio(isOurs, group, etcd)} | {Ratio(isOurs, group, batches)} | {Ratio(isOurs, group, best)} |{(hasPeer ? $" {Ratio(isOurs, group, Of("dotnext", op, callers, ""))} |" : "")}"));
         }
 
-        var (ours, theirs) = (Of("session", "put", 1, ""), Of("etcd", "put", 1, ""));
-        if (ours.Count > 0 && theirs.Count > 0)
+        if (LatencyRatio("session", "put", 1) is { } latency)
             output.WriteLine(
-                string.Create(CultureInfo.InvariantCulture,
-                    $"\nOne caller's put p50: {Median(ours.Zip(theirs, (a, b) => a.P50 / b.P50)):0.00} of etcd's."));
+                string.Create(CultureInfo.InvariantCulture, $"\nOne caller's put p50: {latency:0.00} of etcd's."));
     }
 
     private static bool IsOurs(string target) => target is "session" or "unary";
 
     private List<Run> Of(string target, string op, int callers, string phase) =>
         [.. _runs.Where(r => r.Target == target && r.Op == op && r.Callers == callers && r.Phase == phase)];
+
+    private List<Run> EtcdUnary(string op, int callers) => Of("etcd", op, callers, op == "get" ? "fresh" : "");
+
+    private List<Run> EtcdTxn64(int callers) => Of("etcd", "txn64", callers / EtcdTarget.PutsPerTransaction, "");
+
+    private static double? MedianRatio(List<Run> ours, List<Run> theirs, Func<Run, double> figure) =>
+        ours.Count == 0 || theirs.Count == 0 ? null : Median(ours.Zip(theirs, (a, b) => figure(a) / figure(b)));
 
     private static string Ratio(bool isOurs, IEnumerable<Run> ours, List<Run> theirs) =>
         !isOurs || theirs.Count == 0

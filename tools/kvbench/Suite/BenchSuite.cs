@@ -1,24 +1,44 @@
 using System.Runtime.InteropServices;
 using KvStore.Bench.Suite.EtcdApi;
+using KvStore.Bench.Suite.Production;
 using KvStore.Bench.Suite.Scale;
+using KvStore.Bench.Suite.Ycsb;
 
 namespace KvStore.Bench.Suite;
 
 /// <summary>Runs the benchmark that <c>tools/bench</c> asks for, and stops its clusters when interrupted.</summary>
 internal static class BenchSuite
 {
-    /// <exception cref="BenchException">A cluster could not be started or measured.</exception>
+    /// <exception cref="BenchException">A cluster could not be measured, or a floor was missed.</exception>
     public static void Run(Checkout checkout, SuiteOptions options, TextWriter output)
     {
         using var interrupted = new CancellationTokenSource();
         using var onInterrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt);
         using var onTerminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt);
         using var workspace = new Workspace(checkout, options, interrupted.Token);
+        var floors = new Floors();
         switch (options.Kind)
         {
             case SuiteKind.Etcd:
-                new EtcdComparison(workspace).Run(output);
+                new EtcdComparison(workspace, floors).Run(output);
                 new TransactionBench(workspace).Run(output);
+                using (var production = new Workspace(checkout, options.ForProductionSetup(), interrupted.Token))
+                {
+                    new ProductionBench(production, floors).RunAsync(output).GetAwaiter().GetResult();
+                    new YcsbComparison(production, YcsbOptions.AllWorkloads).RunAsync(output).GetAwaiter().GetResult();
+                }
+                floors.Check(output);
+                break;
+            case SuiteKind.Production:
+                new ProductionBench(workspace, floors).RunAsync(output).GetAwaiter().GetResult();
+                if (options.OtherCheckout is { } old) new CheckoutComparison(workspace, new(old)).Run(output);
+                floors.Check(output);
+                break;
+            case SuiteKind.Ycsb:
+                new YcsbComparison(workspace, options.Ycsb!).RunAsync(output).GetAwaiter().GetResult();
+                break;
+            case SuiteKind.Sweep:
+                new RateSweep(workspace, options.Ycsb!).RunAsync(output).GetAwaiter().GetResult();
                 break;
             case SuiteKind.Transactions:
                 new TransactionBench(workspace).Run(output);
@@ -26,7 +46,7 @@ internal static class BenchSuite
                 break;
             case SuiteKind.Scale: ScaleBench.Run(workspace, options.Scale!, output); break;
             case SuiteKind.EtcdApi:
-                new EtcdApiComparison(workspace, options.EtcdApi!).RunAsync(output).GetAwaiter().GetResult();
+                new EtcdApiComparison(workspace).RunAsync(output).GetAwaiter().GetResult();
                 break;
             case SuiteKind.EtcdCompaction:
                 new CompactionBench(workspace, options.EtcdApi!).RunAsync(output).GetAwaiter().GetResult();

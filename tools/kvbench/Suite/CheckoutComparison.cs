@@ -21,8 +21,8 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
 
     public void Run(TextWriter output)
     {
-        using var ourCluster = LocalCluster.Start(workspace, workspace.Checkout, 7601);
-        using var otherCluster = LocalCluster.Start(workspace, other, 7621);
+        using var ourCluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
+        using var otherCluster = LocalCluster.Start(workspace, other, _options.SecondPort);
         var loads = (from target in (string[])["session", "unary"]
                      from operation in (string[])["put", "get"]
                      from callers in _options.Callers

@@ -3,16 +3,14 @@ using System.Runtime.InteropServices;
 namespace KvStore.Bench.Suite;
 
 /// <summary>Compares throughput and latency with etcd.</summary>
-internal sealed class EtcdComparison(Workspace workspace)
+internal sealed class EtcdComparison(Workspace workspace, Floors floors)
 {
     private readonly Measurements _measurements = new(workspace);
     private readonly SuiteOptions _options = workspace.Options;
 
     public void Run(TextWriter output)
     {
-        var etcdVersion = _options.WithEtcd ? ReferenceCluster.EtcdVersion() : null;
-        if (_options.WithEtcd && etcdVersion is null)
-            Console.Error.WriteLine("etcd is not installed (Debian: etcd-server), so only KvStore is measured.");
+        var etcdVersion = ReferenceCluster.WantedEtcdVersion(_options);
         for (var round = 1; round <= _options.Rounds; round++)
         {
             Console.Error.WriteLine($"round {round}/{_options.Rounds}");
@@ -23,12 +21,13 @@ internal sealed class EtcdComparison(Workspace workspace)
             + $"rounds of {_options.Seconds} s; nodes that lead groups: {(int)_options.Leaders}; 16 B keys, 100 B "
             + "values, fsync on, clients and servers on the same machine.\n");
         _measurements.Table.Write(output);
+        floors.Add(_measurements.Table, _options.Leaders, _options.Callers);
     }
 
     /// <summary>The stores take turns, because the speed of a shared machine changes within minutes.</summary>
     private void RunRound(bool withEtcd)
     {
-        using var ours = LocalCluster.Start(workspace, workspace.Checkout, 7601);
+        using var ours = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
         using var etcdNodes = withEtcd ? ReferenceCluster.StartEtcd(workspace) : null;
         using var dotNext = _options.WithDotNext ? ReferenceCluster.StartDotNext(workspace) : null;
         var etcd = etcdNodes?.AwaitLeader();

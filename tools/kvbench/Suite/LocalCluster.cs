@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using KvStore.Client;
 
 namespace KvStore.Bench.Suite;
 
@@ -10,6 +11,7 @@ internal sealed class LocalCluster : IDisposable
     private readonly Checkout _checkout;
     private readonly string _directory;
     private readonly string[] _access;
+    private readonly KvClientOptions _clientOptions;
     private readonly Dictionary<string, object> _settings;
 
     private LocalCluster(Workspace workspace, Checkout checkout, int port, bool secure,
@@ -19,10 +21,21 @@ internal sealed class LocalCluster : IDisposable
         _directory = workspace.PathOf($"kvstore-{port}");
         string[] endpoints = ["--endpoints", Workspace.Endpoints(port)];
         _access = secure ? ["--profile", $"{_directory}/profile.json"] : endpoints;
-        LoadArguments = secure
-            ? [.. endpoints, "--ca", $"{_directory}/certs/ca.crt", "--cert", $"{_directory}/certs/client-kvctl.crt"]
-            : endpoints;
+        Endpoints = Workspace.Endpoints(port).Split(',');
+        Certificates = new LocalCertificates($"{_directory}/certs");
+        LoadArguments =
+            secure ? [.. endpoints, "--ca", Certificates.Authority, "--cert", Certificates.Client] : endpoints;
+        _clientOptions = !secure ? new() : new()
+        {
+            AuthorityFile = Certificates.Authority, CertificateFile = Certificates.Client,
+            KeyFile = Certificates.ClientKey,
+        };
     }
+
+    public string[] Endpoints { get; }
+
+    /// <summary>The files exist only if the cluster is secure.</summary>
+    public LocalCertificates Certificates { get; }
 
     /// <summary>The arguments with which <c>kvbench</c> connects.</summary>
     public string[] LoadArguments { get; }
@@ -62,6 +75,8 @@ internal sealed class LocalCluster : IDisposable
             throw;
         }
     }
+
+    public Task<KvClient> ConnectAsync() => KvClient.ConnectAsync(Endpoints, _clientOptions);
 
     public void Local(params object[] arguments)
     {

@@ -5,7 +5,7 @@ namespace KvStore.Bench.Suite;
 /// <summary>Three nodes of another store that serves etcd's API.</summary>
 internal sealed class ReferenceCluster : IDisposable
 {
-    private const int EtcdPort = 7641, EtcdPeerOffset = 10, DotNextPort = 7661, ProbesMax = 50;
+    private const int EtcdPeerOffset = 10, ProbesMax = 50;
     private readonly List<Process> _nodes = [];
     private readonly Workspace _workspace;
     private readonly string _target, _directory;
@@ -29,23 +29,43 @@ internal sealed class ReferenceCluster : IDisposable
     public static string? EtcdVersion() =>
         new Command("sh", "-c", "etcd --version").TryRun() is (0, var output, _) ? output.Split('\n')[0] : null;
 
-    public static ReferenceCluster StartEtcd(Workspace workspace, int port = EtcdPort)
+    /// <summary>Returns etcd's version, or null if only KvStore is to be measured or etcd is not installed.</summary>
+    public static string? WantedEtcdVersion(SuiteOptions options)
     {
+        var version = options.WithEtcd ? EtcdVersion() : null;
+        if (options.WithEtcd && version is null)
+            Console.Error.WriteLine("etcd is not installed (Debian: etcd-server), so only KvStore is measured.");
+        return version;
+    }
+
+    /// <summary>With certificates, clients and peers use mutual TLS, which <see cref="AwaitLeader"/> lacks.</summary>
+    public static ReferenceCluster StartEtcd(Workspace workspace, LocalCertificates? certificates = null)
+    {
+        var (port, scheme) = (workspace.Options.EtcdPort, certificates is null ? "http" : "https");
         var peerPort = port + EtcdPeerOffset;
         var members = string.Join(',', Enumerable.Range(1, 3).Select(id => $"n{id}={Url(peerPort, id)}"));
         return new(workspace, "etcd", [Workspace.Endpoints(port)], (id, data) => new Command("etcd",
+        [
             "--name", $"n{id}", "--data-dir", data,
             "--listen-client-urls", Url(port, id), "--advertise-client-urls", Url(port, id),
             "--listen-peer-urls", Url(peerPort, id), "--initial-advertise-peer-urls", Url(peerPort, id),
-            "--initial-cluster", members, "--initial-cluster-state", "new", "--log-level", "error"));
+            "--initial-cluster", members, "--initial-cluster-state", "new", "--log-level", "error",
+            .. TlsArguments("--", id), .. TlsArguments("--peer-", id),
+        ]));
 
-        static string Url(int firstPort, int id) => $"http://127.0.0.1:{firstPort + id - 1}";
+        string Url(int firstPort, int id) => $"{scheme}://127.0.0.1:{firstPort + id - 1}";
+
+        string[] TlsArguments(string prefix, int id) => certificates is null ? [] :
+        [
+            $"{prefix}cert-file", certificates.Node(id), $"{prefix}key-file", certificates.NodeKey(id),
+            $"{prefix}trusted-ca-file", certificates.Authority, $"{prefix}client-cert-auth",
+        ];
     }
 
     /// <summary>Only the leader of these nodes answers, so each node is a separate candidate.</summary>
     public static ReferenceCluster StartDotNext(Workspace workspace) =>
-        new(workspace, "dotnext", Workspace.Endpoints(DotNextPort).Split(','),
-            (id, data) => new Command(workspace.Checkout.DotNextPeer, id, DotNextPort - 1, data));
+        new(workspace, "dotnext", Workspace.Endpoints(workspace.Options.DotNextPort).Split(','),
+            (id, data) => new Command(workspace.Checkout.DotNextPeer, id, workspace.Options.DotNextPort - 1, data));
 
     /// <summary>Waits until the cluster has a leader, and returns the arguments with which to reach it.</summary>
     public string[] AwaitLeader()

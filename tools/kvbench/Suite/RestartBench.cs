@@ -10,7 +10,7 @@ internal static class RestartBench
     public static void Run(Workspace workspace, TextWriter output)
     {
         var keys = workspace.Options.Keys;
-        using var cluster = LocalCluster.Start(workspace, workspace.Checkout, 7601);
+        using var cluster = LocalCluster.Start(workspace, workspace.Checkout, workspace.Options.BasePort);
         // The get workload writes every key once before it reads.
         new Command(workspace.Checkout.Kvbench,
             ["--target", "session", .. cluster.LoadArguments, "--op", "get", "--keys", keys, "--seconds", 1]).Run();

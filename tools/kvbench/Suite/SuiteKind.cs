@@ -10,4 +10,7 @@ internal enum SuiteKind
     Scale,
     EtcdApi,
     EtcdCompaction,
+    Ycsb,
+    Sweep,
+    Production,
 }

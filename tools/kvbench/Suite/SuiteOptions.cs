@@ -1,6 +1,7 @@
 using System.Globalization;
 using KvStore.Bench.Suite.EtcdApi;
 using KvStore.Bench.Suite.Scale;
+using KvStore.Bench.Suite.Ycsb;
 
 namespace KvStore.Bench.Suite;
 
@@ -11,7 +12,12 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     public const string Usage = $"""
         Starts new three-node clusters on this machine, measures them in turn, and prints a table.
 
-        tools/bench [--ours-only] [--peer dotnext]   compares throughput and latency with etcd, transactions included
+        tools/bench [--ours-only] [--peer dotnext]   compares throughput and latency with etcd, then runs
+                                                     --transactions, --production and --workload all, and exits with
+                                                     code 1 if a performance floor is missed
+        tools/bench --workload a|b|c|d|e|f|all       runs YCSB workloads beside etcd, with spread leaders and TLS
+        tools/bench --sweep [--workload a]           draws latency against throughput for both, in the same setup
+        tools/bench --production [--against DIR]     measures spread leaders, maintenance and many connecting clients
         tools/bench --transactions [--against DIR]   measures only transactions across ranges, in under two minutes
         tools/bench --against DIR                    compares CPU time per operation with another checkout
         tools/bench --secure [--clients 1000]        compares a cluster with TLS and users with a plain one
@@ -30,6 +36,12 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
           --peer dotnext              also measures three nodes built on DotNext.Net.Cluster. They acknowledge a put
                                       before followers have synced it, whereas etcd and KvStore sync first.
           --clients N                 clients that connect at once (default 1000)
+          --base-port N               the clusters use this port and the 300 after it (default 7601)
+
+        {YcsbOptions.Usage}
+
+        With --production, whose defaults are 3 rounds of 2 seconds with spread leaders:
+          --mebibytes N                   the data that is scrubbed, copied, moved, restored and deleted (default 128)
 
         {ScaleOptions.Usage}
 
@@ -37,7 +49,12 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         """;
 
     private static readonly string[] Switches =
-        ["--secure", "--restart", "--transactions", "--scale", "--compaction", "--ours-only"];
+    [
+        "--secure", "--restart", "--transactions", "--scale", "--compaction", "--ours-only", "--sweep", "--production",
+    ];
+
+    private static readonly string[] Benchmarks =
+        ["--secure", "--restart", "--transactions", "--scale", "--api", "--peer", "--production"];
 
     /// <summary>Null unless the kind is <see cref="SuiteKind.Scale"/>.</summary>
     public ScaleOptions? Scale { get; init; }
@@ -45,7 +62,29 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     /// <summary>Null without <c>--api etcd</c>.</summary>
     public EtcdApiOptions? EtcdApi { get; init; }
 
-    public double WarmUpSeconds => Kind is SuiteKind.Tls or SuiteKind.Transactions ? 1 : 3;
+    /// <summary>Null without <c>--workload</c> and <c>--sweep</c>.</summary>
+    public YcsbOptions? Ycsb { get; init; }
+
+    /// <summary>The amount of data on which <c>--production</c> runs its maintenance.</summary>
+    public int BulkMebibytes { get; init; }
+
+    public int BasePort { get; init; }
+
+    /// <summary>The first port of a second KvStore cluster.</summary>
+    public int SecondPort => BasePort + 20;
+
+    public int EtcdPort => BasePort + 40;
+
+    public int DotNextPort => BasePort + 60;
+
+    public double WarmUpSeconds => Kind is SuiteKind.Tls or SuiteKind.Transactions || IsProductionSetup(Kind) ? 1 : 3;
+
+    /// <summary>The options with which a plain run measures the production table and the YCSB workloads.</summary>
+    public SuiteOptions ForProductionSetup() => this with
+    {
+        Kind = SuiteKind.Production, Leaders = LeaderPlacement.Spread, Callers = [64],
+        Rounds = Math.Min(Rounds, 3), Seconds = Math.Min(Seconds, 2),
+    };
 
     /// <exception cref="UsageException">An argument is unknown, missing or out of range.</exception>
     public static SuiteOptions Parse(string[] args)
@@ -54,19 +93,22 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             [.. args.Where(argument => !Switches.Contains(argument))],
             "tools/bench --help");
         var other = arguments.Take("against");
-        var kind = EtcdApiOptions.TakeKind(arguments, args) is { } etcdKind ? etcdKind
+        var kind = (ProductionKind(args) ?? EtcdApiOptions.TakeKind(arguments, args)) is { } named ? named
             : args.Contains("--secure") ? SuiteKind.Tls : args.Contains("--restart") ? SuiteKind.Restart
             : args.Contains("--transactions") ? SuiteKind.Transactions : args.Contains("--scale") ? SuiteKind.Scale
             : other is null ? SuiteKind.Etcd : SuiteKind.Checkout;
         var callers = arguments.Take("callers")
-            ?? (kind is SuiteKind.Tls or SuiteKind.EtcdApi ? "64 256" : other is null ? "1 64 256" : "128");
+            ?? (kind is SuiteKind.Tls or SuiteKind.EtcdApi ? "64 256" : kind is SuiteKind.Ycsb ? "64"
+                : other is null ? "1 64 256" : "128");
         var rounds = kind switch
         {
-            SuiteKind.Tls or SuiteKind.EtcdApi => 3, SuiteKind.Transactions => other is null ? 3 : 2, _ => 5,
+            SuiteKind.Tls or SuiteKind.EtcdApi or SuiteKind.Ycsb or SuiteKind.Production => 3,
+            SuiteKind.Transactions => other is null ? 3 : 2, _ => 5,
         };
         var seconds = kind switch
         {
-            SuiteKind.Transactions or SuiteKind.EtcdApi => 2, SuiteKind.EtcdCompaction => 30, _ => 3,
+            SuiteKind.Transactions or SuiteKind.EtcdApi or SuiteKind.Ycsb or SuiteKind.Production => 2,
+            SuiteKind.Sweep => 5, SuiteKind.EtcdCompaction => 30, _ => 3,
         };
         var keys = kind switch { SuiteKind.Restart => 1_000_000, SuiteKind.Scale => 2_000_000, _ => 10_000 };
         var peer = arguments.Take("peer");
@@ -77,15 +119,33 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             Callers: [.. callers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(CallerCount)],
             Keys: (int)arguments.Take("keys", keys, 1, 100_000_000),
             Clients: (int)arguments.Take("clients", 1000, 1, 20_000),
-            Leaders: Arguments.Named<LeaderPlacement>("leaders", arguments.Take("leaders") ?? "one"),
+            Leaders: Arguments.Named<LeaderPlacement>("leaders",
+                arguments.Take("leaders") ?? (IsProductionSetup(kind) ? "spread" : "one")),
             WithEtcd: !args.Contains("--ours-only"), WithDotNext: peer is not null,
             OtherCheckout: other is null ? null : Path.GetFullPath(other))
         {
             Scale = kind == SuiteKind.Scale ? ScaleOptions.Take(arguments) : null,
             EtcdApi = kind is SuiteKind.EtcdApi or SuiteKind.EtcdCompaction ? EtcdApiOptions.Take(arguments) : null,
+            Ycsb = kind is SuiteKind.Ycsb or SuiteKind.Sweep ? YcsbOptions.Take(arguments, kind) : null,
+            BulkMebibytes = kind is SuiteKind.Production or SuiteKind.Etcd
+                ? (int)arguments.Take("mebibytes", 128, 1, 4096) : 0,
+            BasePort = (int)arguments.Take("base-port", 7601, 1024, 65_000),
         };
         arguments.End();
         return options;
+    }
+
+    private static bool IsProductionSetup(SuiteKind kind) =>
+        kind is SuiteKind.Ycsb or SuiteKind.Sweep or SuiteKind.Production;
+
+    /// <summary>Returns the benchmark of the production setup that the arguments select, or null.</summary>
+    private static SuiteKind? ProductionKind(string[] args)
+    {
+        if (Array.Find(["--sweep", "--workload", "--production"], args.Contains) is not { } name) return null;
+        var others = name == "--production" ? Benchmarks.Except([name]) : Benchmarks.Append("--against");
+        if (args.Intersect(others.Append("--compaction")).FirstOrDefault() is { } other)
+            throw new UsageException($"{name} cannot be combined with {other}");
+        return name switch { "--sweep" => SuiteKind.Sweep, "--workload" => SuiteKind.Ycsb, _ => SuiteKind.Production };
     }
 
     private static int CallerCount(string text) =>

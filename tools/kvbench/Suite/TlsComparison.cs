@@ -10,8 +10,8 @@ internal sealed class TlsComparison(Workspace workspace)
     public void Run(TextWriter output)
     {
         var options = workspace.Options;
-        using var plain = LocalCluster.Start(workspace, workspace.Checkout, 7601);
-        using var secure = LocalCluster.Start(workspace, workspace.Checkout, 7621, secure: true);
+        using var plain = LocalCluster.Start(workspace, workspace.Checkout, options.BasePort);
+        using var secure = LocalCluster.Start(workspace, workspace.Checkout, options.SecondPort, secure: true);
         foreach (var operation in (string[])["get", "put"])
         foreach (var callers in Enumerable.Repeat(options.Callers, options.Rounds).SelectMany(round => round))
         foreach (var target in (string[])["session", "unary"])

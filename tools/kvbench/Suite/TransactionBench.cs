@@ -6,7 +6,7 @@ namespace KvStore.Bench.Suite;
 /// <summary>Measures transactions across ranges, and prints each result beside its target.</summary>
 internal sealed class TransactionBench(Workspace workspace)
 {
-    private const int Port = 7601, IndependentCallers = 256, ContendingCallers = 64;
+    private const int IndependentCallers = 256, ContendingCallers = 64;
     private const string P50 = "p50_us", P99 = "p99_us", Rate = "ops_per_second";
     private readonly Measurements _measurements = new(workspace);
     private readonly SuiteOptions _options = workspace.Options;
@@ -38,7 +38,7 @@ internal sealed class TransactionBench(Workspace workspace)
             using var etcd = ReferenceCluster.StartEtcd(workspace);
             etcdTransfers = _measurements.Measure(etcd.AwaitLeader(), "transfer", IndependentCallers);
         }
-        using var cluster = LocalCluster.Start(workspace, workspace.Checkout, Port);
+        using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
         string[] ours = ["--target", "session", .. cluster.LoadArguments];
         return new Round(
             Transfers: _measurements.Measure(ours, "transfer", IndependentCallers),
@@ -46,7 +46,7 @@ internal sealed class TransactionBench(Workspace workspace)
             Put: _measurements.Measure(ours, "put", 1),
             Transfer: _measurements.Measure(ours, "transfer", 1),
             HotPair: _measurements.Measure(ours, "hotpair", ContendingCallers),
-            Release: new LockReleaseBench(cluster, Workspace.Endpoints(Port).Split(','), workspace.Interrupted)
+            Release: new LockReleaseBench(cluster, cluster.Endpoints, workspace.Interrupted)
                 .RunAsync().GetAwaiter().GetResult());
     }
 

@@ -17,9 +17,9 @@ internal sealed class CompactionBench(Workspace workspace, EtcdApiOptions api)
     public async Task RunAsync(TextWriter output)
     {
         // As under Kubernetes, only the client compacts.
-        using var node = LocalCluster.StartSingle(workspace, api.BasePort,
+        using var node = LocalCluster.StartSingle(workspace, workspace.Options.BasePort,
             new() { ["HistoryRevisionsKept"] = 1_000_000_000, ["HistorySecondsKept"] = 86_400 });
-        using var objects = new ObjectStore([$"127.0.0.1:{api.BasePort}"],
+        using var objects = new ObjectStore([$"127.0.0.1:{workspace.Options.BasePort}"],
             (int)(api.Gigabytes * Gigabyte / ObjectStore.ValueBytes), workspace.Interrupted);
         Console.Error.WriteLine($"writing {objects.Count} objects");
         await objects.FillAsync();

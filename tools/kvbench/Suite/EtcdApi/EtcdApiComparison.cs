@@ -3,9 +3,8 @@ using System.Globalization;
 namespace KvStore.Bench.Suite.EtcdApi;
 
 /// <summary>Runs Kubernetes' load on three etcd nodes and three KvStore nodes in turn, with the same client.</summary>
-internal sealed class EtcdApiComparison(Workspace workspace, EtcdApiOptions api)
+internal sealed class EtcdApiComparison(Workspace workspace)
 {
-    private const int EtcdPortOffset = 40;
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(0.5);
 
     private readonly SuiteOptions _options = workspace.Options;
@@ -28,11 +27,11 @@ internal sealed class EtcdApiComparison(Workspace workspace, EtcdApiOptions api)
             Console.Error.WriteLine($"round {round}/{_options.Rounds}");
             if (_options.WithEtcd)
             {
-                using var etcd = ReferenceCluster.StartEtcd(workspace, api.BasePort + EtcdPortOffset);
-                await MeasureAsync(Store.Etcd, api.BasePort + EtcdPortOffset);
+                using var etcd = ReferenceCluster.StartEtcd(workspace);
+                await MeasureAsync(Store.Etcd, _options.EtcdPort);
             }
-            using var ours = LocalCluster.Start(workspace, workspace.Checkout, api.BasePort);
-            await MeasureAsync(Store.KvStore, api.BasePort);
+            using var ours = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
+            await MeasureAsync(Store.KvStore, _options.BasePort);
         }
         output.WriteLine($"\n{Environment.ProcessorCount} cores, {version}; medians of {_options.Rounds} rounds of "
             + $"{_options.Seconds} s; {_options.Keys} objects of 2 KiB, clients and servers on the same machine.\n");

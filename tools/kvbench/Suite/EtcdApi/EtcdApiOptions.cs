@@ -1,13 +1,12 @@
 namespace KvStore.Bench.Suite.EtcdApi;
 
 /// <summary>The options of <c>tools/bench --api etcd</c>.</summary>
-internal sealed record EtcdApiOptions(double Gigabytes, int BasePort)
+internal sealed record EtcdApiOptions(double Gigabytes)
 {
     public const string Usage = """
         With --api etcd, whose defaults are 3 rounds of 2 seconds with "64 256" callers:
           --gigabytes N                   --compaction: the size of the keyspace (default 10)
           --seconds N                     --compaction: how long to measure after the history is gone (default 30)
-          --base-port N                   the first port of the clusters (default 7601)
         """;
 
     /// <summary>Returns the benchmark that <c>--api</c> selects, or null without that option.</summary>
@@ -24,7 +23,5 @@ internal sealed record EtcdApiOptions(double Gigabytes, int BasePort)
     }
 
     /// <exception cref="UsageException">An argument is out of range.</exception>
-    public static EtcdApiOptions Take(Arguments arguments) => new(
-        Gigabytes: arguments.Take("gigabytes", 10, 0.01, 200),
-        BasePort: (int)arguments.Take("base-port", 7601, 1024, 65_000));
+    public static EtcdApiOptions Take(Arguments arguments) => new(arguments.Take("gigabytes", 10, 0.01, 200));
 }

@@ -6,7 +6,6 @@ namespace KvStore.Bench.Suite.Scale;
 internal sealed class ScaleCluster(LocalCluster processes, KvClient client) : IAsyncDisposable
 {
     public const string KeyspaceName = "scale";
-    private const int Port = 7601;
 
     public LocalCluster Processes => processes;
 
@@ -18,12 +17,12 @@ internal sealed class ScaleCluster(LocalCluster processes, KvClient client) : IA
     /// <param name="settings">Server settings by name.</param>
     public static async Task<ScaleCluster> StartAsync(Workspace workspace, Dictionary<string, object> settings)
     {
-        var processes = LocalCluster.Start(workspace, workspace.Checkout, Port, settings: settings);
+        var processes =
+            LocalCluster.Start(workspace, workspace.Checkout, workspace.Options.BasePort, settings: settings);
         try
         {
             processes.Kvctl("keyspace", "create", KeyspaceName).Run();
-            return new ScaleCluster(processes, await KvClient
-                .ConnectAsync(Workspace.Endpoints(Port).Split(','), null, workspace.Interrupted).ConfigureAwait(false));
+            return new ScaleCluster(processes, await processes.ConnectAsync().ConfigureAwait(false));
         }
         catch
         {

@@ -1,0 +1,154 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using KvStore.Bench.Suite.Scale;
+using KvStore.Client;
+
+namespace KvStore.Bench.Suite.Production;
+
+/// <summary>
+/// Measures the p99 of foreground puts, which arrive at a fixed rate, during each kind of maintenance and while many
+/// clients connect. The bulk data has one prefix, so it is in one range, which also gets a quarter of the puts.
+/// </summary>
+internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster, KvClient client)
+{
+    private const int PutsPerSecond = 500, ValueBytes = 100, BulkValueBytes = 1024, Loaders = 256, UsualIntervals = 5;
+    private const double SlowdownMax = 3, ConnectSecondsMax = 12;
+    private const string Bulk = "bulk/", Restored = "restored/";
+
+    /// <summary>A shorter measurement would have too few puts for a p99.</summary>
+    private static readonly TimeSpan WindowMin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100), CopyPatience = TimeSpan.FromMinutes(10);
+
+    private readonly SuiteOptions _options = workspace.Options;
+    private readonly CancellationToken _interrupted = workspace.Interrupted;
+    private readonly byte[] _value = new byte[ValueBytes];
+
+    public static async Task<List<ScaleResult>> RunAsync(Workspace workspace)
+    {
+        using var cluster = LocalCluster.Start(workspace, workspace.Checkout, workspace.Options.BasePort, secure: true,
+            new() { ["BalanceNewCluster"] = false });
+        await using var client = await cluster.ConnectAsync();
+        return await new MaintenanceBench(workspace, cluster, client).MeasureAllAsync();
+    }
+
+    private async Task<List<ScaleResult>> MeasureAllAsync()
+    {
+        var backup = workspace.PathOf("backup");
+        await LoadBulkAsync();
+        cluster.Kvctl("backup", "create", backup).Run();
+        await ObserveAsync("the warm-up", () => Task.CompletedTask);
+        var (usual, _) = await ObserveAsync("no maintenance",
+            () => Task.Delay(TimeSpan.FromSeconds(UsualIntervals * _options.Seconds), _interrupted));
+        if (usual.Fault is { } fault) throw new BenchException($"The puts failed without maintenance: {fault}");
+        return
+        [
+            await MeasureAsync("a scrub", usual, () => KvctlAsync("replica", "verify")),
+            await MeasureAsync("a replica copy", usual, CopyReplicaAsync),
+            await MeasureAsync("a range move", usual, MoveRangeAsync),
+            await MeasureAsync("a restore", usual,
+                () => KvctlAsync("restore", backup, "--prefix", Bulk, "--as", Restored)),
+            await MeasureAsync("a large delete", usual, () => KvctlAsync("del", "--prefix", Bulk)),
+            await MeasureConnectsAsync(),
+        ];
+    }
+
+    /// <summary>The values are random, so that compression does not shrink the work.</summary>
+    private Task LoadBulkAsync()
+    {
+        var keys = new NumberedKeys(Bulk, _options.BulkMebibytes * ((1 << 20) / BulkValueBytes));
+        var options = new ParallelOptions { MaxDegreeOfParallelism = Loaders, CancellationToken = _interrupted };
+        return Parallel.ForAsync(0, keys.Count, options, async (number, token) =>
+        {
+            var value = new byte[BulkValueBytes];
+            Random.Shared.NextBytes(value);
+            await client.PutAsync(keys[number], value, null, token);
+        });
+    }
+
+    private async Task<ScaleResult> MeasureAsync(string name, LoadResult usual, Func<Task> work)
+    {
+        var (puts, time) = await ObserveAsync(name, work);
+        var slowdown = puts.P99 / usual.P99;
+        return new ScaleResult($"p99 during {name}, {_options.BulkMebibytes} MiB in {time.TotalSeconds:F1} s",
+            $"{slowdown:F1} times the usual ({puts.P99:F1} against {usual.P99:F1} ms, {puts.Operations:N0} puts)",
+            $"at most {SlowdownMax} times", slowdown <= SlowdownMax)
+        {
+            Fault = puts.Fault,
+        };
+    }
+
+    private async Task<ScaleResult> MeasureConnectsAsync()
+    {
+        var command = new Command(workspace.Checkout.Kvbench,
+            ["connect", "--clients", _options.Clients, .. cluster.LoadArguments]);
+        var (code, output, errors) = (0, "", "");
+        var (puts, _) = await ObserveAsync("connects", () => Task.Run(() => (code, output, errors) = command.TryRun()));
+        if (output.Length == 0) throw new BenchException($"The clients could not connect: {errors}");
+        var seconds = (double)JsonNode.Parse(output)!["all_done_ms"]! / 1000;
+        return new ScaleResult($"{_options.Clients:N0} TLS clients connect at once",
+            $"{seconds:F1} s; an established client has a p99 of {puts.P99:F1} ms",
+            $"at most {ConnectSecondsMax} s; no failed call", seconds <= ConnectSecondsMax)
+        {
+            Fault = code == 0 ? puts.Fault : errors,
+        };
+    }
+
+    /// <summary>Returns the puts that were due during the work, and how long the work took.</summary>
+    private async Task<(LoadResult Puts, TimeSpan Time)> ObserveAsync(string name, Func<Task> work)
+    {
+        cluster.PlaceLeaders(_options.Leaders);
+        new Measurements(workspace).AwaitQuietDisk();
+        Console.Error.WriteLine($"puts during {name}");
+        var timed = TimeAsync();
+        var end = Task.WhenAll(timed, Task.Delay(WindowMin, _interrupted));
+        return (await LoadDriver.RunOpenAsync(PutAsync, PutsPerSecond, end), await timed);
+
+        async Task<TimeSpan> TimeAsync()
+        {
+            var clock = Stopwatch.StartNew();
+            await work();
+            return clock.Elapsed;
+        }
+    }
+
+    /// <summary>The first letter spreads the keys over the four ranges of the default keyspace.</summary>
+    private async ValueTask PutAsync()
+    {
+        var number = Random.Shared.Next(_options.Keys);
+        await client.PutAsync($"{"bjpv"[number % 4]}{number}", _value);
+    }
+
+    /// <summary>Discards a follower's replica of the bulk data, and waits until the new replica votes.</summary>
+    private async Task CopyReplicaAsync()
+    {
+        var (_, group) = await FindBulkAsync();
+        var node = group.Replicas.First(replica => replica.Node != group.Leader).Node;
+        var copy = await client.Cluster.ReseedReplicaAsync(node, group.Id, _interrupted);
+        var clock = Stopwatch.StartNew();
+        while (!group.Replicas.Any(replica => replica.Id == copy && replica.Kind == KvReplicaKind.Voter))
+        {
+            if (clock.Elapsed > CopyPatience)
+                throw new BenchException($"Node {node} did not copy group {group.Id} within {CopyPatience}.");
+            await Task.Delay(Poll, _interrupted);
+            (_, group) = await FindBulkAsync();
+        }
+    }
+
+    /// <summary>With spread leaders, another node leads the group with the next id.</summary>
+    private async Task MoveRangeAsync()
+    {
+        var (range, group) = await FindBulkAsync();
+        await client.Cluster.MoveRangeAsync(range.Id, group.Id + 1, _interrupted);
+    }
+
+    private async Task<(KvRangePlace Range, KvGroup Group)> FindBulkAsync()
+    {
+        var map = await client.Cluster.MapAsync(_interrupted);
+        var range = map.Ranges.Last(
+            r => r.Keyspace == "default" && string.CompareOrdinal(r.Keys.Start.ToString(), Bulk) <= 0);
+        return (range, map.Groups.Single(group => group.Id == range.Group));
+    }
+
+    private Task<string> KvctlAsync(params object[] arguments) => Task.Factory.StartNew(cluster.Kvctl(arguments).Run,
+        _interrupted, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+}

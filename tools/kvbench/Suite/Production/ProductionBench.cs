@@ -1,0 +1,58 @@
+using KvStore.Bench.Suite.Scale;
+
+namespace KvStore.Bench.Suite.Production;
+
+/// <summary>Measures spread leaders, maintenance and many connecting clients beside their targets.</summary>
+internal sealed class ProductionBench(Workspace workspace, Floors floors)
+{
+    private static readonly int[] Callers = [64, 256];
+
+    /// <summary>The throughput that puts should reach, as a multiple of etcd's.</summary>
+    private static readonly (string Target, int Callers, double Ratio)[] PutTargets =
+        [("session", 64, 6), ("session", 256, 10), ("unary", 64, 3), ("unary", 256, 3)];
+
+    private readonly SuiteOptions _options = workspace.Options;
+
+    public async Task RunAsync(TextWriter output)
+    {
+        var etcdVersion = ReferenceCluster.WantedEtcdVersion(_options);
+        List<ScaleResult> rows = etcdVersion is null ? [] : [.. MeasurePuts()];
+        rows.AddRange(await MaintenanceBench.RunAsync(workspace));
+        output.WriteLine($"\nProduction setup: {Environment.ProcessorCount} cores, {etcdVersion ?? "no etcd"}; nodes "
+            + $"that lead groups: {(int)_options.Leaders}; the ratios to etcd are medians of {_options.Rounds} rounds "
+            + $"of {_options.Seconds} s.\n");
+        output.WriteLine("| load | measured | target | target met |");
+        output.WriteLine("|---|---|---|---|");
+        foreach (var row in rows)
+        {
+            output.WriteLine($"| {row.Load} | {row.Measured}{(row.Fault is null ? "" : $"; failed: {row.Fault}")} "
+                + $"| {row.Target} | {(row is { IsMet: true, Fault: null } ? "yes" : "no")} |");
+        }
+        output.WriteLine();
+    }
+
+    private IEnumerable<ScaleResult> MeasurePuts()
+    {
+        var measurements = new Measurements(workspace);
+        for (var round = 1; round <= _options.Rounds; round++)
+        {
+            Console.Error.WriteLine($"puts, round {round}/{_options.Rounds}");
+            using var ours = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
+            using var etcdNodes = ReferenceCluster.StartEtcd(workspace);
+            var etcd = etcdNodes.AwaitLeader();
+            foreach (var callers in Callers)
+            {
+                measurements.Run(etcd, "put", callers);
+                measurements.Run(["--target", "session", .. ours.LoadArguments], "put", callers);
+                measurements.Run(["--target", "unary", .. ours.LoadArguments], "put", callers);
+            }
+        }
+        if (_options.Leaders == LeaderPlacement.Spread) floors.Add(measurements.Table, _options.Leaders, Callers);
+        return
+            from put in PutTargets
+            let ratio = measurements.Table.ThroughputRatio(put.Target, "put", put.Callers)
+            select new ScaleResult($"{put.Target} puts, {put.Callers} callers",
+                $"{(ratio is null ? "failed" : $"{ratio:F1} times etcd")}", $"at least {put.Ratio} times",
+                ratio >= put.Ratio);
+    }
+}

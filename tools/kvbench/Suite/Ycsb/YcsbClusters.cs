@@ -1,0 +1,50 @@
+namespace KvStore.Bench.Suite.Ycsb;
+
+/// <summary>Starts KvStore and etcd with mutual TLS, loads the same keys into both, and measures them.</summary>
+internal sealed class YcsbClusters(Workspace workspace)
+{
+    private readonly SuiteOptions _options = workspace.Options;
+    private readonly string? _etcdVersion = ReferenceCluster.WantedEtcdVersion(workspace.Options);
+
+    public string Setup => $"{Environment.ProcessorCount} cores, {_etcdVersion ?? "no etcd"}; three nodes with TLS, "
+        + $"of which {(int)_options.Leaders} lead groups; {_options.Keys:N0} records of 1 KB";
+
+    /// <summary>Passes the tables of new clusters to <paramref name="use"/>, KvStore's first.</summary>
+    public async Task RunAsync(Func<RecordTable[], Task> use)
+    {
+        using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort, secure: true);
+        await using var client = await cluster.ConnectAsync();
+        var ours = await SdkRecordStore.CreateAsync(cluster, client);
+        if (_etcdVersion is null)
+        {
+            await LoadAndUseAsync(ours);
+            return;
+        }
+        using var etcdNodes = ReferenceCluster.StartEtcd(workspace, cluster.Certificates);
+        using var etcd = new EtcdRecordStore(Workspace.Endpoints(_options.EtcdPort).Split(','), cluster.Certificates);
+        await etcd.AwaitLeaderAsync(workspace.Interrupted);
+        await LoadAndUseAsync(ours, etcd);
+
+        async Task LoadAndUseAsync(params IRecordStore[] stores)
+        {
+            var tables = stores.Select(store => new RecordTable(store)).ToArray();
+            foreach (var table in tables) await table.LoadAsync(_options.Keys, workspace.Interrupted);
+            cluster.PlaceLeaders(_options.Leaders);
+            await use(tables);
+        }
+    }
+
+    public Task<LoadResult> MeasureClosedAsync(RecordTable table, Workload workload, int callers) =>
+        MeasureAsync(end => LoadDriver.RunClosedAsync(() => table.RunAsync(workload.NextOperation()), callers, end));
+
+    public Task<LoadResult> MeasureOpenAsync(RecordTable table, Workload workload, double rate) =>
+        MeasureAsync(end => LoadDriver.RunOpenAsync(() => table.RunAsync(workload.NextOperation()), rate, end));
+
+    private async Task<LoadResult> MeasureAsync(Func<Task, Task<LoadResult>> runUntil)
+    {
+        new Measurements(workspace).AwaitQuietDisk();
+        var warmUp = await runUntil(Task.Delay(TimeSpan.FromSeconds(_options.WarmUpSeconds), workspace.Interrupted));
+        return warmUp.Fault is not null ? warmUp
+            : await runUntil(Task.Delay(TimeSpan.FromSeconds(_options.Seconds), workspace.Interrupted));
+    }
+}
