@@ -36,7 +36,9 @@ export class Cluster {
   /** @param {string[]} words @param {string} input */
   async run(words, input) {
     const running = promisify(execFile)(program, ["--timeout", "60s", ...words], this.options);
-    running.child.stdin?.end(input);
+    // Even an empty write fails if the command has already exited.
+    if (input === "") running.child.stdin?.destroy();
+    else running.child.stdin?.end(input);
     return (await running).stdout;
   }
 

@@ -158,13 +158,15 @@ describe("a cluster without users", () => {
       assert.deepEqual(outcomes, ["rejected", "rejected"]);
       await assert.rejects(cluster.kvctl("get", "forged"), { code: 3 });
 
-      // The browser sends this request to the etcd gateway without asking first, and only hides the response.
+      // A plain-text form can send valid JSON to the etcd gateway, and the browser does not ask the node first.
       const gateway = "http://127.0.0.1:7101/v3/kv/put";
-      const put = { method: "POST", body: JSON.stringify({ key: btoa("forged"), value: btoa("1") }) };
-      await page.evaluate(async ({ url, init }) => { await fetch(url, { ...init, mode: "no-cors" }); },
-        { url: gateway, init: put });
+      const start = `{"key":"${btoa("forged")}","value":"${btoa("1")}","padding":"`;
+      await page.setContent(`<form action="${gateway}" method="post" enctype="text/plain">
+        <button name='${start}' value='"}'>Send</button></form>`);
+      const [refusal] = await Promise.all([page.waitForResponse(gateway), click(page, "Send")]);
+      assert.equal(refusal.status(), 403);
       await assert.rejects(cluster.kvctl("get", "forged", "--keyspace", "etcd"), { code: 3 });
-      assert.equal((await fetch(gateway, put)).status, 200);
+      assert.equal((await fetch(gateway, { method: "POST", body: refusal.request().postData() })).status, 200);
       assert.equal(await cluster.kvctl("get", "forged", "--keyspace", "etcd"), "1");
     } finally {
       await page.close();
