@@ -15,6 +15,8 @@ namespace KvStore.Integrations.Tests;
 
 public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<SharedNode>
 {
+    private readonly RefreshProbe _refreshes = new();
+
     private KvServiceRegistry Registry => new(node.Client);
 
     [Fact]
@@ -54,14 +56,14 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
         await using var secure = await Registry.RegisterAsync("shop", "secure", "https://secure.test:2");
         await using var invalid = await Registry.RegisterAsync("shop", "invalid", "not an address");
         await using var admin = await Registry.RegisterAsync("_admin.shop", "one", "127.0.0.1:3");
-        await using var services = node.CreateServices(all => all.AddKvStoreServiceEndpointProvider());
+        await using var services = CreateServices(all => all.AddKvStoreServiceEndpointProvider());
         var resolver = services.GetRequiredService<ServiceEndpointResolver>();
         Assert.Equal(["http://plain.test:1/"], await ResolveAsync(resolver, "http://shop"));
         Assert.Equal(["https://secure.test:2/"], await ResolveAsync(resolver, "https+http://shop"));
         Assert.Equal(["127.0.0.1:3"], await ResolveAsync(resolver, "http://_admin.shop"));
         Assert.Empty(await ResolveAsync(resolver, "http://unknown"));
 
-        await AfterChangeAsync(resolver, "https+http://shop", () => secure.SetHealthAsync(KvServiceHealth.NotServing));
+        await AfterChangeAsync("https+http://shop", () => secure.SetHealthAsync(KvServiceHealth.NotServing));
         Assert.Equal(["http://plain.test:1/"], await ResolveAsync(resolver, "https+http://shop"));
     }
 
@@ -73,7 +75,7 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
         await using var dotted = await Registry.RegisterAsync("host.test", "one", "http://registry.test:3");
         var configuration = new ConfigurationBuilder()
             .AddInMemoryCollection([new("Services:overridden:http", "http://configured.test:4")]).Build();
-        await using var services = node.CreateServices(all =>
+        await using var services = CreateServices(all =>
             all.AddSingleton<IConfiguration>(configuration).AddServiceDiscovery().AddKvStoreServiceEndpointProvider());
         var resolver = services.GetRequiredService<ServiceEndpointResolver>();
         Assert.Equal(["http://configured.test:4/"], await ResolveAsync(resolver, "http://overridden"));
@@ -81,7 +83,7 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
         Assert.Contains("host.test", Assert.Single(await ResolveAsync(resolver, "http://host.test")));
         Assert.Contains("late", Assert.Single(await ResolveAsync(resolver, "http://late")));
 
-        await AfterChangeAsync(resolver, "http://late",
+        await AfterChangeAsync("http://late",
             () => node.Client.PutAsync("services/late/one", "serving http://registry.test:5").AsTask());
         Assert.Equal(["http://registry.test:5/"], await ResolveAsync(resolver, "http://late"));
     }
@@ -91,7 +93,7 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
     {
         await using var cluster = await KvTestCluster.StartAsync();
         await cluster.Client.PutAsync("app/services/stock/one", "serving 127.0.0.1:1");
-        await using var services = node.CreateServices(all =>
+        await using var services = CreateServices(all =>
             all.AddSingleton<IKvClient>(cluster.Client.WithPrefix("app/")).AddKvStoreServiceEndpointProvider());
         var resolver = services.GetRequiredService<ServiceEndpointResolver>();
         Assert.Equal(["127.0.0.1:1"], await ResolveAsync(resolver, "http://stock"));
@@ -100,7 +102,7 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
         Assert.Equal(["127.0.0.1:1"], await ResolveAsync(resolver, "http://stock"));
 
         await cluster.Nodes[0].RestartAsync();
-        await AfterChangeAsync(resolver, "http://stock",
+        await AfterChangeAsync("http://stock",
             () => cluster.Client.PutAsync("app/services/stock/one", "serving 127.0.0.1:2").AsTask());
         Assert.Equal(["127.0.0.1:2"], await ResolveAsync(resolver, "http://stock"));
     }
@@ -113,13 +115,14 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
     private static async Task<IEnumerable<string?>> ResolveAsync(ServiceEndpointResolver resolver, string name) =>
         (await resolver.GetEndpointsAsync(name, default)).Endpoints.Select(endpoint => endpoint.EndPoint.ToString());
 
-    private static async Task AfterChangeAsync(ServiceEndpointResolver resolver, string name, Func<Task> change)
+    private ServiceProvider CreateServices(Action<IServiceCollection> configure) =>
+        node.CreateServices(all => configure(all.AddSingleton<IServiceEndpointProviderFactory>(_refreshes)));
+
+    private async Task AfterChangeAsync(string name, Func<Task> change)
     {
-        var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var registration = (await resolver.GetEndpointsAsync(name, default)).ChangeToken
-            .RegisterChangeCallback(_ => changed.TrySetResult(), null);
+        var refreshed = _refreshes.NextRefreshOf(name);
         await change();
-        await changed.Task.WaitAsync(Wait.Limit);
+        await refreshed.WaitAsync(Wait.Limit);
     }
 
     /// <summary>The handler reports no changes, but it uses round robin, so a few requests show its list.</summary>
