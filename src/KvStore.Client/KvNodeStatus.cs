@@ -58,6 +58,12 @@ public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong T
     /// </summary>
     public ulong LastTerm { get; init; }
 
+    /// <summary>
+    /// Whether the replica has stopped only because it has left its group. The node is deleting it, and nothing has
+    /// failed.
+    /// </summary>
+    public bool IsRemoved { get; init; }
+
     /// <summary>What the group still has to reconcile after a recovery; empty if nothing remains.</summary>
     public string Reconciliation { get; init; } = "";
 
@@ -84,7 +90,7 @@ public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong T
             r.FirstIndex, r.Keys, r.Sessions,
             Convert.ToHexStringLower(r.StateHash.Span), r.StoppedReason)
         {
-            LastTerm = r.LastTerm, WritesPerSecondMax = r.WritesPerSecondMax,
+            LastTerm = r.LastTerm, WritesPerSecondMax = r.WritesPerSecondMax, IsRemoved = r.Removed,
             Reconciliation = r.Reconciliation,
             TornTransactions = r.TornTransactions.Count == 0 ? Array.Empty<string>() : r.TornTransactions,
             CompleteAgo = r.HasCompleteAgoMs ? TimeSpan.FromMilliseconds(r.CompleteAgoMs) : null,

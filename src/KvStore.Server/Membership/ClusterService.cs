@@ -122,6 +122,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 Keys = (ulong)r.Keys,
                 StateHash = UnsafeByteOperations.UnsafeWrap(hash),
                 StoppedReason = r.StoppedReason ?? "",
+                Removed = r.StoppedReason == Node.ReplicaStatus.RemovedReason,
                 Sessions = (ulong)r.Sessions,
                 WritesPerSecondMax = (ulong)r.WritesPerSecondMax,
                 Reconciliation = r.Reconciliation ?? "",

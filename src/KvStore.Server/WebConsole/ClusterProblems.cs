@@ -54,7 +54,7 @@ internal static class ClusterProblems
         if (report.Max("disk_free_bytes") <= report.Max("disk_reserve_bytes"))
             yield return new(true, $"The disk of node {id} is full.", "Free space or enlarge the volume.",
                 "KvStoreDiskFull");
-        foreach (var replica in status.Replicas.Where(replica => replica.StoppedReason.Length > 0))
+        foreach (var replica in status.Replicas.Where(replica => replica.StoppedReason != "" && !replica.Removed))
             yield return new(false, $"The replica of group {replica.GroupId} on node {id} has stopped.",
                 "The cluster rebuilds it. Check the disk with `kvctl replica verify`.", "KvStoreReplicaStopped");
         if (report.Max("scrub_unrepaired") > 0)
