@@ -1,6 +1,6 @@
 namespace KvStore.Client;
 
-/// <summary>How operations are sent to the nodes. Both transports have the same guarantees.</summary>
+/// <summary>How operations are sent to the nodes. All transports have the same guarantees.</summary>
 public enum KvTransport
 {
     /// <summary>
@@ -12,4 +12,9 @@ public enum KvTransport
     /// operation.
     /// </summary>
     Unary,
+    /// <summary>
+    /// Like <see cref="Session"/>, for a client that loads data. The nodes treat its requests as background work, and
+    /// slow them down when the latency of other clients' writes rises.
+    /// </summary>
+    Bulk,
 }

@@ -200,6 +200,8 @@ public sealed class KvNode : IDisposable
 
     internal NodeBudgets Budgets => _runtime.Budgets;
 
+    internal Admission.BackgroundAdmission Admission => _runtime.Admission;
+
     internal GroupCalls Calls => _runtime.Calls;
 
     internal OutdatedReplicas Outdated => _runtime.Outdated;

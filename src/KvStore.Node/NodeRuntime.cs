@@ -1,3 +1,4 @@
+using KvStore.Node.Admission;
 using KvStore.Node.Apply;
 using KvStore.Node.Balancing;
 using KvStore.Node.Calls;
@@ -58,7 +59,7 @@ internal sealed class NodeRuntime
         peers.Map = () => View.Map;
         peers.GivenUp = Membership.ReplicasAbandoned;
 
-        var pace = new CopyPace(options.CopyBytesPerSecondMax);
+        var pace = new CopyPace(options.CopyBytesPerSecondMax, Admission);
         var sender = new SnapshotSender(_background, transport, time, pace, random, logger);
         var room = new DiskRoom(services.FileSystem, options, WalWriter);
         _background.AddTimer(room.Look);
@@ -94,7 +95,7 @@ internal sealed class NodeRuntime
         Outdated = new OutdatedReplicas(services.FileSystem, directory.Path, () => View, logger);
         var led = new LedGroups(() => View);
         var leaders = new LeaderLog(options, logger);
-        var longApply = new LongApplyPool(services.Workers, failure);
+        var longApply = new LongApplyPool(services.Workers, Admission, time, failure);
         Workers = new ReplicaWorkers(
             [.. Enumerable.Range(0, options.ReplicaLoops).Select(NewLoop)],
             [.. Enumerable.Range(0, options.ApplyWorkers).Select(NewApplyWorker)]);
@@ -123,13 +124,14 @@ internal sealed class NodeRuntime
             {
                 Time = time, Measures = services.Measures, MapApplied = MapApplied,
                 Checkpointed = checkpoints.Completed, Observer = services.Observer, LockWaits = LockWaits,
-                LongApply = longApply, Budgets = Budgets, Park = Transactions.Park,
+                LongApply = longApply, Budgets = Budgets, Admission = Admission, Park = Transactions.Park,
                 TryRepeat = moving.TryRepeat, HandOffChanged = HandOffWaits.Wake,
             });
     }
 
     public ReplicaRegistry Registry { get; } = new();
     public NodeBudgets Budgets { get; }
+    public BackgroundAdmission Admission { get; } = new();
     public ReplicaFactory Factory { get; }
     public ReplicaWorkers Workers { get; }
     public NodeMembership Membership { get; }

@@ -15,6 +15,9 @@ public abstract class WriteBatch
     /// <summary>Not proposed after this time.</summary>
     public required MonotonicTime Deadline { get; init; }
 
+    /// <summary>Whether the batch is part of a bulk load, which counts as background work.</summary>
+    internal bool IsBulk { get; init; }
+
     /// <summary>Known once it is applied.</summary>
     internal WriteTimes Times { get; set; }
 

@@ -15,6 +15,9 @@ internal static class CallHeaders
     /// </summary>
     public const string WatchGroup = "kvstore-watch-group";
 
+    /// <summary>Request header of a session stream: its requests are background work. The value is ignored.</summary>
+    public const string Bulk = "kvstore-bulk";
+
     /// <summary>Request header of the cluster service: the id of the node to which the call is forwarded.</summary>
     public const string Node = "kvstore-node";
 }

@@ -51,7 +51,7 @@ public sealed class OperationTests
     public async Task Concurrent_calls_travel_together()
     {
         await using var cluster = await FakeCluster.StartAsync(nodes: 1, splits: [], groups: 1);
-        var writes = new GatedStreamWrites();
+        var writes = new GatedStream();
         var options = new KvClientOptions { Transport = KvTransport.Session, Timeout = TimeSpan.FromMinutes(1) };
         await using var client =
             new KvClient(cluster.Addresses.Values, options, address => new InterceptedChannel(address, writes));
@@ -60,7 +60,7 @@ public sealed class OperationTests
 
         // Calls are batched only while an earlier request is being written.
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        writes.Gate = gate.Task;
+        writes.WriteGate = gate.Task;
         var puts = Enumerable.Range(0, 2000).Select(i => client.PutAsync($"k{i}", "v").AsTask()).ToList();
         gate.SetResult();
         await Task.WhenAll(puts);

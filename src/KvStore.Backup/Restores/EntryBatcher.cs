@@ -8,7 +8,7 @@ namespace KvStore.Backup.Restores;
 internal sealed class EntryBatcher(Func<BackupEntry, CancellationToken, Task> put)
 {
     private const int BatchEntriesMax = 4096;
-    private const long BatchBytesMax = 8 << 20;
+    private const long BatchBytesMax = 4 << 20;
 
     private readonly List<BackupEntry> _batch = [];
     private long _batchBytes;

@@ -21,7 +21,7 @@ internal static class ImportCommand
     internal static async Task<ExitCode> RunAsync(CommandContext context, CancellationToken cancellationToken)
     {
         var reader = new EntryReader(context.Console.Input, context.Keys);
-        await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Session)
+        await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Bulk)
             .ConfigureAwait(false);
         var writer = new EntryWriter(async (entry, token) =>
         {

@@ -75,7 +75,7 @@ internal static class RestoreCommand
         Waiting.Silenced = true;
         using var reporter = new BackupReporter(context.Console);
         using var store = BackupCommand.Open(location, keyFile, context, reporter);
-        await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Session)
+        await using var client = await context.ConnectAsync(cancellationToken, KvTransport.Bulk)
             .ConfigureAwait(false);
         var result = await store.RestoreAsync(client, options with { Progress = reporter }, cancellationToken)
             .ConfigureAwait(false);

@@ -7,7 +7,7 @@ namespace KvStore.Cli.Exchange;
 internal sealed class EntryWriter(Func<EntryLine, CancellationToken, Task> putOne)
 {
     private const int TogetherMax = 4096;
-    private const long BytesTogetherMax = 8 << 20;
+    private const long BytesTogetherMax = 4 << 20;
 
     private readonly Dictionary<(string? Keyspace, KvBytes Key), EntryLine> _waiting = [];
     private long _waitingBytes;

@@ -10,11 +10,10 @@ internal sealed class Backoff(TimeSpan min, TimeSpan max, TimeProvider time)
 
     public long Now => time.GetTimestamp();
 
-    public TimeSpan After(int attempts)
-    {
-        var full = Math.Min(max.Ticks, min.Ticks << Math.Clamp(attempts, 0, DoublingsMax));
-        return TimeSpan.FromTicks((long)(full * (1 - (0.5 * Random.Shared.NextDouble()))));
-    }
+    public static TimeSpan WithJitter(TimeSpan pause) => pause * (1 - (0.5 * Random.Shared.NextDouble()));
+
+    public TimeSpan After(int attempts) =>
+        WithJitter(TimeSpan.FromTicks(Math.Min(max.Ticks, min.Ticks << Math.Clamp(attempts, 0, DoublingsMax))));
 
     /// <summary>The same in ticks of the time provider's timestamps.</summary>
     public long Ticks(int attempts) => ToTicks(After(attempts));

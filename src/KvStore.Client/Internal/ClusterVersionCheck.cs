@@ -8,9 +8,6 @@ internal sealed class ClusterVersionCheck(KvClient client)
 {
     public const uint Required = 3;
 
-    /// <summary>The first map may have been requested before the cluster was upgraded.</summary>
-    private const int MapsBeforeRefusal = 2;
-
     /// <summary>Whether a node has already reported the required version. The cluster version never falls.</summary>
     public bool IsKnownToPass => client.Dispatcher.Topology.ClusterVersion >= Required;
 
@@ -28,7 +25,7 @@ internal sealed class ClusterVersionCheck(KvClient client)
     {
         var dispatcher = client.Dispatcher;
         var deadline = dispatcher.DeadlineAfter(timeout);
-        for (var (maps, failures) = (0, 0); !IsKnownToPass && maps < MapsBeforeRefusal;)
+        for (var (maps, failures) = (0, 0); !IsKnownToPass && !dispatcher.MayRefuseAfter(maps);)
         {
             ObjectDisposedException.ThrowIf(client.IsDisposed, client);
             var failure = await dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);

@@ -23,7 +23,7 @@ internal sealed class Dispatcher
     /// How many maps must show too low a cluster version, or lack a keyspace, before a call is refused. The first one
     /// may have been requested before the upgrade or the creation.
     /// </summary>
-    public const int MapsBeforeRefusal = 2;
+    private const int MapsBeforeRefusal = 2;
 
     /// <summary>
     /// While operations wait for a leader, the nodes are asked this often who it is: an operation's own pauses grow
@@ -78,12 +78,17 @@ internal sealed class Dispatcher
 
     public long Now => _time.GetTimestamp();
 
+    public TimeSpan Elapsed(long since) => _time.GetElapsedTime(since);
+
     public long DeadlineAfter(TimeSpan timeout) => Now + _backoff.ToTicks(timeout);
 
     public uint MillisecondsUntil(long deadline, long now) =>
         (uint)Math.Clamp((deadline - now) * 1000 / _time.TimestampFrequency, 1, uint.MaxValue);
 
     public TimeSpan Pause(int attempts) => _backoff.After(attempts);
+
+    /// <summary>Whether so many maps prove that a keyspace or a cluster version is missing.</summary>
+    public bool MayRefuseAfter(int maps) => maps >= MapsBeforeRefusal && Topology.HasAskedOthers;
 
     /// <summary>Takes over the engine's hold of a new operation.</summary>
     public void Submit(Operation operation)
@@ -227,7 +232,7 @@ internal sealed class Dispatcher
     /// <summary>The write is not sent, because a node of an earlier release could store it without its TTL.</summary>
     private void AwaitTtlSupport(Operation operation)
     {
-        if (operation.MapsAwaited < MapsBeforeRefusal) WaitForMap(operation);
+        if (!MayRefuseAfter(operation.MapsAwaited)) WaitForMap(operation);
         else
             Fail(operation, new Failure(ErrorCode.FailedPrecondition,
                 $"a key TTL requires cluster version {KeyTtl.ClusterVersion}, but the cluster has version "
@@ -275,7 +280,7 @@ internal sealed class Dispatcher
     private void WaitForMap(Operation operation)
     {
         var topology = Topology.Current;
-        if (!topology.HasKeyspace(operation.Keyspace) && operation.MapsAwaited >= MapsBeforeRefusal)
+        if (!topology.HasKeyspace(operation.Keyspace) && MayRefuseAfter(operation.MapsAwaited))
         {
             Fail(operation, new Failure(ErrorCode.NotFound, $"there is no keyspace '{operation.Keyspace}'"));
             return;

@@ -42,7 +42,7 @@ internal sealed class RangeReading(Dispatcher dispatcher, KvRangePlace range, Kv
                 deadline = dispatcher.DeadlineAfter(options.Timeout);
             }
             if (call is not null && failure is null) continue;
-            if (attempt >= Dispatcher.MapsBeforeRefusal) dispatcher.Topology.Current.RequireKeyspace(range);
+            if (dispatcher.MayRefuseAfter(attempt)) dispatcher.Topology.Current.RequireKeyspace(range);
             failure ??= new Failure(ErrorCode.Unavailable, "no replica of the range is known");
             if (failure.Denied || failure.Code is not (ErrorCode.Unavailable or ErrorCode.NotLeader
                 or ErrorCode.DeadlineExceeded or ErrorCode.ResourceExhausted or ErrorCode.EpochNotMatch)

@@ -130,7 +130,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                         cursor.Route!.Group.Deny(cursor.Node, failure.LeaderNode);
                 }
             }
-            else if (attempt >= Dispatcher.MapsBeforeRefusal
+            else if (dispatcher.MayRefuseAfter(attempt)
                 && dispatcher.Topology.Current is { ClusterId.Length: > 0 } map && !map.HasKeyspace(keyspace))
             {
                 throw new KvNotFoundException($"scan: there is no keyspace '{keyspace}'");

@@ -1,3 +1,4 @@
+using KvStore.Node.Admission;
 using KvStore.Node.Checkpoints;
 using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
@@ -27,6 +28,8 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
     public required LongApplyPool LongApply { get; init; }
 
     public required NodeBudgets Budgets { get; init; }
+
+    public required BackgroundAdmission Admission { get; init; }
 
     /// <summary>Takes over the answer to a batch in which a command has met a key lock.</summary>
     public Action<GroupReplica, WriteBatch, CommandResult[]> Park { get; init; } =

@@ -4,16 +4,16 @@ using KvStore.StateMachine.Entries;
 namespace KvStore.Node.Apply;
 
 /// <summary>
-/// Identifies entries that are applied within microseconds and without a disk read: small entries that contain only
+/// Identifies entries that are applied quickly and without a disk read: small entries that contain only
 /// puts and deletes. A command that compares or returns a value may have to read it from disk.
 /// </summary>
 internal static class BriefEntry
 {
     /// <summary>
-    /// The limit on the total <see cref="Entry.Size"/> of such entries. It equals about four puts of 100 bytes, or ten
-    /// microseconds.
+    /// The limit on the total <see cref="Entry.Size"/> of such entries. It equals about a hundred puts of 100 bytes,
+    /// or 0.2 ms.
     /// </summary>
-    public const int BytesMax = 1024;
+    public const int BytesMax = 16 << 10;
 
     /// <summary>Whether the entry contains only puts and deletes, regardless of its size.</summary>
     public static bool Is(Entry entry)

@@ -1,3 +1,5 @@
+using KvStore.Node.Admission;
+using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 
@@ -7,7 +9,8 @@ namespace KvStore.Node.Apply;
 /// The few <see cref="LongApplyWorker"/>s that all groups of a node share. Each starts when it is first needed.
 /// Thread-safe.
 /// </summary>
-internal sealed class LongApplyPool(IWorkerHost host, NodeFailure failure)
+internal sealed class LongApplyPool(IWorkerHost host, BackgroundAdmission admission, ITimeSource time,
+    NodeFailure failure)
 {
     private const int WorkersPerPriority = 4;
 
@@ -30,7 +33,10 @@ internal sealed class LongApplyPool(IWorkerHost host, NodeFailure failure)
         for (var other = 0; other < WorkersPerPriority; other++)
             if ((workers[other]?.Pending ?? 0) < (workers[chosen]?.Pending ?? 0)) chosen = other;
         if (workers[chosen] is { } running) return running;
-        var worker = new LongApplyWorker(chosen, priority, failure);
+        var worker = new LongApplyWorker(chosen, priority, failure)
+        {
+            NewDeletePace = priority == LongApplyPriority.Low ? () => new DeletePace(admission, time, host) : null,
+        };
         worker.StartOn(host);
         return workers[chosen] = worker;
     }

@@ -1,3 +1,4 @@
+using KvStore.Node.Admission;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 
@@ -19,6 +20,9 @@ internal sealed class LongApplyWorker : NodeWorker
 
     public override bool GivesWay => _priority == LongApplyPriority.Low;
 
+    /// <summary>Null if this worker's deletes never pause.</summary>
+    public Func<DeletePace>? NewDeletePace { get; init; }
+
     /// <summary>The number of posted jobs that have not finished.</summary>
     public int Pending => Volatile.Read(ref _pending);
 
@@ -32,7 +36,7 @@ internal sealed class LongApplyWorker : NodeWorker
     {
         foreach (var (applier, entries) in _inbox.Drain())
         {
-            applier.ApplyAway(entries);
+            applier.ApplyAway(entries, NewDeletePace is { } create ? create().Step : null);
             Interlocked.Decrement(ref _pending);
             applier.Replica.ApplyWorker.Post(ApplyJob.Return(applier));
         }

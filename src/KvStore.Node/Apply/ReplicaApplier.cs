@@ -106,8 +106,9 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     }
 
     /// <summary>Applies entries on the <see cref="LongApplyWorker"/>.</summary>
-    public void ApplyAway(ApplyJob.Committed entries)
+    public void ApplyAway(ApplyJob.Committed entries, Action? deleteStep)
     {
+        _machine.DeleteStep = deleteStep;
         try
         {
             Apply(entries);
@@ -120,7 +121,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
 
     private void Return()
     {
-        _isAway = false;
+        (_isAway, _machine.DeleteStep) = (false, null);
         if (_stopsWith is { } reason) Stop(reason);
         DoHeld();
     }
@@ -251,6 +252,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         {
             waiting.Applied(services.Time.Now);
             measures.Applies.Add(waiting.Times.Applied - waiting.Times.Committed);
+            services.Admission.ObserveWrites(waiting.ForegroundLatency, waiting.BatchBytes, waiting.Times.Applied);
         }
         var results = CollectionsMarshal.AsSpan(_results);
         var next = 0;

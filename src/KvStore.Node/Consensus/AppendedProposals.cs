@@ -19,6 +19,12 @@ internal sealed class AppendedProposals(LogIndex index, Term term, List<WriteBat
     /// <summary>Equals <see cref="BriefEntry.Is"/> for the entry, but does not parse it.</summary>
     public bool AreBrief => GroupCommands.Count == 0 && Batches.TrueForAll(static batch => batch.Commands.OnlyStore);
 
+    public int BatchBytes => Batches.Sum(static batch => batch.Commands.Bytes.Length);
+
+    /// <summary>Known once the entry is applied. Null if it has only group commands and bulk loads.</summary>
+    public TimeSpan? ForegroundLatency =>
+        Batches.Exists(static batch => !batch.IsBulk) ? Times.Applied - Times.Appended : null;
+
     /// <summary>Records that the entry is durable on this node.</summary>
     public void Logged(MonotonicTime now)
     {

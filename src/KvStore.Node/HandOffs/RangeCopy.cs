@@ -59,7 +59,9 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
         {
             while (speed == CopySpeed.Limited && !pace.Allows(worker.Now))
                 await worker.DelayAsync(pace.Next - worker.Now);
-            var chunk = _reader.Read(_target.Position, SourceTime);
+            // Each chunk takes a consensus round, so small ones are only for a copy that no writer waits for.
+            var chunk = _reader.Read(_target.Position, SourceTime, speed == CopySpeed.Limited && _slowdown == 0
+                ? pace.ChunkBytes(HandOffSteps.ChunkBytes, worker.Now) : HandOffSteps.ChunkBytes);
             var bytes = chunk.Records.Sum(record => record.Length);
             pace.Sent(bytes, worker.Now);
             await SendAsync(HandOffSteps.Stage(HandOff, chunk));

@@ -1,3 +1,4 @@
+using KvStore.Node.Admission;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.Storage.Scrubbing;
@@ -23,6 +24,7 @@ internal sealed class Scrubber : NodeWorker
     private readonly string _directory;
     private readonly NodeServices _services;
     private readonly ScrubItems _items;
+    private readonly BackgroundAdmission _admission;
     private readonly ILogger _logger;
     private readonly List<(ScrubItem Item, long Position, string Path)> _unrepaired = [];
     private volatile ScrubStatus _status;
@@ -39,9 +41,9 @@ internal sealed class Scrubber : NodeWorker
     private MonotonicTime _nextRepair;
 
     private Scrubber(ScrubOptions options, string directory, NodeServices services, ScrubItems items,
-        NodeFailure failure) : base("scrub", failure)
+        BackgroundAdmission admission, NodeFailure failure) : base("scrub", failure)
     {
-        (Options, _directory, _services, _items) = (options, directory, services, items);
+        (Options, _directory, _services, _items, _admission) = (options, directory, services, items, admission);
         _logger = services.Loggers.CreateLogger<Scrubber>();
         _status = new ScrubStatus(ScrubProgress.Read(services.FileSystem, directory) ?? new(0, UnixTime, null, 0));
         _nextStep = services.Time.Now + StartDelay;
@@ -51,7 +53,7 @@ internal sealed class Scrubber : NodeWorker
     public static Scrubber? Of(NodeOptions options, NodeServices services, WalIntegrity wal, NodeRuntime runtime,
         NodeFailure failure) => options.Scrub is not { } scrub ? null : new Scrubber(scrub, options.DataDirectory,
             services, new ScrubItems(services.FileSystem, options.DataDirectory, wal, runtime.WalWriter,
-                () => runtime.Registry.View, runtime.Calls, services.Time), failure);
+                () => runtime.Registry.View, runtime.Calls, services.Time), runtime.Admission, failure);
 
     public ScrubOptions Options { get; }
 
@@ -154,8 +156,8 @@ internal sealed class Scrubber : NodeWorker
             PassBytes = _status.PassBytes + step.Bytes, BytesTotal = _status.BytesTotal + step.Bytes,
         };
         if (now >= _nextSave) Save(Progress with { Position = item.Target.ResumePoint(at) });
-        var pause = TimeSpan.FromSeconds((double)step.Bytes / Options.BytesPerSecondMax);
-        return pause > StepPause ? pause : StepPause;
+        var withinLimit = TimeSpan.FromSeconds((double)step.Bytes / Options.BytesPerSecondMax);
+        return new[] { StepPause, withinLimit, _admission.Charge(step.Bytes, now) - now }.Max();
     }
 
     private void CompletePass()

@@ -1,28 +1,44 @@
+using KvStore.Node.Admission;
 using KvStore.Raft;
 
 namespace KvStore.Node.Snapshots;
 
-/// <summary>Limits the rate at which a node sends snapshots and moving ranges, together. Thread-safe.</summary>
+/// <summary>
+/// Limits the rate at which a node sends snapshots and moving ranges, together. They obey both the configured limit and
+/// the node's background budget. Thread-safe.
+/// </summary>
 /// <param name="bytesPerSecondMax">0: no limit.</param>
-internal sealed class CopyPace(long bytesPerSecondMax)
+/// <param name="admission">The background budget.</param>
+internal sealed class CopyPace(long bytesPerSecondMax, BackgroundAdmission admission)
 {
     /// <summary>So much of a pause is made up for: a busy worker comes late.</summary>
     private static readonly TimeSpan Credit = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
+    private MonotonicTime _withinLimit;
     private long _next;
 
     /// <summary>When the next chunk may leave.</summary>
     public MonotonicTime Next => new(Volatile.Read(ref _next));
 
+    /// <summary>Whether a limit is configured.</summary>
     public bool IsLimited => bytesPerSecondMax > 0;
 
-    public bool Allows(MonotonicTime now) => !IsLimited || now >= Next;
+    public bool Allows(MonotonicTime now) => now >= Next;
+
+    /// <inheritdoc cref="BackgroundAdmission.PieceBytes"/>
+    public int ChunkBytes(int bytesMax, MonotonicTime now) => admission.PieceBytes(bytesMax, now);
 
     public void Sent(int bytes, MonotonicTime now)
     {
-        if (!IsLimited) return;
-        var duration = TimeSpan.FromSeconds((double)bytes / bytesPerSecondMax);
-        lock (_lock) Volatile.Write(ref _next, ((now - Next > Credit ? now + -Credit : Next) + duration).Nanoseconds);
+        var admitted = admission.ChargeCopy(bytes, now);
+        lock (_lock)
+        {
+            if (IsLimited)
+                _withinLimit = (now - _withinLimit > Credit ? now + -Credit : _withinLimit)
+                    + TimeSpan.FromSeconds((double)bytes / bytesPerSecondMax);
+            var next = admitted > now && admitted > _withinLimit ? admitted : _withinLimit;
+            Volatile.Write(ref _next, next.Nanoseconds);
+        }
     }
 }

@@ -83,7 +83,7 @@ internal sealed class OutgoingSnapshot : IDisposable
     {
         while (HasMoreToSend && pace.Allows(now))
         {
-            var chunk = ReadChunk(now);
+            var chunk = ReadChunk(pace.ChunkBytes(ChunkBytes, now), now);
             _underWay.Enqueue(chunk);
             pace.Sent(chunk.Records.Sum(record => record.Record.Length), now);
             Send(chunk, transport, now);
@@ -119,7 +119,7 @@ internal sealed class OutgoingSnapshot : IDisposable
         _parts++;
     }
 
-    private SnapshotChunk ReadChunk(MonotonicTime now)
+    private SnapshotChunk ReadChunk(int bytesMax, MonotonicTime now)
     {
         var chunk = new SnapshotChunk
         {
@@ -129,7 +129,7 @@ internal sealed class OutgoingSnapshot : IDisposable
         if (_state is not null)
             (chunk.State, chunk.RecordBytes, _state) = (_state, _parts == 1 ? (ulong)_bytes : 0, null);
         var bytes = 0;
-        while (bytes < ChunkBytes)
+        while (bytes < bytesMax)
         {
             if (!_records.MoveNext())
             {

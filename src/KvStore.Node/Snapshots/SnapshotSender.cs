@@ -200,7 +200,7 @@ internal sealed class SnapshotSender
                 stream.SendAgain(_transport, now);
         }
         BeginWaiting(now);
-        if (_pace.IsLimited && SendInTurns()) return _pace.Next;
+        if (SendInTurns()) return _pace.Next;
         return _streams.Count + _waiting.Count == 0 ? null : now + SendAgainAfter;
     }
 

@@ -35,6 +35,9 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     // Touched by the pump only.
     private readonly RawResponse _response = new();
 
+    /// <summary>Whether the client has opened the session for a bulk load.</summary>
+    public bool IsBulk { get; init; }
+
     /// <summary>Whether answers may be made: the client takes those that are there.</summary>
     public bool HasRoom => Volatile.Read(ref _queuedBytes) < QueuedBytesMax;
 

@@ -2,6 +2,7 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Node.HandOffs;
 using KvStore.Node.Time;
+using KvStore.Protocol;
 using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Hosting.Turns;
@@ -27,7 +28,10 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         ServerCallContext context)
     {
         var caller = Caller.Of(context);
-        var output = new SessionOutput(responses, gate.IsOn ? bytes => gate.Shares?.Answered(caller, bytes) : null);
+        var output = new SessionOutput(responses, gate.IsOn ? bytes => gate.Shares?.Answered(caller, bytes) : null)
+        {
+            IsBulk = context.RequestHeaders.Get(CallHeaders.Bulk) is not null,
+        };
         var (reads, access) =
             (new SessionReads(node, ranges, service, caller, time), new BatchAccess(gate, ranges, caller));
         while (await requests.MoveNext(context.CancellationToken).ConfigureAwait(false))
@@ -44,6 +48,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
                     using (BorrowedTurns.Collect())
                         place = Handle(request, place, traces, reads, access, output, context.CancellationToken);
                 }
+                if (output.IsBulk) await AwaitBudgetAsync(request, context.CancellationToken).ConfigureAwait(false);
             }
             catch (InvalidDataException e)
             {
@@ -52,6 +57,14 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         }
 
         await output.DrainedAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Charges a request of a bulk load to the background budget, and delays the stream's next one.</summary>
+    private Task AwaitBudgetAsync(byte[] request, CancellationToken cancellationToken)
+    {
+        var now = time.Now;
+        var wait = node.Admission.Charge(request.Length, now) - now;
+        return wait > TimeSpan.Zero ? Task.Delay(wait, cancellationToken) : Task.CompletedTask;
     }
 
     /// <summary>Handles batches while there is room for their answers, and the gate can decide.</summary>
@@ -162,6 +175,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         node.Propose(new SessionWrite(output, header.Ids, header.Kinds, telemetry)
         {
             Commands = validated,
+            IsBulk = output.IsBulk,
             Deadline = now + CallTime.Of(header.TimeoutMilliseconds),
         });
     }

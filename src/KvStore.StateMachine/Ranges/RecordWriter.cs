@@ -38,6 +38,7 @@ internal sealed class RecordWriter(EffectHash hash, LeaseAttachments leases, Exp
         hash.Tombstone(range.Store.Stay, revision, sub, key);
         if (before.Lease != LeaseAttachments.None) leases.Move(range, key, before.Lease, LeaseAttachments.None);
         if (before.Deadline != 0) expiries.Move(range, key, before.Deadline, 0);
+        entry.DeleteStep?.Invoke();
         return true;
     }
 }

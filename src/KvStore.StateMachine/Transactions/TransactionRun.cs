@@ -130,6 +130,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         foreach (var value in found)
         {
             staged.AddDelete(value.Key.Span);
+            entry.DeleteStep?.Invoke();
             result.Deleted++;
             if (delete.ReturnPrevious) result.Previous.Add(ToProto(value, keysOnly: false));
         }

@@ -27,8 +27,9 @@ public sealed class ReplicaApplierTests : IDisposable
         _applier = new ReplicaApplier(replica, null!, _group.Machine,
             new ApplierServices(options, null!, null!, null!, NullLogger.Instance)
             {
-                Time = null!, MapApplied = null!, Checkpointed = null!, LockWaits = new(),
-                LongApply = new LongApplyPool(new IdleHost(), failure), Budgets = new NodeBudgets(options),
+                Time = null!, MapApplied = null!, Checkpointed = null!, LockWaits = new(), Admission = new(),
+                LongApply = new LongApplyPool(new IdleHost(), new(), null!, failure),
+                Budgets = new NodeBudgets(options),
             });
     }
 

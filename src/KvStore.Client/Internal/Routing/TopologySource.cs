@@ -9,19 +9,21 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Client.Internal.Routing;
 
 /// <summary>
-/// Keeps the newest cluster map that any node gave. Asks several nodes at once, so that one which hangs or is cut off
-/// does not keep the client from the others' knowledge.
+/// Keeps the newest cluster map that any node gave. The first map comes from one endpoint (<see cref="FirstContact"/>).
+/// A refresh asks several nodes at once, so that one which hangs or is cut off does not hide the others' knowledge.
 /// </summary>
 internal sealed class TopologySource(ConnectionTable connections, string[] seeds, PortAdvice advice,
-    TimeProvider time, ILogger log)
+    FirstContact firstContact, TimeProvider time, ILogger log)
 {
     private const int AskedAtOnce = 3;
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
+    /// <summary>The pause has jitter, so that the clients of a failed node do not dial the others in step.</summary>
     private static readonly TimeSpan PauseBetweenRefreshes = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<ulong, GroupRoute> _groups = new();
     private Task<Failure?>? _refresh;
+    private volatile Task? _firstFullRound;
     private bool _refreshing;
     private int _rotation = Random.Shared.Next(1024);
     /// <summary>A retry also refreshes the map. With one counter for both, it would skip every other node.</summary>
@@ -34,6 +36,11 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     /// <summary>The highest cluster version that a node has reported, or 0 before the first map.</summary>
     public uint ClusterVersion => Volatile.Read(ref _clusterVersion);
+
+    /// <summary>
+    /// False while all maps may have come from the node that was dialled first, which may lag behind the others.
+    /// </summary>
+    public bool HasAskedOthers => _firstFullRound is { IsCompleted: true };
 
     /// <summary>When the last refresh ended, in timestamps of the time provider.</summary>
     public long RefreshedAt => Volatile.Read(ref _refreshedAt);
@@ -53,7 +60,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         {
             if (_refreshing) return _refresh!;
             _refreshing = true;
-            var pause = _refresh is null ? TimeSpan.Zero : PauseBetweenRefreshes;
+            var pause = _refresh is null ? TimeSpan.Zero : Backoff.WithJitter(PauseBetweenRefreshes);
             return _refresh = Task.Run(() => RefreshAsync(pause));
         }
     }
@@ -154,11 +161,9 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
         if (pause > TimeSpan.Zero) await Task.Delay(pause, time).ConfigureAwait(false);
         Failure? failure = null;
         var candidates = Candidates(ref _refreshRotation);
-        for (var asked = 0; asked < candidates.Length; asked += AskedAtOnce)
+        foreach (var addresses in candidates.Chunk(AskedAtOnce))
         {
-            failure =
-                await AskAsync(candidates.AsMemory(asked, Math.Min(AskedAtOnce, candidates.Length - asked)))
-                    .ConfigureAwait(false);
+            failure = await AskAsync(addresses).ConfigureAwait(false);
             if (failure is null) break;
         }
         if (failure is not null && seeds.All(seed => connections.To(seed).Reachability.IsOtherCluster))
@@ -176,10 +181,11 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     }
 
     /// <summary>Null as soon as one has answered; the others' answers are learned when they come.</summary>
-    private async Task<Failure?> AskAsync(ReadOnlyMemory<string> addresses)
+    private async Task<Failure?> AskAsync(string[] addresses)
     {
-        var open = new List<Task<Failure?>>();
-        foreach (var address in addresses.ToArray()) open.Add(AskAsync(address));
+        var open = Current.ClusterId.Length > 0
+            ? [.. addresses.Select(AskAsync)] : await firstContact.AskAsync(addresses, AskAsync).ConfigureAwait(false);
+        if (open.Count == addresses.Length) _firstFullRound ??= Task.WhenAll(open);
         var failures = new List<Failure>();
         while (open.Count > 0)
         {

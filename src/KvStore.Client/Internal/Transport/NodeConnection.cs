@@ -26,7 +26,8 @@ internal sealed class NodeConnection
         Cluster = new Cluster.ClusterClient(Invoker);
         Reachability = reachability;
         ForwardingSender = new UnarySender(this, dispatcher);
-        Sender = transport == KvTransport.Session ? new SessionSender(this, dispatcher) : ForwardingSender;
+        Sender = transport == KvTransport.Unary
+            ? ForwardingSender : new SessionSender(this, dispatcher, isBulk: transport == KvTransport.Bulk);
         Watches = new WatchLines(this, dispatcher);
     }
 

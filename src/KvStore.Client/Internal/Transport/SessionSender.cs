@@ -4,30 +4,40 @@ namespace KvStore.Client.Internal.Transport;
 
 /// <summary>
 /// Brings operations to a node on a <see cref="SessionStream"/>, which it opens when there is something to send. One
-/// pump sends what is queued, and while it writes, more queues up: batches are as large as the load makes them, and
-/// nothing waits when there is none.
+/// pump sends what is queued, and while it writes, more queues up. Small writes also wait for the results of the
+/// previous batch, because each batch has a fixed cost on every replica (docs/internals/decisions/threads.md).
 /// </summary>
 internal sealed class SessionSender : IOperationSender
 {
     /// <summary>A request stays well below the 4 MiB that a node takes.</summary>
     private const int RequestBytesMax = 1 << 20;
 
+    /// <summary>Other clients' writes may have to wait behind one request of a bulk load.</summary>
+    private const int BulkRequestBytesMax = 64 << 10;
+
+    /// <summary>A larger batch or value would save nothing by waiting.</summary>
+    private const int HeldWritesMax = 256, HeldValueBytesMax = 4 << 10;
+
     private readonly NodeConnection _connection;
     private readonly Dispatcher _dispatcher;
+    private readonly bool _isBulk;
     private readonly Lock _gate = new();
     private readonly List<Operation> _expired = [];
     private readonly List<Operation> _misplaced = [];
     private List<Operation> _queue = [];
     private List<Operation> _taken = [];
+    /// <summary>Whether the queue contains a read or a large write.</summary>
+    private bool _isUrgent;
     private bool _pumping;
     private bool _closed;
     private SessionStream? _stream;
 
-    public SessionSender(NodeConnection connection, Dispatcher dispatcher)
-    {
-        _connection = connection;
-        _dispatcher = dispatcher;
-    }
+    public SessionSender(NodeConnection connection, Dispatcher dispatcher, bool isBulk) =>
+        (_connection, _dispatcher, _isBulk) = (connection, dispatcher, isBulk);
+
+    /// <summary>Read it under the lock. The stream's next response or the pulse looks at held writes again.</summary>
+    private bool HasOperationsDue => _queue.Count > 0
+        && (_isUrgent || _queue.Count >= HeldWritesMax || _stream is not { AwaitsBatch: true });
 
     public void Enqueue(Operation operation)
     {
@@ -38,6 +48,7 @@ internal sealed class SessionSender : IOperationSender
             if (!closed)
             {
                 _queue.Add(operation);
+                _isUrgent |= !operation.IsWrite || operation.Value.Length > HeldValueBytesMax;
                 if (_pumping) return;
             }
         }
@@ -49,7 +60,7 @@ internal sealed class SessionSender : IOperationSender
     {
         lock (_gate)
         {
-            if (_pumping || _queue.Count == 0) return;
+            if (_pumping || !HasOperationsDue) return;
             _pumping = true;
         }
         _ = PumpAsync();
@@ -102,18 +113,19 @@ internal sealed class SessionSender : IOperationSender
         {
             lock (_gate)
             {
-                if (_queue.Count == 0)
+                if (!HasOperationsDue)
                 {
                     _pumping = false;
                     return;
                 }
-                (_queue, _taken) = (_taken, _queue);
+                (_queue, _taken, _isUrgent) = (_taken, _queue, false);
             }
+            var bytesMax = _isBulk ? BulkRequestBytesMax : RequestBytesMax;
             for (var index = 0; index < _taken.Count;)
             {
                 var stream = OpenStream();
                 var next = stream is null
-                    ? index : await stream.SendAsync(_taken, index, RequestBytesMax).ConfigureAwait(false);
+                    ? index : await stream.SendAsync(_taken, index, bytesMax).ConfigureAwait(false);
                 if (next == index)
                     _dispatcher.OnFailure(_taken[index++],
                         _connection.Resting is { } last ? last with { OutcomeUnknown = false } : NotSent);
@@ -132,7 +144,7 @@ internal sealed class SessionSender : IOperationSender
     {
         if (_stream is { IsClosed: false } open) return open;
         if (_connection.Resting is not null) return null;
-        var stream = new SessionStream(_connection, _dispatcher);
+        var stream = new SessionStream(_connection, _dispatcher, _isBulk);
         lock (_gate)
         {
             if (_closed) return null;

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using KvStore.Client.Internal.Operations;
 using KvStore.Client.Internal.Wire;
+using KvStore.Protocol;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 
@@ -12,6 +13,12 @@ namespace KvStore.Client.Internal.Transport;
 /// </summary>
 internal sealed class SessionStream
 {
+    /// <summary>Fewer writes than this do not count as a batch, so a lightly loaded client never waits.</summary>
+    private const int BatchWritesMin = 4;
+
+    /// <summary>A slower batch is not awaited, so that a distant or blocked group delays other writes little.</summary>
+    private static readonly TimeSpan BatchWaitMax = TimeSpan.FromMilliseconds(5);
+
     private readonly NodeConnection _connection;
     private readonly Dispatcher _dispatcher;
     private readonly AsyncDuplexStreamingCall<OutgoingRequest, IncomingResponse> _call;
@@ -24,15 +31,23 @@ internal sealed class SessionStream
     private Task<bool> _next = Task.FromResult(true);
     private bool _closed;
     private long _heardAt;
+    /// <summary>When the latest request was sent, and how many of its writes are unanswered.</summary>
+    private long _sentAt;
+    private int _unansweredWrites;
 
-    public SessionStream(NodeConnection connection, Dispatcher dispatcher)
+    public SessionStream(NodeConnection connection, Dispatcher dispatcher, bool isBulk)
     {
         _connection = connection;
         _dispatcher = dispatcher;
         _readOn = Read;
         _heardAt = dispatcher.Now;
-        _call = connection.Invoker.AsyncDuplexStreamingCall(SessionMethod.Instance, null, default);
+        _call = connection.Invoker.AsyncDuplexStreamingCall(SessionMethod.Instance, null,
+            isBulk ? new CallOptions(new Metadata { { CallHeaders.Bulk, "1" } }) : default);
     }
+
+    /// <summary>Whether the results of a batch of writes are expected at any moment. Takes no lock.</summary>
+    public bool AwaitsBatch => Volatile.Read(ref _unansweredWrites) >= BatchWritesMin
+        && _dispatcher.Elapsed(Volatile.Read(ref _sentAt)) < BatchWaitMax;
 
     public bool IsClosed
     {
@@ -103,6 +118,7 @@ internal sealed class SessionStream
             _request.Clear();
             if (_closed) return from;
             if (_slots.Count == 0) Volatile.Write(ref _heardAt, now);
+            (_sentAt, _unansweredWrites) = (now, 0);
             for (; index < operations.Count && bytes < bytesMax && !_slots.IsFull; index++)
             {
                 var operation = operations[index];
@@ -114,6 +130,7 @@ internal sealed class SessionStream
                 }
                 if (operation.Sequence == 0 && operation.Session is { } session) operation.Sequence = session.Take();
                 operation.SentAt = now;
+                if (operation.IsWrite) _unansweredWrites++;
                 var id = _slots.Add(operation);
                 _request.BatchFor(operation).Add(operation, id, _dispatcher.MillisecondsUntil(operation.Deadline, now));
                 if (operation.Telemetry is { } telemetry) _request.AddTrace(id, telemetry);
@@ -135,8 +152,7 @@ internal sealed class SessionStream
             if (!_next.IsCompleted)
             {
                 _next.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(_readOn);
-                _dispatcher.Completions.Drain();
-                return;
+                break;
             }
             try
             {
@@ -156,6 +172,8 @@ internal sealed class SessionStream
             }
         }
         _dispatcher.Completions.Drain();
+        // The writes that the continuations have started join those that were held for this response.
+        _connection.Sender.Flush();
     }
 
     private void Receive(IncomingResponse response)
@@ -194,6 +212,7 @@ internal sealed class SessionStream
             }
         }
         if (_slots.Answered(id) is not { } operation) return;
+        if (operation.IsWrite && operation.SentAt == _sentAt) _unansweredWrites--;
         if (kind == ErrorField) _failed.Add((operation, Failure.From(Error.Parser.ParseFrom(answer))));
         else if (kind != AnswerField(operation.Kind))
             _failed.Add(
@@ -213,7 +232,7 @@ internal sealed class SessionStream
         lock (_gate)
         {
             if (_closed) return;
-            _closed = true;
+            (_closed, _unansweredWrites) = (true, 0);
             _slots.Take(static _ => true, _ended);
             unanswered = _ended.Count;
         }

@@ -102,7 +102,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
                     throw FailureTranslation.ToException(failure, $"watch: {failure.Message}", KvOutcome.NotApplied);
                 if (failure.Range is { } moved) dispatcher.Topology.Learn(moved);
             }
-            else if (attempts >= Dispatcher.MapsBeforeRefusal
+            else if (dispatcher.MayRefuseAfter(attempts)
                 && dispatcher.Topology.Current is { ClusterId.Length: > 0 } map && !map.HasKeyspace(session.Keyspace))
             {
                 throw new KvNotFoundException($"watch: there is no keyspace '{session.Keyspace}'");

@@ -1,0 +1,31 @@
+using KvStore.Client.Internal;
+using KvStore.Client.Internal.Routing;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Tests;
+
+public sealed class FirstContactTests
+{
+    [Fact]
+    public async Task Only_one_endpoint_is_dialled_if_it_answers() =>
+        Assert.Equal(["a"], await DialledAsync(Task.FromResult<Failure?>(null)));
+
+    [Fact]
+    public async Task The_others_are_dialled_if_the_first_fails() => Assert.Equal(["a", "b", "c"],
+        await DialledAsync(Task.FromResult<Failure?>(new Failure(ErrorCode.Unavailable, "refused"))));
+
+    [Fact]
+    public async Task The_others_are_dialled_if_the_first_hangs() =>
+        Assert.Equal(["a", "b", "c"], await DialledAsync(new TaskCompletionSource<Failure?>().Task));
+
+    private static async Task<List<string>> DialledAsync(Task<Failure?> answer)
+    {
+        var dialled = new List<string>();
+        await new FirstContact(TimeSpan.FromSeconds(1)).AskAsync(["a", "b", "c"], address =>
+        {
+            dialled.Add(address);
+            return answer;
+        });
+        return dialled;
+    }
+}

@@ -1,0 +1,77 @@
+using KvStore.Server.Tests.EndToEnd;
+
+namespace KvStore.Client.Tests.RealServer;
+
+/// <summary>Writes wait for the results of the previous batch.</summary>
+public sealed class HeldWriteTests(SingleNode node) : SharedNode(node)
+{
+    private readonly StoppableClock _clock = new();
+    private readonly GatedStream _stream = new();
+    private readonly TaskCompletionSource _answered = new();
+    private readonly List<Task> _calls = [];
+
+    [Fact]
+    public async Task Writes_that_start_during_a_batch_share_one_request()
+    {
+        await using var client = await SendUnansweredBatchAsync();
+        Put(client, 3);
+        await FinishAsync();
+        Assert.Equal(1, _stream.Requests.CurrentCount);
+    }
+
+    [Fact]
+    public async Task A_read_is_not_held()
+    {
+        await using var client = await SendUnansweredBatchAsync();
+        _calls.Add(client.GetAsync(Prefix).AsTask());
+        await NextRequestAsync();
+        await FinishAsync();
+    }
+
+    [Fact]
+    public async Task A_batch_that_stays_unanswered_holds_writes_only_briefly()
+    {
+        await using var client = await SendUnansweredBatchAsync();
+        Put(client, 1);
+        _clock.StoppedAt = 0;
+        await NextRequestAsync();
+        await FinishAsync();
+    }
+
+    /// <summary>Eight writes queue up while an earlier request is being written, and then form one batch.</summary>
+    private async Task<KvClient> SendUnansweredBatchAsync()
+    {
+        var client = new KvClient([Endpoint], new() { TimeProvider = _clock, Timeout = Patiently.Limit },
+            url => new InterceptedChannel(url, _stream));
+        await client.PutAsync(Prefix, "opens the session");
+        await NextRequestAsync();
+        _clock.StoppedAt = _clock.GetTimestamp();
+        var written = new TaskCompletionSource();
+        (_stream.WriteGate, _stream.ResponseGate) = (written.Task, _answered.Task);
+        Put(client, 1);
+        await NextRequestAsync();
+        Put(client, 8);
+        written.SetResult();
+        await NextRequestAsync();
+        return client;
+    }
+
+    private void Put(KvClient client, int count) =>
+        _calls.AddRange(Enumerable.Range(0, count).Select(i => client.PutAsync($"{Prefix}{i}", "1").AsTask()));
+
+    private async Task NextRequestAsync() => Assert.True(await _stream.Requests.WaitAsync(Patiently.Limit));
+
+    private Task FinishAsync()
+    {
+        _answered.SetResult();
+        return Task.WhenAll(_calls).WaitAsync(Patiently.Limit);
+    }
+
+    /// <summary>The machine's clock while <see cref="StoppedAt"/> is 0. Its timers always run.</summary>
+    private sealed class StoppableClock : TimeProvider
+    {
+        public long StoppedAt { get; set; }
+
+        public override long GetTimestamp() => StoppedAt is not 0 and var stopped ? stopped : base.GetTimestamp();
+    }
+}

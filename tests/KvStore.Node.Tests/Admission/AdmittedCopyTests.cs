@@ -1,0 +1,60 @@
+using KvStore.Node.Admission;
+using KvStore.Node.Tests.Cluster;
+using KvStore.Node.Tests.HandOffs;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Tests.Admission;
+
+/// <summary>Copies slow down beside slow client writes, but they finish.</summary>
+public sealed class AdmittedCopyTests : IDisposable
+{
+    /// <summary>The data has 16 MiB, which takes four seconds at the lowest rate.</summary>
+    private const int Keys = 128, ValueBytes = 128 << 10;
+
+    private readonly MovingCluster _cluster = new(seed: 1);
+
+    public AdmittedCopyTests()
+    {
+        for (var i = 0; i < Keys; i++) World.Put($"a{i}", new string('x', ValueBytes));
+    }
+
+    public static TheoryData<bool, double, double> Durations => new() { { false, 0, 3 }, { true, 3.5, 7 } };
+
+    private VirtualCluster World => _cluster.World;
+
+    public void Dispose() => _cluster.Dispose();
+
+    [Theory, MemberData(nameof(Durations))]
+    public void A_range_moves_at_the_admitted_rate(bool hasSlowWrites, double secondsMin, double secondsMax)
+    {
+        if (hasSlowWrites) ReportSlowWrites();
+        var began = World.Clock.Now;
+        Assert.Equal(HandOffPhase.Committed, _cluster.End(_cluster.Begin("a")));
+        Assert.InRange((World.Clock.Now - began).TotalSeconds, secondsMin, secondsMax);
+    }
+
+    [Theory, MemberData(nameof(Durations))]
+    public void A_replica_is_copied_at_the_admitted_rate(bool hasSlowWrites, double secondsMin, double secondsMax)
+    {
+        var group = World.RangeOf("a").Group;
+        var follower = World.Nodes.First(node => node != World.WaitForLeaderOf(group));
+        var old = World.Map.Find(group)!.Replicas.Single(replica => replica.Node == follower.Id).Id;
+        if (hasSlowWrites) ReportSlowWrites();
+        var began = World.Clock.Now;
+        MemberTests.Change(World, new() { ReseedReplica = new() { GroupId = group.Value, ReplicaId = old.Value } });
+        World.RunUntil(() => follower.Node.Status().Replicas.Any(
+            replica => replica.Group == group && replica.Replica != old && replica.Keys == Keys), MovingCluster.Enough);
+        Assert.InRange((World.Clock.Now - began).TotalSeconds, secondsMin, secondsMax);
+    }
+
+    /// <summary>Simulated nodes measure no writes, so this reports a fast one and then slow ones.</summary>
+    private void ReportSlowWrites()
+    {
+        foreach (var node in World.Nodes) Report(node, TimeSpan.FromMilliseconds(1));
+        World.RunFor(2 * BackgroundAdmission.Window);
+        World.TurnEnded = (node, _) => Report(node, TimeSpan.FromHours(1));
+
+        static void Report(VirtualNode node, TimeSpan latency) =>
+            node.Node.Admission.ObserveWrites(latency, bytes: 1, node.Clock.Now);
+    }
+}
