@@ -15,6 +15,9 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
     private const double SlowdownMax = 3, ConnectSecondsMax = 12;
     private const string Bulk = "bulk/", Restored = "restored/";
 
+    /// <summary>One first letter for each of the four ranges of the default keyspace.</summary>
+    private const string EveryRange = "bjpv";
+
     /// <summary>A shorter measurement would have too few puts for a p99.</summary>
     private static readonly TimeSpan WindowMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100), CopyPatience = TimeSpan.FromMinutes(10);
@@ -47,7 +50,8 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
             await MeasureAsync("a range move", usual, MoveRangeAsync),
             await MeasureAsync("a restore", usual,
                 () => KvctlAsync("restore", backup, "--prefix", Bulk, "--as", Restored)),
-            await MeasureAsync("a large delete", usual, () => KvctlAsync("del", "--prefix", Bulk)),
+            await MeasureAsync("a large delete", usual, () => KvctlAsync("del", "--prefix", Bulk),
+                await PrefixesOfOtherGroupsAsync()),
             await MeasureConnectsAsync(),
         ];
     }
@@ -65,9 +69,10 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         });
     }
 
-    private async Task<ScaleResult> MeasureAsync(string name, LoadResult usual, Func<Task> work)
+    private async Task<ScaleResult> MeasureAsync(string name, LoadResult usual, Func<Task> work,
+        string prefixes = EveryRange)
     {
-        var (puts, time) = await ObserveAsync(name, work);
+        var (puts, time) = await ObserveAsync(name, work, prefixes);
         var slowdown = puts.P99 / usual.P99;
         return new ScaleResult($"p99 during {name}, {_options.BulkMebibytes} MiB in {time.TotalSeconds:F1} s",
             $"{slowdown:F1} times the usual ({puts.P99:F1} against {usual.P99:F1} ms, {puts.Operations:N0} puts)",
@@ -94,14 +99,15 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
     }
 
     /// <summary>Returns the puts that were due during the work, and how long the work took.</summary>
-    private async Task<(LoadResult Puts, TimeSpan Time)> ObserveAsync(string name, Func<Task> work)
+    private async Task<(LoadResult Puts, TimeSpan Time)> ObserveAsync(string name, Func<Task> work,
+        string prefixes = EveryRange)
     {
         cluster.PlaceLeaders(_options.Leaders);
         new Measurements(workspace).AwaitQuietDisk();
         Console.Error.WriteLine($"puts during {name}");
         var timed = TimeAsync();
         var end = Task.WhenAll(timed, Task.Delay(WindowMin, _interrupted));
-        return (await LoadDriver.RunOpenAsync(PutAsync, PutsPerSecond, end), await timed);
+        return (await LoadDriver.RunOpenAsync(() => PutAsync(prefixes), PutsPerSecond, end), await timed);
 
         async Task<TimeSpan> TimeAsync()
         {
@@ -111,12 +117,21 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         }
     }
 
-    /// <summary>The first letter spreads the keys over the four ranges of the default keyspace.</summary>
-    private async ValueTask PutAsync()
+    private async ValueTask PutAsync(string prefixes)
     {
         var number = Random.Shared.Next(_options.Keys);
-        await client.PutAsync($"{"bjpv"[number % 4]}{number}", _value);
+        await client.PutAsync($"{prefixes[number % prefixes.Length]}{number}", _value);
     }
+
+    /// <summary>A delete is one atomic log entry, so the writes of its own group always wait until it ends.</summary>
+    private async Task<string> PrefixesOfOtherGroupsAsync()
+    {
+        var (map, (bulk, _)) = (await client.Cluster.MapAsync(_interrupted), await FindBulkAsync());
+        return string.Concat(EveryRange.Where(letter => RangeOf(map, $"{letter}0").Group != bulk.Group));
+    }
+
+    private static KvRangePlace RangeOf(KvClusterMap map, string key) =>
+        map.Ranges.Last(r => r.Keyspace == "default" && string.CompareOrdinal(r.Keys.Start.ToString(), key) <= 0);
 
     /// <summary>Discards a follower's replica of the bulk data, and waits until the new replica votes.</summary>
     private async Task CopyReplicaAsync()
@@ -144,8 +159,7 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
     private async Task<(KvRangePlace Range, KvGroup Group)> FindBulkAsync()
     {
         var map = await client.Cluster.MapAsync(_interrupted);
-        var range = map.Ranges.Last(
-            r => r.Keyspace == "default" && string.CompareOrdinal(r.Keys.Start.ToString(), Bulk) <= 0);
+        var range = RangeOf(map, Bulk);
         return (range, map.Groups.Single(group => group.Id == range.Group));
     }
 
