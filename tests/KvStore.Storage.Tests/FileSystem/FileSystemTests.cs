@@ -105,9 +105,10 @@ public sealed class FileSystemTests : IDisposable
         byte[] read = new byte[4096];
         Assert.True(file.TryReadWithoutWaiting(read, 0));
         // A file system without a disk has nothing but memory to write to.
-        Assert.Equal(new DriveInfo(_root).DriveFormat is "tmpfs" or "ramfs", file.TryReadWithoutWaiting(read, 4096));
+        Assert.Equal(new DriveInfo(_root).DriveFormat is "tmpfs" or "ramfs", PageCache.Holds(file.Path, 4096));
         file.ReadAhead(4096, 4096);
-        Assert.True(SpinWait.SpinUntil(() => file.TryReadWithoutWaiting(read, 4096), TimeSpan.FromMinutes(1)));
+        Assert.True(SpinWait.SpinUntil(() => PageCache.Holds(file.Path, 4096), TimeSpan.FromMinutes(1)));
+        Assert.True(file.TryReadWithoutWaiting(read, 4096));
         Assert.True(block.SequenceEqual(read));
         NativeMemory.AlignedFree(memory);
     }

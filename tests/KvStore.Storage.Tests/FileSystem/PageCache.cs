@@ -1,0 +1,22 @@
+using System.IO.MemoryMappedFiles;
+using System.Runtime.InteropServices;
+
+namespace KvStore.Storage.Tests.FileSystem;
+
+/// <summary>
+/// Looks at the page cache without reading. Even a read that does not wait starts the disk, and succeeds if its thread
+/// is preempted until the page has arrived.
+/// </summary>
+internal static partial class PageCache
+{
+    public static bool Holds(string path, int pageOffset)
+    {
+        using var file = MemoryMappedFile.CreateFromFile(path, FileMode.Open, null, 0, MemoryMappedFileAccess.Read);
+        using var view = file.CreateViewAccessor(0, 0, MemoryMappedFileAccess.Read);
+        Assert.Equal(0, InCore(view.SafeMemoryMappedViewHandle.DangerousGetHandle() + pageOffset, 1, out var state));
+        return (state & 1) != 0;
+    }
+
+    [LibraryImport("libc", EntryPoint = "mincore")]
+    private static partial int InCore(nint address, nuint length, out byte state);
+}
