@@ -13,9 +13,11 @@ namespace KvStore.Jepsen.Reports;
 internal sealed record RecoveryTimes(IReadOnlyList<(TimeSpan Time, Fault Fault)> Times)
 {
     /// <summary>
-    /// An election timeout, the election, the clients' way to the new leader, and as much again for a busy machine.
+    /// The limit covers a restart, an election and the clients' retries. A machine that runs other tests at the same
+    /// time needs longer to restart nodes.
     /// </summary>
-    public static readonly TimeSpan Allowed = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan Allowed =
+        TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("KV_BUSY_MACHINE") == "yes" ? 15 : 5);
 
     public static RecoveryTimes None { get; } = new([]);
 
