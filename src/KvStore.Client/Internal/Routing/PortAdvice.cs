@@ -17,7 +17,8 @@ internal sealed class PortAdvice(string scheme, ClientTls tls)
 {
     private const string PortHeader = "KvStore-Port";
     private const string ClientPortHeader = "KvStore-Client-Port";
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
+    /// <summary>A probe includes a TLS handshake, which can take a second on a busy machine.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
     /// <summary>How a client of HTTP/2 begins, with settings that are all usual (RFC 9113, 3.4).</summary>
     private static readonly byte[] Beginning =
         [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0, 0, 0, 4, 0, 0, 0, 0, 0];
