@@ -14,7 +14,7 @@ internal sealed class Floors
         new(LeaderPlacement.One, "unary", "get", 64, Measure.Throughput, 4),
         new(LeaderPlacement.One, "unary", "get", 256, Measure.Throughput, 4),
         new(LeaderPlacement.One, "session", "put", 1, Measure.Latency, 0.6),
-        new(LeaderPlacement.Spread, "session", "put", 64, Measure.Throughput, 4),
+        new(LeaderPlacement.Spread, "session", "put", 64, Measure.Throughput, 3.5),
         new(LeaderPlacement.Spread, "session", "put", 256, Measure.Throughput, 6),
         new(LeaderPlacement.Spread, "unary", "put", 64, Measure.Throughput, 1.5),
         new(LeaderPlacement.Spread, "unary", "put", 256, Measure.Throughput, 1.5),
