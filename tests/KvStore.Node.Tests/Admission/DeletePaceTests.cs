@@ -32,7 +32,7 @@ public sealed class DeletePaceTests
         Assert.All(host.Pauses, pause => Assert.True(pause <= DeletePace.PauseMax));
     }
 
-    /// <summary>Its clock stands still.</summary>
+    /// <summary>Its clock does not advance.</summary>
     private sealed class RecordingHost : IWorkerHost, ITimeSource
     {
         public List<TimeSpan> Pauses { get; } = [];
