@@ -1,22 +1,22 @@
 using FASTER.core;
+using KvStore.Raft;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// FASTER deletes log files right after <see cref="CommitLogCheckpoint"/> returns, so what recovery needs has to be
-/// durable before that: the state file and the MANIFEST are written inside it (rule 1 of
-/// docs/internals/decisions/record-store.md), after the checkpoint's own directories were synced.
+/// The files of a store's checkpoints. FASTER reports a flushed checkpoint on any thread that reads or appends, so that
+/// call only records it, and <see cref="Commit"/> makes it durable (docs/internals/decisions/record-store.md).
 /// </summary>
 internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory, FasterManifest? current)
     : DeviceLogCommitCheckpointManager(new LocalStorageNamedDeviceFactory(),
         new DefaultCheckpointNamingScheme(directory), removeOutdated: false)
 {
     private const string LogFolder = "cpr-checkpoints";
-    private const int Idle = 0, Committing = 1, GivenUp = 2;
 
-    private int _commit;
+    private (Guid Token, byte[] Metadata)? _flushed;
+    private volatile bool _isCommitting;
 
     /// <summary>What the next checkpoint stores. Set by the apply thread while none is running.</summary>
     public ReadOnlyMemory<byte> State { get; set; }
@@ -31,23 +31,16 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
 
     public FasterManifest? Current { get; private set; } = current;
 
-    /// <summary>
-    /// The running checkpoint has failed: unless its commit is under way already, it comes to nothing, also if it turns
-    /// out that it was only slow.
-    /// </summary>
-    public void GiveUp() => Interlocked.CompareExchange(ref _commit, GivenUp, Idle);
+    public override void CommitLogCheckpoint(Guid logToken, byte[] commitMetadata) =>
+        _flushed = (logToken, commitMetadata);
 
-    public override void CommitLogCheckpoint(Guid logToken, byte[] commitMetadata)
+    /// <summary>Writes the metadata, the state file and the manifest of the flushed checkpoint.</summary>
+    /// <returns>The address at which the checkpoint's log begins.</returns>
+    public long Commit()
     {
-        // FASTER would delete log files if this returned.
-        if (Interlocked.CompareExchange(ref _commit, Committing, Idle) != Idle)
-            throw new IOException($"{directory}: checkpoint {logToken} was abandoned");
-        Commit(logToken, commitMetadata);
-        Volatile.Write(ref _commit, Idle);
-    }
-
-    private void Commit(Guid logToken, byte[] commitMetadata)
-    {
+        Invariant.That(_flushed is not null, "a checkpoint is committed once, after its flush");
+        var (logToken, commitMetadata) = _flushed.Value;
+        (_flushed, _isCommitting) = (null, true);
         base.CommitLogCheckpoint(logToken, commitMetadata);
         if (!base.GetLogCheckpointMetadata(logToken, null, false, -1).AsSpan(0, commitMetadata.Length).SequenceEqual(
             commitMetadata))
@@ -61,6 +54,8 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
         VerifyRead(manifest);
         Current = manifest;
         DeleteOutdated();
+        _isCommitting = false;
+        return FasterMetadata.BeginAddressOf(commitMetadata);
     }
 
     /// <summary>What FASTER recovers by: <see cref="FasterMetadata.WithHeadAtBegin"/>.</summary>
@@ -79,7 +74,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
     }
 
     /// <summary>Identifies the last checkpoint. Null while the next one is being committed.</summary>
-    public object? Version() => Volatile.Read(ref _commit) == Committing ? null : Current?.Log ?? Guid.Empty;
+    public object? Version() => _isCommitting ? null : Current?.Log ?? Guid.Empty;
 
     /// <summary>Verifies the files of the last checkpoint on disk, and returns their size.</summary>
     /// <exception cref="CorruptFileException">A file is corrupt, or a newer checkpoint has replaced it.</exception>

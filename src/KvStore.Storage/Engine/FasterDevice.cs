@@ -24,16 +24,14 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
     /// </summary>
     private const long RoomyBytes = 4L << 30;
 
-    private readonly CancellationTokenSource _broken = new();
     private volatile Exception? _failure;
     private volatile string? _readFailure;
 
     /// <summary>Its own lock. Segments that were written or read since the start and not removed.</summary>
     private readonly Dictionary<int, LogSegment> _segments = [];
 
-    /// <summary>Guards <see cref="_isClosed"/>, and is held while a segment's file is deleted.</summary>
-    private readonly Lock _removal = new();
-    private bool _isClosed;
+    /// <summary>Earlier segments are reclaimed. Written under the lock of <see cref="_segments"/>.</summary>
+    private volatile int _firstSegment;
 
     /// <summary>Why a write was not made durable: FASTER waits for it for ever. Null while all were; final.</summary>
     public Exception? Failure => _failure;
@@ -43,9 +41,6 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
     /// since it waits for ever for a page that failed. Final.
     /// </summary>
     public string? ReadFailure => _readFailure;
-
-    /// <summary>Cancelled with the first <see cref="Failure"/>.</summary>
-    public CancellationToken Broken => _broken.Token;
 
     public override void WriteAsync(IntPtr sourceAddress, int segmentId, ulong destinationAddress, uint numBytesToWrite,
         DeviceIOCompletionCallback callback, object context) =>
@@ -72,32 +67,23 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
                     context));
     }
 
-    public override void RemoveSegmentAsync(int segment, AsyncCallback callback, IAsyncResult result)
-    {
-        try
-        {
-            lock (_segments)
-            {
-                if (_segments.Remove(segment, out var log)) log.Dispose();
-            }
-
-            // FASTER does not wait for this call when it closes. By then, another store may own the directory.
-            lock (_removal)
-            {
-                if (!_isClosed && fileSystem.FileExists(PathOf(segment))) fileSystem.DeleteFile(PathOf(segment));
-            }
-        }
-        catch (IOException)
-        {
-            // What is left of it is deleted at the next start, and FASTER has nothing to do about it.
-        }
-
+    /// <summary>Deletes nothing, because FASTER asks before the checkpoint is durable.</summary>
+    public override void RemoveSegmentAsync(int segment, AsyncCallback callback, IAsyncResult result) =>
         callback(result);
+
+    /// <summary>Closes the segments before this address for good, so that deleting them frees their space.</summary>
+    public void CloseBelow(long address)
+    {
+        lock (_segments)
+        {
+            _firstSegment = (int)(address / SegmentSize);
+            foreach (var (segment, log) in _segments)
+                if (segment < _firstSegment && _segments.Remove(segment)) log.Dispose();
+        }
     }
 
     public override void Dispose()
     {
-        lock (_removal) _isClosed = true;
         lock (_segments)
         {
             foreach (var log in _segments.Values) log.Dispose();
@@ -131,7 +117,6 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
         catch (Exception e)
         {
             _failure ??= e;
-            _broken.Cancel();
             throw;
         }
 
@@ -151,7 +136,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
             {
                 // What lies below was reclaimed while the read was on its way: who wants it asks again (rule 3 of
                 // docs/internals/decisions/record-store.md).
-                var isReclaimed = segment < StartSegment;
+                var isReclaimed = segment < _firstSegment;
                 if (!isReclaimed && attempt < ReadAttempts) continue;
                 if (!isReclaimed)
                     _readFailure ??=
@@ -181,6 +166,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
     {
         lock (_segments)
         {
+            if (segment < _firstSegment) throw new IOException($"{PathOf(segment)} has been reclaimed");
             if (!_segments.TryGetValue(segment, out var log))
                 _segments.Add(segment, log = new LogSegment(fileSystem.Open(PathOf(segment), mode)));
             return log;

@@ -63,9 +63,7 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
         }
     }
 
-    /// <summary>
-    /// FASTER deletes segments when the begin address moves. A crash just before the deletion would leave them forever.
-    /// </summary>
+    /// <summary>Deletes the segments before the begin address of a durable checkpoint.</summary>
     public void DeleteBelow(long begin)
     {
         foreach (var name in fileSystem.List(directory))

@@ -11,6 +11,8 @@ internal static class FasterMetadata
 {
     private const int ChecksumLine = 1, HeadLine = 11, BeginLine = 12;
 
+    public static long BeginAddressOf(ReadOnlySpan<byte> metadata) => Number(Lines(metadata)[BeginLine]);
+
     /// <summary>
     /// FASTER notes the begin address when a checkpoint begins, and the head address later. When a reclaim pass ends in
     /// between, it moves both, and the head that was noted lies far above the begin. Recovery reads pages from the
@@ -20,12 +22,14 @@ internal static class FasterMetadata
     /// </summary>
     public static byte[] WithHeadAtBegin(ReadOnlySpan<byte> metadata)
     {
-        var lines = Encoding.ASCII.GetString(metadata).Split('\n');
+        var lines = Lines(metadata);
         var (head, begin) = (Number(lines[HeadLine]), Number(lines[BeginLine]));
         lines[HeadLine] = lines[BeginLine];
         lines[ChecksumLine] = (Number(lines[ChecksumLine]) ^ head ^ begin).ToString(CultureInfo.InvariantCulture);
         return Encoding.ASCII.GetBytes(string.Join('\n', lines));
     }
+
+    private static string[] Lines(ReadOnlySpan<byte> metadata) => Encoding.ASCII.GetString(metadata).Split('\n');
 
     private static long Number(string line) =>
         long.Parse(line, NumberStyles.AllowLeadingSign | NumberStyles.AllowTrailingWhite, CultureInfo.InvariantCulture);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Numerics;
+using System.Runtime.ExceptionServices;
 using FASTER.core;
 using KvStore.Raft;
 using KvStore.Storage.Engine.Pages;
@@ -305,11 +306,13 @@ internal sealed class FasterRecordStore : IRecordStore
         _pages.IsHurrying = true;
         _checkpoints.State = state;
         (_checkpoints.HashBuckets, _checkpoints.Records) = (HashBuckets, _recordCount);
-        Invariant.That(_store.TryInitiateHybridLogCheckpoint(out _, CheckpointType.FoldOver),
-            "one checkpoint at a time");
+        // The thread that ended the previous checkpoint may not have released FASTER's state machine yet.
+        var isStarted = SpinWait.SpinUntil(() => _store.TryInitiateHybridLogCheckpoint(out _, CheckpointType.FoldOver),
+            _options.CheckpointTimeout);
+        Invariant.That(isStarted, "one checkpoint at a time");
         // The cut is here: the writer passes it before it appends again.
         while (_store.SystemState.Phase is Phase.PREPARE) _writer.Refresh();
-        _ = FinishCheckpointAsync(completed);
+        new Thread(() => FinishCheckpoint(completed)) { IsBackground = true, Name = "checkpoint" }.Start();
         return true;
     }
 
@@ -334,29 +337,17 @@ internal sealed class FasterRecordStore : IRecordStore
             _disposed = true;
         }
 
-        SpinWait.SpinUntil(() => Volatile.Read(ref _checkpointing) == 0, _options.CheckpointTimeout);
+        SpinWait.SpinUntil(() => Volatile.Read(ref _checkpointing) == 0);
         SpinWait.SpinUntil(() => Interlocked.CompareExchange(ref _reclaiming, 0, 0) == 0);
-        End(_writer);
+        _writer.Dispose();
         for (var left = _readerCount; left > 0; left--)
         {
             Session? session = null;
             SpinWait.SpinUntil(() => _readers.TryTake(out session));
-            End(session!);
+            session!.Dispose();
         }
 
         CloseStore();
-    }
-
-    private void End(Session session)
-    {
-        try
-        {
-            session.Dispose();
-        }
-        catch (IOException) when (Failure is not null)
-        {
-            // Its last step may be one of the checkpoint that was given up, whose failure its owner knows.
-        }
     }
 
     private Exception? Failure => _failure ?? _device.Failure;
@@ -419,29 +410,40 @@ internal sealed class FasterRecordStore : IRecordStore
         }
     }
 
-    private async Task FinishCheckpointAsync(Action<Exception?> completed)
+    /// <summary>Runs on its own thread, so that neither callers nor the thread pool wait for the disk.</summary>
+    private void FinishCheckpoint(Action<Exception?> completed)
     {
         Exception? failure = null;
         try
         {
-            // Waited for outside: FASTER takes a cancelled wait for a finished flush, and would commit what is not on
-            // the disk.
-            await _store.CompleteCheckpointAsync(CancellationToken.None).AsTask()
-                .WaitAsync(_options.CheckpointTimeout, _device.Broken).ConfigureAwait(false);
+            AwaitFlush();
+            var begin = _checkpoints.Commit();
+            _device.CloseBelow(begin);
+            _files.DeleteBelow(begin);
         }
         catch (Exception e)
         {
-            failure = _device.Failure
-                ?? (e is TimeoutException
-                    ? new TimeoutException(
-                        $"{_directory}: the checkpoint did not complete within {_options.CheckpointTimeout}", e) : e);
-            _failure = failure;
-            _checkpoints.GiveUp();
+            _failure = failure = e;
         }
 
         _pages.IsHurrying = false;
         Volatile.Write(ref _checkpointing, 0);
         completed(failure);
+    }
+
+    /// <summary>FASTER's own wait would spin on the thread pool, and would never end after a failed write.</summary>
+    private void AwaitFlush()
+    {
+        using var session = NewSession();
+        var hasEnded = SpinWait.SpinUntil(() =>
+        {
+            session.Refresh();
+            return _store.SystemState.Phase is Phase.REST || _device.Failure is not null;
+        }, _options.CheckpointTimeout);
+        if (_device.Failure is { } failure) ExceptionDispatchInfo.Throw(failure);
+        if (!hasEnded)
+            throw new TimeoutException(
+                $"{_directory}: the checkpoint did not complete within {_options.CheckpointTimeout}");
     }
 
     private bool TryRead(Session session, in RecordId id, out byte[] record) => TryRead(session, id, out record, out _);

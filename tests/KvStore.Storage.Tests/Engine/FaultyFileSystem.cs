@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Tests.Engine;
@@ -22,10 +23,18 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
     public bool NothingIsCached { get; set; }
     /// <summary>A thread of the runtime's pool waited for the disk of the record log.</summary>
     public volatile bool PoolThreadWaited;
+    public Action? BeforeDirectorySync { get; set; }
+    /// <summary>The files of the record log that are open, with their paths.</summary>
+    public ConcurrentDictionary<IFile, string> OpenLogFiles { get; } = new();
 
-    public IFile Open(string path, FileOpen mode) =>
-        path.Contains("/hlog.log.", StringComparison.Ordinal)
-            ? new LogFile(inner.Open(path, mode), this) : inner.Open(path, mode);
+    public IFile Open(string path, FileOpen mode)
+    {
+        var file = inner.Open(path, mode);
+        if (!path.Contains("/hlog.log.", StringComparison.Ordinal)) return file;
+        OpenLogFiles[file] = path;
+        return new LogFile(file, this);
+    }
+
     public bool FileExists(string path) => inner.FileExists(path);
     public bool DirectoryExists(string path) => inner.DirectoryExists(path);
     public void CreateDirectory(string path) => inner.CreateDirectory(path);
@@ -38,6 +47,7 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
 
     public void SyncDirectory(string path)
     {
+        BeforeDirectorySync?.Invoke();
         if (FailSyncs) throw new IOException($"fsync of '{path}' failed: injected");
         inner.SyncDirectory(path);
     }
@@ -50,7 +60,12 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
             !faults.NothingIsCached && inner.TryReadWithoutWaiting(buffer, offset);
         public void Allocate(long length) => inner.Allocate(length);
         public void Truncate(long length) => inner.Truncate(length);
-        public void Dispose() => inner.Dispose();
+
+        public void Dispose()
+        {
+            faults.OpenLogFiles.TryRemove(inner, out _);
+            inner.Dispose();
+        }
 
         public int ReadAt(Span<byte> buffer, long offset)
         {

@@ -59,6 +59,10 @@ internal sealed class StoreTwins : IDisposable
 
     public bool PoolThreadWaited => _faulty is { PoolThreadWaited: true };
 
+    public Action BeforeDirectorySync { set => _faulty!.BeforeDirectorySync = value; }
+
+    public IEnumerable<string> OpenLogFiles => _faulty!.OpenLogFiles.Values;
+
     /// <summary>Syncs of FASTER's log wait for it.</summary>
     public ManualResetEventSlim LogSyncsMayEnd => _faulty!.LogSyncsMayEnd;
 
