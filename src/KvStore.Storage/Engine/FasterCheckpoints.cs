@@ -6,8 +6,8 @@ using KvStore.Storage.Scrubbing;
 namespace KvStore.Storage.Engine;
 
 /// <summary>
-/// The files of a store's checkpoints. FASTER reports a flushed checkpoint on any thread that reads or appends, so that
-/// call only records it, and <see cref="Commit"/> makes it durable (docs/internals/decisions/record-store.md).
+/// The files of a store's checkpoints. FASTER reports a checkpoint on any thread that reads or appends, so that call
+/// only records it, and <see cref="Commit"/> makes it durable (docs/internals/decisions/record-store.md).
 /// </summary>
 internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory, FasterManifest? current)
     : DeviceLogCommitCheckpointManager(new LocalStorageNamedDeviceFactory(),
@@ -15,7 +15,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
 {
     private const string LogFolder = "cpr-checkpoints";
 
-    private (Guid Token, byte[] Metadata)? _flushed;
+    private (Guid Token, byte[] Metadata)? _reported;
     private volatile bool _isCommitting;
 
     /// <summary>What the next checkpoint stores. Set by the apply thread while none is running.</summary>
@@ -32,15 +32,19 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
     public FasterManifest? Current { get; private set; } = current;
 
     public override void CommitLogCheckpoint(Guid logToken, byte[] commitMetadata) =>
-        _flushed = (logToken, commitMetadata);
+        _reported = (logToken, commitMetadata);
 
-    /// <summary>Writes the metadata, the state file and the manifest of the flushed checkpoint.</summary>
+    /// <summary>Whether FASTER has reported a checkpoint whose log ends at or before this address.</summary>
+    public bool EndsBy(long address) =>
+        _reported is var (_, metadata) && FasterMetadata.EndAddressOf(metadata) <= address;
+
+    /// <summary>Writes the metadata, the state file and the manifest of the reported checkpoint.</summary>
     /// <returns>The address at which the checkpoint's log begins.</returns>
     public long Commit()
     {
-        Invariant.That(_flushed is not null, "a checkpoint is committed once, after its flush");
-        var (logToken, commitMetadata) = _flushed.Value;
-        (_flushed, _isCommitting) = (null, true);
+        Invariant.That(_reported is not null, "a checkpoint is committed once, after FASTER has reported it");
+        var (logToken, commitMetadata) = _reported.Value;
+        (_reported, _isCommitting) = (null, true);
         base.CommitLogCheckpoint(logToken, commitMetadata);
         if (!base.GetLogCheckpointMetadata(logToken, null, false, -1).AsSpan(0, commitMetadata.Length).SequenceEqual(
             commitMetadata))

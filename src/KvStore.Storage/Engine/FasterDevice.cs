@@ -71,7 +71,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
     public override void RemoveSegmentAsync(int segment, AsyncCallback callback, IAsyncResult result) =>
         callback(result);
 
-    /// <summary>Closes the segments before this address for good, so that deleting them frees their space.</summary>
+    /// <summary>Permanently closes the segments before this address, so that deleting them frees space.</summary>
     public void CloseBelow(long address)
     {
         lock (_segments)

@@ -9,9 +9,11 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 internal static class FasterMetadata
 {
-    private const int ChecksumLine = 1, HeadLine = 11, BeginLine = 12;
+    private const int ChecksumLine = 1, EndLine = 9, HeadLine = 11, BeginLine = 12;
 
     public static long BeginAddressOf(ReadOnlySpan<byte> metadata) => Number(Lines(metadata)[BeginLine]);
+
+    public static long EndAddressOf(ReadOnlySpan<byte> metadata) => Number(Lines(metadata)[EndLine]);
 
     /// <summary>
     /// FASTER notes the begin address when a checkpoint begins, and the head address later. When a reclaim pass ends in

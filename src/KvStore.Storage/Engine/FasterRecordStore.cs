@@ -51,6 +51,8 @@ internal sealed class FasterRecordStore : IRecordStore
     private long _recordCount;
     /// <summary>1 while a checkpoint runs.</summary>
     private int _checkpointing;
+    /// <summary>The thread of the newest checkpoint. It can outlast a checkpoint that has timed out.</summary>
+    private Task _committing = Task.CompletedTask;
     /// <summary>1 while a reclaim pass runs; <see cref="Dispose"/> waits for its end.</summary>
     private int _reclaiming;
     private volatile bool _disposed;
@@ -311,8 +313,11 @@ internal sealed class FasterRecordStore : IRecordStore
             _options.CheckpointTimeout);
         Invariant.That(isStarted, "one checkpoint at a time");
         // The cut is here: the writer passes it before it appends again.
-        while (_store.SystemState.Phase is Phase.PREPARE) _writer.Refresh();
-        new Thread(() => FinishCheckpoint(completed)) { IsBackground = true, Name = "checkpoint" }.Start();
+        while (_store.SystemState.Phase is not (Phase.WAIT_FLUSH or Phase.PERSISTENCE_CALLBACK or Phase.REST))
+            _writer.Refresh();
+        _committing = Task.Factory.StartNew(CommitCheckpoint, CancellationToken.None, TaskCreationOptions.LongRunning,
+            TaskScheduler.Default);
+        _ = FinishCheckpointAsync(completed);
         return true;
     }
 
@@ -337,7 +342,7 @@ internal sealed class FasterRecordStore : IRecordStore
             _disposed = true;
         }
 
-        SpinWait.SpinUntil(() => Volatile.Read(ref _checkpointing) == 0);
+        SpinWait.SpinUntil(() => _committing.IsCompleted);
         SpinWait.SpinUntil(() => Interlocked.CompareExchange(ref _reclaiming, 0, 0) == 0);
         _writer.Dispose();
         for (var left = _readerCount; left > 0; left--)
@@ -363,7 +368,7 @@ internal sealed class FasterRecordStore : IRecordStore
 
     private bool ReclaimUntil(long until, long liveBytes, IsLive isLive)
     {
-        if (until > _store.Log.SafeReadOnlyAddress) return false;
+        if (until > FlushedAddress) return false;
         // FASTER waits for ever on a full disk.
         if (_fileSystem.AvailableBytes(_directory) < _options.ReserveBytes
             + Math.Min(liveBytes, until - _store.Log.BeginAddress))
@@ -410,40 +415,41 @@ internal sealed class FasterRecordStore : IRecordStore
         }
     }
 
-    /// <summary>Runs on its own thread, so that neither callers nor the thread pool wait for the disk.</summary>
-    private void FinishCheckpoint(Action<Exception?> completed)
+    /// <summary>Runs on its own thread, because it waits for the disk.</summary>
+    private void CommitCheckpoint()
     {
-        Exception? failure = null;
+        using (var session = NewSession())
+        {
+            SpinWait.SpinUntil(() =>
+            {
+                session.Refresh();
+                // FASTER does not wait for the flush if the whole log was already read-only.
+                return Failure is not null
+                    || (_store.SystemState.Phase is Phase.REST && _checkpoints.EndsBy(FlushedAddress));
+            });
+        }
+
+        if (Failure is { } failure) ExceptionDispatchInfo.Throw(failure);
+        _pages.IsHurrying = false;
+        var begin = _checkpoints.Commit();
+        _device.CloseBelow(begin);
+        _files.DeleteBelow(begin);
+    }
+
+    private async Task FinishCheckpointAsync(Action<Exception?> completed)
+    {
         try
         {
-            AwaitFlush();
-            var begin = _checkpoints.Commit();
-            _device.CloseBelow(begin);
-            _files.DeleteBelow(begin);
+            await _committing.WaitAsync(_options.CheckpointTimeout).ConfigureAwait(false);
         }
         catch (Exception e)
         {
-            _failure = failure = e;
+            _failure = e is not TimeoutException ? e : new TimeoutException(
+                $"{_directory}: the checkpoint did not complete within {_options.CheckpointTimeout}", e);
         }
 
-        _pages.IsHurrying = false;
         Volatile.Write(ref _checkpointing, 0);
-        completed(failure);
-    }
-
-    /// <summary>FASTER's own wait would spin on the thread pool, and would never end after a failed write.</summary>
-    private void AwaitFlush()
-    {
-        using var session = NewSession();
-        var hasEnded = SpinWait.SpinUntil(() =>
-        {
-            session.Refresh();
-            return _store.SystemState.Phase is Phase.REST || _device.Failure is not null;
-        }, _options.CheckpointTimeout);
-        if (_device.Failure is { } failure) ExceptionDispatchInfo.Throw(failure);
-        if (!hasEnded)
-            throw new TimeoutException(
-                $"{_directory}: the checkpoint did not complete within {_options.CheckpointTimeout}");
+        completed(_failure);
     }
 
     private bool TryRead(Session session, in RecordId id, out byte[] record) => TryRead(session, id, out record, out _);

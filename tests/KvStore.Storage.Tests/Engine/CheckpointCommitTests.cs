@@ -7,23 +7,26 @@ public sealed class CheckpointCommitTests : IDisposable
 {
     private readonly StoreTwins _twins = new("faster");
 
+    public CheckpointCommitTests() => Directory.CreateDirectory(_twins.Directory);
+
     private string FirstSegment => $"{_twins.Directory}/store-1/hlog.log.0";
 
     public void Dispose() => _twins.Dispose();
 
     /// <summary>A commit waits for the disk and the thread pool, so it would stall their calls.</summary>
     [Fact]
-    public void A_checkpoint_is_committed_neither_by_the_writer_nor_by_the_thread_pool()
+    public void The_manifest_is_written_neither_by_the_writer_nor_by_the_thread_pool()
     {
         using var store = _twins.Open();
         var range = store.CreateRange(new Stay(1));
+        GroupStoreTests.Put(range, "a", "1", 1);
         var committers = new ConcurrentQueue<(int Id, bool IsPooled)>();
         _twins.BeforeDirectorySync = () =>
             committers.Enqueue((Environment.CurrentManagedThreadId, Thread.CurrentThread.IsThreadPoolThread));
         var outcome = new ConcurrentQueue<Exception?>();
 
         Assert.True(store.BeginCheckpoint(default, outcome.Enqueue));
-        for (ulong revision = 1; outcome.IsEmpty; revision++) GroupStoreTests.Put(range, "a", "1", revision);
+        for (ulong revision = 2; outcome.IsEmpty; revision++) GroupStoreTests.Put(range, "a", "1", revision);
 
         Assert.Null(Assert.Single(outcome));
         var committer = Assert.Single(committers.Distinct());
@@ -36,9 +39,12 @@ public sealed class CheckpointCommitTests : IDisposable
     {
         using var store = OpenWithReclaimedSegment();
         Assert.Contains(FirstSegment, _twins.OpenLogFiles);
+        var existsAtSyncs = new List<bool>();
+        _twins.BeforeDirectorySync = () => existsAtSyncs.Add(File.Exists(FirstSegment));
 
         GroupStoreTests.Checkpoint(store, "second");
 
+        Assert.True(Assert.Single(existsAtSyncs.Distinct()));
         Assert.False(File.Exists(FirstSegment));
         Assert.DoesNotContain(FirstSegment, _twins.OpenLogFiles);
     }
@@ -56,6 +62,51 @@ public sealed class CheckpointCommitTests : IDisposable
         using var again = _twins.Open();
         Assert.True(File.Exists(FirstSegment));
         Assert.Equal("kept", GroupStoreTests.Get(Assert.Single(again.Ranges), "first"));
+    }
+
+    [Fact]
+    public async Task A_checkpoint_of_a_log_that_is_already_read_only_waits_for_the_flush()
+    {
+        const int PageBytes = 64 << 10, HeaderBytes = 36;
+        var options = new FasterOptions
+        {
+            MemoryBytes = 16 * PageBytes, PageBytes = PageBytes, ReserveBytes = 1,
+            CheckpointTimeout = TimeSpan.FromMilliseconds(200),
+        };
+        using var store = (FasterRecordStore)new FasterRecordStoreFactory(_twins.FileSystem, options)
+            .Open(_twins.Directory);
+        _twins.LogSyncsMayEnd.Reset();
+        store.Append(new RecordId(new Stay(1), new Revision(1), 0), new byte[PageBytes - store.LogEnd - HeaderBytes]);
+        var end = store.LogEnd;
+        // A smaller share makes every full page read-only.
+        store.Resize(options with { MemoryBytes = 4 * PageBytes });
+        var outcome = new TaskCompletionSource<Exception?>(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        store.BeginCheckpoint(default, outcome.SetResult);
+        var failure = await outcome.Task;
+        _twins.LogSyncsMayEnd.Set();
+
+        Assert.Equal(PageBytes, end);
+        Assert.IsType<TimeoutException>(failure);
+    }
+
+    [Fact]
+    public void A_reclaim_pass_does_not_cover_records_that_are_still_being_flushed()
+    {
+        using var store = _twins.Factory.Open(_twins.Directory);
+        store.Append(new RecordId(new Stay(1), new Revision(1), 0), "record"u8);
+        _twins.LogSyncsMayEnd.Reset();
+        store.BeginCheckpoint(default, _ => { });
+
+        // A pass that starts would otherwise wait for the blocked sync.
+        var hasReclaimed = store.Reclaim(store.LogEnd, liveBytes: 0, (in RecordId _, ReadOnlySpan<byte> _) =>
+        {
+            _twins.LogSyncsMayEnd.Set();
+            return false;
+        });
+        _twins.LogSyncsMayEnd.Set();
+
+        Assert.False(hasReclaimed);
     }
 
     private GroupStore OpenWithReclaimedSegment()
