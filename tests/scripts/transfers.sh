@@ -31,7 +31,7 @@ await_transfer() {
 "$kvctl" local up --base-port "$base_port" >up 2>>err || fail "the cluster did not start"
 # The bank runs until its standard input is closed. Its low priority leaves CPU time for nodes that restart.
 mkfifo stop
-nice -n 10 dotnet "$transfers" "$KVCTL_ENDPOINTS" <stop >bank 2>&1 & bank=$!
+nice -n "${KV_LOAD_NICENESS:-10}" dotnet "$transfers" "$KVCTL_ENDPOINTS" <stop >bank 2>&1 & bank=$!
 exec {stop}>stop
 until grep -q '^opened' bank; do kill -0 $bank 2>/dev/null || fail "the bank exited"; sleep 0.1; done
 read -r accounts total < <(awk '{ print $2, $NF; exit }' bank)
