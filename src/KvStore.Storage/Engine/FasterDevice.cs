@@ -44,7 +44,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
 
     public override void WriteAsync(IntPtr sourceAddress, int segmentId, ulong destinationAddress, uint numBytesToWrite,
         DeviceIOCompletionCallback callback, object context) =>
-        pages.Add(
+        pages.Add(segmentId * SegmentSize + (long)destinationAddress,
             () => Run(() => Write(sourceAddress, segmentId, (long)destinationAddress, (int)numBytesToWrite), callback,
                 context), () => callback(Failed, 0, context),
             mayWait: fileSystem.AvailableBytes(Path.GetDirectoryName(FileName)!) >= RoomyBytes);

@@ -20,14 +20,14 @@ public sealed class StorePagesTests
             lock (done) done.Add(what);
         }
 
-        closing.Add(() =>
+        closing.Add(0, () =>
         {
             begun.Set();
             mayEnd.Wait();
             Note("1 written");
         }, () => Note("1 refused"), mayWait: true);
-        closing.Add(() => Note("2 written"), () => Note("2 refused"), mayWait: true);
-        other.Add(() => Note("the other's written"), () => Note("the other's refused"), mayWait: true);
+        closing.Add(0, () => Note("2 written"), () => Note("2 refused"), mayWait: true);
+        other.Add(0, () => Note("the other's written"), () => Note("the other's refused"), mayWait: true);
         begun.Wait();
         var stopping = new Thread(closing.Stop);
         stopping.Start();
@@ -37,24 +37,24 @@ public sealed class StorePagesTests
         mayEnd.Set();
         stopping.Join();
         lock (done) Assert.Equal(["1 written", "2 refused"], done.Take(2));
-        closing.Add(() => Note("3 written"), () => Note("3 refused"), mayWait: true);
+        closing.Add(0, () => Note("3 written"), () => Note("3 refused"), mayWait: true);
         closing.Stop();
         other.Stop();
         lock (done) Assert.Equal(["1 written", "2 refused", "the other's written", "3 refused"], done);
     }
 
     [Fact]
-    public void Pages_wait_until_there_are_too_many_or_it_is_quiet_or_someone_wants_them()
+    public void Pages_wait_until_there_are_too_many_or_it_is_quiet_or_someone_wants_them_or_one_comes_late()
     {
         var node = new PageWrites();
         StorePages pages = new(node, heldMax: 2), other = new(node, heldMax: 0);
         BlockingCollection<string> done = [];
         void Add(string page, bool mayWait = true) =>
-            pages.Add(() => done.Add(page), () => done.Add($"{page} refused"), mayWait);
+            pages.Add(page[0], () => done.Add(page), () => done.Add($"{page} refused"), mayWait);
         // The node writes its pages in order: what is not done before another store's page is held back.
         string Done()
         {
-            other.Add(() => done.Add("."), () => { }, mayWait: true);
+            other.Add(0, () => done.Add("."), () => { }, mayWait: true);
             return string.Join(' ', done.GetConsumingEnumerable().TakeWhile(page => page != "."));
         }
 
@@ -73,8 +73,11 @@ public sealed class StorePagesTests
         Assert.Equal("", Done());
         Add("h", mayWait: false);
         Assert.Equal("g h", Done());
+        Add("j");
         Add("i");
+        Assert.Equal("j i", Done());
+        Add("k");
         pages.Stop();
-        Assert.Equal("i refused", Done());
+        Assert.Equal("k refused", Done());
     }
 }

@@ -17,6 +17,7 @@ internal sealed class StorePages
     /// </summary>
     private int _underWay;
     private int _heldMax;
+    private long _highestAddress;
     private bool _isHurrying;
     private bool _isStopped;
 
@@ -58,14 +59,18 @@ internal sealed class StorePages
     /// Runs <paramref name="write"/> after the pages before it, or <paramref name="refuse"/> if the store is closing by
     /// then. Neither lets an exception out.
     /// </summary>
+    /// <param name="address">Where the write begins in the log.</param>
     /// <param name="mayWait">False: neither this page nor those before it are held back.</param>
-    public void Add(Action write, Action refuse, bool mayWait)
+    public void Add(long address, Action write, Action refuse, bool mayWait)
     {
         lock (_lock)
         {
             _underWay++;
             _held.Enqueue(() => Run(write, refuse));
-            Release(mayWait && !_isHurrying ? _heldMax : 0);
+            // The rest of a page that a checkpoint has split can arrive after later pages. Holding it back would keep
+            // all of them in memory, and the log could fill up before more pages push it out.
+            _highestAddress = Math.Max(_highestAddress, address);
+            Release(mayWait && !_isHurrying && address == _highestAddress ? _heldMax : 0);
         }
     }
 
