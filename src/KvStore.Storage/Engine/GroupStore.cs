@@ -110,13 +110,15 @@ public sealed class GroupStore : IDisposable
         foreach (var range in _ranges.Values)
             Invariant.That(range.Written == range.Revision,
                 "a checkpoint is cut between entries, when all that was written is published");
-        var mark = _marks.Add(_records.LogEnd, _ranges.Values);
+        var mark = _marks.Add(_records, _ranges.Values);
         var ranges = _ranges.Values.Select(r => new StoredRange(r.Description, r.Keys, r.Bytes));
-        return _records.BeginCheckpoint(new GroupStoreState([.. ranges], state).Encode(), failure =>
+        var hasBegun = _records.BeginCheckpoint(new GroupStoreState([.. ranges], state).Encode(), failure =>
         {
-            if (failure is not null) _marks.Remove(mark);
+            _marks.Settle(mark, isDurable: failure is null);
             completed(failure);
         });
+        if (!hasBegun) _marks.Settle(mark, isDurable: false);
+        return hasBegun;
     }
 
     /// <summary>Whether garbage has made the log at least twice as large as what is live.</summary>

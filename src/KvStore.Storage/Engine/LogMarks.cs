@@ -14,32 +14,41 @@ internal sealed class LogMarks
     /// </summary>
     private readonly List<Mark> _marks = [];
 
-    public sealed record Mark(long End, Dictionary<Stay, Revision> Revisions);
-
-    /// <summary>Apply thread, at the cut of a checkpoint.</summary>
-    public Mark Add(long end, IEnumerable<RangeStore> ranges)
+    public sealed record Mark(long End, Dictionary<Stay, Revision> Revisions)
     {
-        var mark = new Mark(end, ranges.ToDictionary(range => range.Stay, range => range.Revision));
-        lock (_marks) _marks.Add(mark);
-        return mark;
+        /// <summary>Whether its checkpoint has completed. Only then can a pass end here.</summary>
+        public bool IsDurable { get; set; }
     }
 
-    /// <summary>
-    /// Its checkpoint came to nothing: the log before it may not be written, and no pass can go so far.
-    /// </summary>
-    public void Remove(Mark mark)
+    /// <summary>Marks the end of the log. The apply thread calls it at the cut of a checkpoint.</summary>
+    public Mark Add(IRecordStore records, IEnumerable<RangeStore> ranges)
     {
-        lock (_marks) _marks.Remove(mark);
+        var revisions = ranges.ToDictionary(range => range.Stay, range => range.Revision);
+        lock (_marks)
+        {
+            // Reading the end under the lock keeps a pass from copying and clearing between the two steps.
+            _marks.Add(new Mark(records.LogEnd, revisions));
+            return _marks[^1];
+        }
     }
 
-    /// <summary>The mark nearest to what was dropped, the newest of several; null when there is none.</summary>
+    /// <summary>Keeps the mark if its checkpoint has completed, and removes it otherwise.</summary>
+    public void Settle(Mark mark, bool isDurable)
+    {
+        lock (_marks)
+        {
+            if (isDurable) mark.IsDurable = true;
+            else _marks.Remove(mark);
+        }
+    }
+
+    /// <summary>The durable mark nearest to what was dropped, the newest of several; null when there is none.</summary>
     public long? Nearest(IReadOnlyCollection<(RangeStore Range, Revision Dropped)> ranges)
     {
         lock (_marks)
-            return _marks.Count == 0
-                ? null : _marks.AsEnumerable().Reverse().MinBy(
-                    mark => ranges.Sum(
-                        range => Distance(mark.Revisions.GetValueOrDefault(range.Range.Stay), range.Dropped)))!.End;
+            return _marks.Where(mark => mark.IsDurable).Reverse().MinBy(
+                mark => ranges.Sum(
+                    range => Distance(mark.Revisions.GetValueOrDefault(range.Range.Stay), range.Dropped)))?.End;
     }
 
     /// <summary>The log begins there now.</summary>

@@ -109,6 +109,26 @@ public sealed class CheckpointCommitTests : IDisposable
         Assert.False(hasReclaimed);
     }
 
+    [Fact]
+    public void A_reclaim_pass_beside_a_slow_checkpoint_ends_at_a_completed_one()
+    {
+        using var store = _twins.Open();
+        var range = store.CreateRange(new Stay(1));
+        GroupStoreTests.Put(range, "a", "1", 1);
+        GroupStoreTests.Checkpoint(store, "completed");
+        _twins.LogSyncsMayEnd.Reset();
+        GroupStoreTests.Put(range, "a", "2", 2);
+        Assert.True(store.BeginCheckpoint(default, _ => { }));
+        GroupStoreTests.Put(range, "a", "3", 3);
+        Assert.False(store.BeginCheckpoint(default, _ => { }));
+        range.Compact(new Revision(3));
+
+        var hasReclaimed = store.Reclaim();
+        _twins.LogSyncsMayEnd.Set();
+
+        Assert.True(hasReclaimed);
+    }
+
     private GroupStore OpenWithReclaimedSegment()
     {
         const ulong Last = 1500;
