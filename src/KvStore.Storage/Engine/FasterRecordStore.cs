@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Numerics;
-using System.Runtime.ExceptionServices;
 using FASTER.core;
 using KvStore.Raft;
 using KvStore.Storage.Engine.Pages;
@@ -31,6 +30,7 @@ internal sealed class FasterRecordStore : IRecordStore
     private readonly List<(RecordId, byte[])> _skipped = [];
     private readonly FasterCheckpoints _checkpoints;
     private readonly FasterKV<RecordId, SpanByte> _store;
+    private readonly FasterCheckpointRunner _checkpointRunner;
     private readonly FasterLogMemory _memory;
     /// <summary>Reading sessions that nobody uses at the moment.</summary>
     private readonly ConcurrentBag<Session> _readers = [];
@@ -42,17 +42,11 @@ internal sealed class FasterRecordStore : IRecordStore
     private int _readerCount;
     private readonly Session _writer;
 
-    /// <summary>Set once, by whichever thread meets the failure; then nothing is written any more.</summary>
-    private volatile Exception? _failure;
     /// <summary>
     /// Records appended since the store was opened and those found then; the apply thread's. What reclaim drops is not
     /// taken off: it only chooses the next size of the hash table.
     /// </summary>
     private long _recordCount;
-    /// <summary>1 while a checkpoint runs.</summary>
-    private int _checkpointing;
-    /// <summary>The thread of the newest checkpoint. It can outlast a checkpoint that has timed out.</summary>
-    private Task _committing = Task.CompletedTask;
     /// <summary>1 while a reclaim pass runs; <see cref="Dispose"/> waits for its end.</summary>
     private int _reclaiming;
     private volatile bool _disposed;
@@ -84,6 +78,8 @@ internal sealed class FasterRecordStore : IRecordStore
             },
             new CheckpointSettings { CheckpointManager = _checkpoints, RemoveOutdated = false },
             comparer: new FasterFunctions.Comparer(), concurrencyControlMode: ConcurrencyControlMode.None);
+        _checkpointRunner = new FasterCheckpointRunner(_store, _checkpoints, _device, _pages, _files, directory,
+            options.CheckpointTimeout);
         try
         {
             if (manifest is not null) Recover(manifest);
@@ -292,32 +288,21 @@ internal sealed class FasterRecordStore : IRecordStore
             return true;
         }
 
-        if (Interlocked.CompareExchange(ref _checkpointing, 1, 0) != 0) return false;
+        if (_checkpointRunner.IsRunning) return false;
         var needed = _options.ReserveBytes + state.Length + (_store.Log.TailAddress - _store.Log.SafeReadOnlyAddress)
             + (long)_pages.UnderWay * _options.PageBytes;
         if (_fileSystem.AvailableBytes(_directory) < needed)
         {
             // Not fatal: nothing was begun. The caller keeps its log and tries again later.
-            Volatile.Write(ref _checkpointing, 0);
             completed(
                 new DiskFullException(
                     $"{_directory}: less than {needed} bytes are free, so the checkpoint was not started"));
             return true;
         }
 
-        _pages.IsHurrying = true;
         _checkpoints.State = state;
         (_checkpoints.HashBuckets, _checkpoints.Records) = (HashBuckets, _recordCount);
-        // The thread that ended the previous checkpoint may not have released FASTER's state machine yet.
-        var isStarted = SpinWait.SpinUntil(() => _store.TryInitiateHybridLogCheckpoint(out _, CheckpointType.FoldOver),
-            _options.CheckpointTimeout);
-        Invariant.That(isStarted, "one checkpoint at a time");
-        // The cut is here: the writer passes it before it appends again.
-        while (_store.SystemState.Phase is not (Phase.WAIT_FLUSH or Phase.PERSISTENCE_CALLBACK or Phase.REST))
-            _writer.Refresh();
-        _committing = Task.Factory.StartNew(CommitCheckpoint, CancellationToken.None, TaskCreationOptions.LongRunning,
-            TaskScheduler.Default);
-        _ = FinishCheckpointAsync(completed);
+        _checkpointRunner.Begin(_writer.Refresh, completed);
         return true;
     }
 
@@ -342,7 +327,7 @@ internal sealed class FasterRecordStore : IRecordStore
             _disposed = true;
         }
 
-        SpinWait.SpinUntil(() => _committing.IsCompleted);
+        _checkpointRunner.WaitUntilIdle();
         SpinWait.SpinUntil(() => Interlocked.CompareExchange(ref _reclaiming, 0, 0) == 0);
         _writer.Dispose();
         for (var left = _readerCount; left > 0; left--)
@@ -355,7 +340,7 @@ internal sealed class FasterRecordStore : IRecordStore
         CloseStore();
     }
 
-    private Exception? Failure => _failure ?? _device.Failure;
+    private Exception? Failure => _checkpointRunner.Failure;
 
     private RecordDamagedException? Unread =>
         _device.ReadFailure is { } failure ? new RecordDamagedException(failure) : null;
@@ -413,43 +398,6 @@ internal sealed class FasterRecordStore : IRecordStore
             throw new StoreDamagedException($"{_directory}/cpr-checkpoints/{manifest.Log}",
                 $"the checkpoint cannot be recovered: {e.Message}");
         }
-    }
-
-    /// <summary>Runs on its own thread, because it waits for the disk.</summary>
-    private void CommitCheckpoint()
-    {
-        using (var session = NewSession())
-        {
-            SpinWait.SpinUntil(() =>
-            {
-                session.Refresh();
-                // FASTER does not wait for the flush if the whole log was already read-only.
-                return Failure is not null
-                    || (_store.SystemState.Phase is Phase.REST && _checkpoints.EndsBy(FlushedAddress));
-            });
-        }
-
-        if (Failure is { } failure) ExceptionDispatchInfo.Throw(failure);
-        _pages.IsHurrying = false;
-        var begin = _checkpoints.Commit();
-        _device.CloseBelow(begin);
-        _files.DeleteBelow(begin);
-    }
-
-    private async Task FinishCheckpointAsync(Action<Exception?> completed)
-    {
-        try
-        {
-            await _committing.WaitAsync(_options.CheckpointTimeout).ConfigureAwait(false);
-        }
-        catch (Exception e)
-        {
-            _failure = e is not TimeoutException ? e : new TimeoutException(
-                $"{_directory}: the checkpoint did not complete within {_options.CheckpointTimeout}", e);
-        }
-
-        Volatile.Write(ref _checkpointing, 0);
-        completed(_failure);
     }
 
     private bool TryRead(Session session, in RecordId id, out byte[] record) => TryRead(session, id, out record, out _);

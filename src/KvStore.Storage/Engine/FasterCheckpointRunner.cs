@@ -1,0 +1,82 @@
+using System.Runtime.ExceptionServices;
+using FASTER.core;
+using KvStore.Raft;
+using KvStore.Storage.Engine.Pages;
+
+namespace KvStore.Storage.Engine;
+
+/// <summary>
+/// Takes a store's checkpoints from the cut to the commit, one at a time and each on its own thread
+/// (docs/internals/decisions/record-store.md).
+/// </summary>
+internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store, FasterCheckpoints checkpoints,
+    FasterDevice device, StorePages pages, FasterLogFiles files, string directory, TimeSpan timeout)
+{
+    private volatile Exception? _failure;
+    private volatile bool _isRunning;
+    /// <summary>The thread of the newest checkpoint. It can outlast a checkpoint that has timed out.</summary>
+    private Task _committing = Task.CompletedTask;
+
+    /// <summary>The failure of a checkpoint or of a write to the log. Nothing is written after it.</summary>
+    public Exception? Failure => _failure ?? device.Failure;
+
+    public bool IsRunning => _isRunning;
+
+    /// <summary>Cuts the log at its end. Only the apply thread calls it, and only while none is running.</summary>
+    /// <param name="refreshWriter">Lets the appending session take part in FASTER's state machine.</param>
+    /// <param name="completed">Receives the failure, or null once the checkpoint is durable.</param>
+    public void Begin(Action refreshWriter, Action<Exception?> completed)
+    {
+        (_isRunning, pages.IsHurrying) = (true, true);
+        // The thread that ended the previous checkpoint may not have released FASTER's state machine yet.
+        var isStarted =
+            SpinWait.SpinUntil(() => store.TryInitiateHybridLogCheckpoint(out _, CheckpointType.FoldOver), timeout);
+        Invariant.That(isStarted, "one checkpoint at a time");
+        // The cut is here: the writer passes it before it appends again.
+        while (store.SystemState.Phase is not (Phase.WAIT_FLUSH or Phase.PERSISTENCE_CALLBACK or Phase.REST))
+            refreshWriter();
+        _committing = Task.Factory.StartNew(Commit, CancellationToken.None, TaskCreationOptions.LongRunning,
+            TaskScheduler.Default);
+        _ = FinishAsync(completed);
+    }
+
+    /// <summary>Returns when no checkpoint's thread uses the store any more.</summary>
+    public void WaitUntilIdle() => SpinWait.SpinUntil(() => _committing.IsCompleted);
+
+    private void Commit()
+    {
+        using (var session = store.For(new FasterFunctions()).NewSession<FasterFunctions>())
+        {
+            SpinWait.SpinUntil(() =>
+            {
+                session.Refresh();
+                // FASTER does not wait for the flush if the whole log was already read-only.
+                return Failure is not null
+                    || (store.SystemState.Phase is Phase.REST
+                        && checkpoints.EndsBy(FasterPages.FlushedAddressOf(store)));
+            });
+        }
+
+        if (Failure is { } failure) ExceptionDispatchInfo.Throw(failure);
+        pages.IsHurrying = false;
+        var begin = checkpoints.Commit();
+        device.CloseBelow(begin);
+        files.DeleteBelow(begin);
+    }
+
+    private async Task FinishAsync(Action<Exception?> completed)
+    {
+        try
+        {
+            await _committing.WaitAsync(timeout).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            _failure = e is not TimeoutException
+                ? e : new TimeoutException($"{directory}: the checkpoint did not complete within {timeout}", e);
+        }
+
+        _isRunning = false;
+        completed(_failure);
+    }
+}
