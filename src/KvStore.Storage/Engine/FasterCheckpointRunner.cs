@@ -17,12 +17,12 @@ internal sealed class FasterCheckpointRunner(FasterKV<RecordId, SpanByte> store,
     /// <summary>The thread of the newest checkpoint. It can outlast a checkpoint that has timed out.</summary>
     private Task _committing = Task.CompletedTask;
 
-    /// <summary>The failure of a checkpoint or of a write to the log. Nothing is written after it.</summary>
+    /// <summary>The failure of a checkpoint or of a write to the log. The store then refuses all changes.</summary>
     public Exception? Failure => _failure ?? device.Failure;
 
     public bool IsRunning => _isRunning;
 
-    /// <summary>Cuts the log at its end. Only the apply thread calls it, and only while none is running.</summary>
+    /// <summary>Cuts the log at its end. The appending thread calls it while no checkpoint is running.</summary>
     /// <param name="refreshWriter">Lets the appending session take part in FASTER's state machine.</param>
     /// <param name="completed">Receives the failure, or null once the checkpoint is durable.</param>
     public void Begin(Action refreshWriter, Action<Exception?> completed)

@@ -30,7 +30,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
     /// <summary>Its own lock. Segments that were written or read since the start and not removed.</summary>
     private readonly Dictionary<int, LogSegment> _segments = [];
 
-    /// <summary>Earlier segments are reclaimed. Written under the lock of <see cref="_segments"/>.</summary>
+    /// <summary>The first segment that is not reclaimed. Written under the lock of <see cref="_segments"/>.</summary>
     private volatile int _firstSegment;
 
     /// <summary>Why a write was not made durable: FASTER waits for it for ever. Null while all were; final.</summary>

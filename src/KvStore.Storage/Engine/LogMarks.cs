@@ -26,7 +26,7 @@ internal sealed class LogMarks
         var revisions = ranges.ToDictionary(range => range.Stay, range => range.Revision);
         lock (_marks)
         {
-            // Reading the end under the lock keeps a pass from copying and clearing between the two steps.
+            // Otherwise, a pass could copy records and clear the marks between reading the end and adding the mark.
             _marks.Add(new Mark(records.LogEnd, revisions));
             return _marks[^1];
         }

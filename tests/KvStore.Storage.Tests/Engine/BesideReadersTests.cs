@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using KvStore.Storage.Engine;
 
@@ -11,6 +12,7 @@ public sealed class BesideReadersTests
 {
     private const int Revisions = 12_000, Keys = 200, Kept = 400;
     private readonly KnownWrites _writes = new KnownWrites(7, Keys).Until(Revisions);
+    private readonly ConcurrentQueue<Exception> _checkpointFailures = new();
     private volatile bool _isWritten;
     /// <summary>
     /// Checkpoints that the writer began, those that the reclaim worker has answered, and its passes.
@@ -37,10 +39,12 @@ public sealed class BesideReadersTests
                 _handled++;
             }
         });
-        await Start(() => Write(store, range, checkpointed));
+        var writer = Start(() => Write(store, range, checkpointed, reclaim));
+        await Task.WhenAny(writer);
         _isWritten = true;
         checkpointed.Release();
-        await Task.WhenAll([.. readers, reclaim]);
+        await Task.WhenAll([writer, .. readers, reclaim]);
+        Assert.Empty(_checkpointFailures);
         GroupStoreTests.Checkpoint(store, "");
         store.Dispose();
         using var again = twins.Open();
@@ -84,7 +88,7 @@ public sealed class BesideReadersTests
         }
     }
 
-    private void Write(GroupStore store, RangeStore range, SemaphoreSlim checkpointed)
+    private void Write(GroupStore store, RangeStore range, SemaphoreSlim checkpointed, Task reclaim)
     {
         for (ulong revision = 1; revision <= Revisions; revision++)
         {
@@ -94,7 +98,8 @@ public sealed class BesideReadersTests
             // However slow the machine is, some passes run beside the readers, and none is left at the end.
             while (revision % 3000 == 0 && (_passes < (int)revision / 3000 || _handled < _begun))
             {
-                SpinWait.SpinUntil(() => _handled == _begun);
+                SpinWait.SpinUntil(() => _handled == _begun || reclaim.IsCompleted);
+                if (reclaim.IsCompleted || !_checkpointFailures.IsEmpty) return;
                 if (_passes < (int)revision / 3000) BeginCheckpoint(store, checkpointed);
             }
         }
@@ -104,7 +109,7 @@ public sealed class BesideReadersTests
     {
         var isBegun = store.BeginCheckpoint(default, failure =>
         {
-            Assert.Null(failure);
+            if (failure is not null) _checkpointFailures.Enqueue(failure);
             checkpointed.Release();
         });
         if (isBegun) _begun++;

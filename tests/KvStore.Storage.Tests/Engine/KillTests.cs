@@ -80,12 +80,20 @@ public sealed class KillTests(ITestOutputHelper output)
     {
         var begun = new List<string>();
         var (checkpoints, passes) = (_checkpoints + random.Next(1, 6), _passes);
-        while (_checkpoints < checkpoints || _passes == passes)
-            Take(writer.StandardOutput.ReadLine() ?? throw new InvalidOperationException("the writer ended by itself"),
-                begun);
-        writer.WaitForExit(random.Next(0, 80));
-        end(writer);
-        writer.WaitForExit();
+        try
+        {
+            while (_checkpoints < checkpoints || _passes == passes)
+                Take(writer.StandardOutput.ReadLine()
+                    ?? throw new InvalidOperationException("the writer ended by itself"), begun);
+            writer.WaitForExit(random.Next(0, 80));
+            end(writer);
+        }
+        finally
+        {
+            writer.Kill();
+            writer.WaitForExit();
+        }
+
         while (writer.StandardOutput.ReadLine() is { } line) Take(line, begun);
         return begun;
     }
@@ -95,7 +103,8 @@ public sealed class KillTests(ITestOutputHelper output)
         Assert.False(line.StartsWith("failed", StringComparison.Ordinal), line);
         if (line == "reclaimed") _passes++;
         if (line.StartsWith("begin ", StringComparison.Ordinal)) begun.Add(line[6..]);
-        if (!line.StartsWith("done ", StringComparison.Ordinal)) return;
+        // A checkpoint can be reported after its successor, which has already replaced it.
+        if (!line.StartsWith("done ", StringComparison.Ordinal) || !begun.Contains(line[5..])) return;
         _completed = line[5..];
         begun.RemoveRange(0, begun.IndexOf(_completed) + 1);
         _checkpoints++;

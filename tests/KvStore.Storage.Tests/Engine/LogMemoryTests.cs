@@ -46,7 +46,8 @@ public sealed class LogMemoryTests
             factory.ShareAmong(stores);
             factory.ResizeOpened();
             Fill(pages: 40);
-            Assert.InRange(Fill(pages: 40), pages - 3, pages);
+            // If the disk lags behind, the smallest share also keeps one unused page.
+            Assert.InRange(Fill(pages: 40), pages - 3, Math.Max(pages, 5));
         }
         for (var revision = 1UL; revision <= count; revision += 97)
         {
