@@ -1,4 +1,3 @@
-using KvStore.Node.Admission;
 using KvStore.Node.Tests.Cluster;
 using KvStore.Node.Tests.HandOffs;
 using KvStore.StateMachine.Placement;
@@ -27,7 +26,7 @@ public sealed class AdmittedCopyTests : IDisposable
     [Theory, MemberData(nameof(Durations))]
     public void A_range_moves_at_the_admitted_rate(bool hasSlowWrites, double secondsMin, double secondsMax)
     {
-        if (hasSlowWrites) ReportSlowWrites();
+        if (hasSlowWrites) SlowWrites.Report(World);
         var began = World.Clock.Now;
         Assert.Equal(HandOffPhase.Committed, _cluster.End(_cluster.Begin("a")));
         Assert.InRange((World.Clock.Now - began).TotalSeconds, secondsMin, secondsMax);
@@ -39,22 +38,11 @@ public sealed class AdmittedCopyTests : IDisposable
         var group = World.RangeOf("a").Group;
         var follower = World.Nodes.First(node => node != World.WaitForLeaderOf(group));
         var old = World.Map.Find(group)!.Replicas.Single(replica => replica.Node == follower.Id).Id;
-        if (hasSlowWrites) ReportSlowWrites();
+        if (hasSlowWrites) SlowWrites.Report(World);
         var began = World.Clock.Now;
         MemberTests.Change(World, new() { ReseedReplica = new() { GroupId = group.Value, ReplicaId = old.Value } });
         World.RunUntil(() => follower.Node.Status().Replicas.Any(
             replica => replica.Group == group && replica.Replica != old && replica.Keys == Keys), MovingCluster.Enough);
         Assert.InRange((World.Clock.Now - began).TotalSeconds, secondsMin, secondsMax);
-    }
-
-    /// <summary>Simulated nodes measure no writes, so this reports a fast one and then slow ones.</summary>
-    private void ReportSlowWrites()
-    {
-        foreach (var node in World.Nodes) Report(node, TimeSpan.FromMilliseconds(1));
-        World.RunFor(2 * BackgroundAdmission.Window);
-        World.TurnEnded = (node, _) => Report(node, TimeSpan.FromHours(1));
-
-        static void Report(VirtualNode node, TimeSpan latency) =>
-            node.Node.Admission.ObserveWrites(latency, bytes: 1, node.Clock.Now);
     }
 }

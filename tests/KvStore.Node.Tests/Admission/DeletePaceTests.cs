@@ -32,6 +32,18 @@ public sealed class DeletePaceTests
         Assert.All(host.Pauses, pause => Assert.True(pause <= DeletePace.PauseMax));
     }
 
+    [Fact]
+    public void The_pauses_of_one_delete_add_up_to_a_second_at_most()
+    {
+        var (admission, host) = (new BackgroundAdmission(), new RecordingHost());
+        admission.ObserveWrites(TimeSpan.FromMilliseconds(1), bytes: 1, host.Now);
+        var pace = new DeletePace(admission, host, host);
+
+        for (var step = 0; step < 2 * DeletePace.PausesMax * DeletePace.StepsPerPiece; step++) pace.Step();
+
+        Assert.InRange(host.Pauses.Sum(pause => pause.TotalMilliseconds), 990, 1000);
+    }
+
     /// <summary>Its clock does not advance.</summary>
     private sealed class RecordingHost : IWorkerHost, ITimeSource
     {

@@ -1,5 +1,6 @@
 using KvStore.Node.Scrubbing;
 using KvStore.Node.Startup;
+using KvStore.Node.Tests.Admission;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Node.Tests.Cluster;
@@ -38,6 +39,21 @@ public sealed class ScrubberTests : IDisposable
         var bytes = Verify().PassBytes;
 
         Assert.InRange(bytes, 2 * BytesPerSecond, (_cluster.Clock.Now - began).TotalSeconds * BytesPerSecond);
+    }
+
+    [Theory]
+    [InlineData(false, 0, 1)]
+    [InlineData(true, 1.5, 10)]
+    public void A_pass_gives_way_to_slow_writes(bool hasSlowWrites, double secondsMin, double secondsMax)
+    {
+        Start(new ScrubOptions(TimeSpan.Zero, long.MaxValue));
+        for (var i = 0; i < 64; i++) _cluster.Put($"k{i}", new string('v', 128 << 10));
+        if (hasSlowWrites) SlowWrites.Report(_cluster);
+        var began = _cluster.Clock.Now;
+
+        Verify();
+
+        Assert.InRange((_cluster.Clock.Now - began).TotalSeconds, secondsMin, secondsMax);
     }
 
     [Fact]

@@ -1,0 +1,17 @@
+using KvStore.Node.Admission;
+
+namespace KvStore.Node.Tests.Admission;
+
+internal static class SlowWrites
+{
+    /// <summary>Simulated nodes measure no writes, so this reports a fast one and then slow ones.</summary>
+    public static void Report(VirtualCluster cluster)
+    {
+        foreach (var node in cluster.Nodes) Report(node, TimeSpan.FromMilliseconds(1));
+        cluster.RunFor(2 * BackgroundAdmission.Window);
+        cluster.TurnEnded = (node, _) => Report(node, TimeSpan.FromHours(1));
+    }
+
+    private static void Report(VirtualNode node, TimeSpan latency) =>
+        node.Node.Admission.ObserveWrites(latency, bytes: 1, node.Clock.Now);
+}
