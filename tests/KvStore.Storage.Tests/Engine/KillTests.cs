@@ -73,18 +73,17 @@ public sealed class KillTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Lets it complete some checkpoints and then run on for a moment, ends it, and returns the states of the
+    /// Lets it complete a pass and some checkpoints and run on for a moment, ends it, and returns the states of the
     /// checkpoints that it began after the last completed one.
     /// </summary>
     private List<string> Follow(Process writer, Random random, Action<Process> end)
     {
         var begun = new List<string>();
-        var (checkpoints, passes) = (_checkpoints + random.Next(1, 6), _passes);
         try
         {
-            while (_checkpoints < checkpoints || _passes == passes)
-                Take(writer.StandardOutput.ReadLine()
-                    ?? throw new InvalidOperationException("the writer ended by itself"), begun);
+            for (var passes = _passes; _passes == passes;) TakeNext();
+            // The second checkpoint begins after the pass and frees its space. Without it, the log would only grow.
+            for (var checkpoints = _checkpoints + random.Next(2, 7); _checkpoints < checkpoints;) TakeNext();
             writer.WaitForExit(random.Next(0, 80));
             end(writer);
         }
@@ -96,6 +95,10 @@ public sealed class KillTests(ITestOutputHelper output)
 
         while (writer.StandardOutput.ReadLine() is { } line) Take(line, begun);
         return begun;
+
+        void TakeNext() => Take(
+            writer.StandardOutput.ReadLine() ?? throw new InvalidOperationException("the writer ended by itself"),
+            begun);
     }
 
     private void Take(string line, List<string> begun)
