@@ -42,7 +42,7 @@ internal sealed class LogMarks
         }
     }
 
-    /// <summary>The durable mark nearest to what was dropped, the newest of several; null when there is none.</summary>
+    /// <summary>Returns the durable mark nearest to the compaction revisions, or null. The newest wins a tie.</summary>
     public long? Nearest(IReadOnlyCollection<(RangeStore Range, Revision Dropped)> ranges)
     {
         lock (_marks)
