@@ -191,6 +191,7 @@ public abstract class RangeReader
         int bytesMax, Revision? at)
     {
         var (ids, places) = (new RecordId[keys.Length], new int[keys.Length]);
+        Prefetch(keys[..Math.Min(keys.Length, RangeStore.TouchedMax)]);
         while (true)
         {
             var (index, published) = (Index, at ?? Revision);
@@ -208,6 +209,14 @@ public abstract class RangeReader
                 return (asked, new FoundRecords(found, ids, places, new byte[]?[found], at));
             if (at is not null) throw new CompactedException(published, CompactRevision);
         }
+    }
+
+    private void Prefetch(ReadOnlySpan<ReadOnlyMemory<byte>> keys)
+    {
+        if (keys.Length < 2) return;
+        Span<ulong> hashes = stackalloc ulong[keys.Length];
+        for (var i = 0; i < keys.Length; i++) hashes[i] = KeyHash.Of(keys[i].Span);
+        Index.Touch(hashes);
     }
 
     private void TakeMany(ReadOnlySpan<ReadOnlyMemory<byte>> keys, Span<KeyValue?> values, in FoundRecords found)

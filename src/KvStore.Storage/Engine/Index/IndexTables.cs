@@ -31,7 +31,10 @@ internal sealed class IndexTables : IKeySource
     public int NewEntry(ReadOnlySpan<byte> key)
     {
         int entry = Entries.Allocate();
-        Entries[entry] = new EntrySlot { Key = Keys.Add(key) };
+        ref var slot = ref Entries[entry];
+        (slot.Newest, slot.Oldest) = (0, 0);
+        // A reader that still has the number of a reused entry must not see the key before the key's chunk.
+        Volatile.Write(ref slot.Key, Keys.Add(key));
         return entry;
     }
 

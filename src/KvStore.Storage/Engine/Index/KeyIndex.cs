@@ -125,7 +125,7 @@ internal sealed class KeyIndex
 
     /// <summary>
     /// Fetches what the search for each of these hashes will read, one step of all after the other: the processor waits
-    /// for memory many times at once instead of one after the other. Changes nothing.
+    /// for memory many times at once instead of one after the other. It changes nothing, and readers may call it.
     /// </summary>
     public void Touch(ReadOnlySpan<ulong> hashes)
     {
@@ -140,8 +140,8 @@ internal sealed class KeyIndex
         foreach (int entry in entries)
         {
             ref var slot = ref _tables.Entries[entry];
-            CacheLine.Fetch(ref _tables.Versions[slot.Newest]);
-            _tables.Keys.Fetch(slot.Key);
+            CacheLine.Fetch(ref _tables.Versions[Volatile.Read(ref slot.Newest)]);
+            _tables.Keys.Fetch(Volatile.Read(ref slot.Key));
         }
         GC.KeepAlive(this);
     }
