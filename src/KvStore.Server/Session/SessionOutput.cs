@@ -20,10 +20,13 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     private const int QueuedBytesMax = 4 << 20;
     /// <summary>About this size answers are cut into pieces: a piece is no larger, but for its last result.</summary>
     public const int PieceBytesMax = 64 << 10;
+    /// <summary>Held answers are written at this size, so that the client reads while more are produced.</summary>
+    private const int HeldBytesMax = 16 << 10;
     private readonly object _lock = new();
     // Guarded by _lock.
     private readonly Queue<ResultBuffer> _queue = [];
     private bool _pumping;
+    private bool _isHolding;
     private int _open;
     private bool _failed;
     /// <summary>
@@ -98,6 +101,29 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     /// <summary>The same from a thread that may write to the socket itself.</summary>
     public void PostAndWrite(ResultBuffer piece) => Answer(piece, PumpOn.ThisThread);
 
+    /// <summary>
+    /// Until the scope ends, <see cref="PostAndWrite"/> does not start a write for small answers. The gets of one
+    /// request then usually share a message, which wakes the client only once.
+    /// </summary>
+    public HoldScope Hold()
+    {
+        lock (_lock) _isHolding = true;
+        return new HoldScope(this);
+    }
+
+    /// <summary>Writes the held answers. Call it before slow work, which must not delay them.</summary>
+    public void EndHold()
+    {
+        lock (_lock)
+        {
+            _isHolding = false;
+            if (_pumping || _queue.Count == 0) return;
+            _pumping = true;
+        }
+
+        _ = PumpAsync();
+    }
+
     /// <summary>The answer of one <see cref="Opened"/>: the same error for all these operations.</summary>
     public void Refuse(ReadOnlySpan<ulong> ids, NodeError error)
     {
@@ -128,6 +154,11 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         }
     }
 
+    public readonly ref struct HoldScope(SessionOutput output)
+    {
+        public void Dispose() => output.EndHold();
+    }
+
     private enum PumpOn { ThreadPool, ThisThread }
 
     private void Answer(ResultBuffer piece, PumpOn where)
@@ -149,7 +180,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
 
             _queue.Enqueue(piece);
             _queuedBytes += piece.Length;
-            if (_pumping) return;
+            if (_pumping || (_isHolding && where == PumpOn.ThisThread && _queuedBytes < HeldBytesMax)) return;
             _pumping = true;
         }
 

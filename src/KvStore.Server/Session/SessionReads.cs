@@ -123,6 +123,8 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     private async Task OneByOneAsync(Batch batch, RangeDescriptor range, BatchTelemetry telemetry,
         SessionOutput output, CancellationToken cancellationToken)
     {
+        // A scan can take long without giving up this thread.
+        output.EndHold();
         var buffer = new ResultBuffer(batch.Operations.Count * BytesPerGet);
         for (var i = 0; i < batch.Operations.Count; i++)
         {

@@ -46,6 +46,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
                     if (!output.HasRoom) await output.RoomAsync(context.CancellationToken).ConfigureAwait(false);
                     if (access.AwaitsUsers) await access.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
                     using (BorrowedTurns.Collect())
+                    using (output.Hold())
                         place = Handle(request, place, traces, reads, access, output, context.CancellationToken);
                 }
                 if (output.IsBulk) await AwaitBudgetAsync(request, context.CancellationToken).ConfigureAwait(false);

@@ -71,23 +71,77 @@ public sealed class SessionOutputTests
                 result => result.Id));
     }
 
+    [Fact]
+    public void Held_answers_are_written_as_one_message_when_the_scope_ends()
+    {
+        _client.TakeAll();
+        using (_output.Hold())
+        {
+            Answer(1, valueBytes: 100);
+            Answer(2, valueBytes: 100);
+            Assert.Empty(_client.Messages);
+        }
+        Answer(3, valueBytes: 100);
+        Assert.Equal([[1, 2], [3]], IdsByMessage());
+        Assert.True(_output.DrainedAsync().IsCompletedSuccessfully);
+    }
+
+    [Fact]
+    public void Held_answers_are_written_as_soon_as_they_reach_16_KiB()
+    {
+        _client.TakeAll();
+        using (_output.Hold())
+        {
+            for (ulong id = 1; id <= 3; id++) Answer(id, valueBytes: 8 << 10);
+            Assert.Equal([[1, 2]], IdsByMessage());
+        }
+        Assert.Equal([[1, 2], [3]], IdsByMessage());
+    }
+
+    [Fact]
+    public async Task Answers_that_are_held_during_a_write_follow_it()
+    {
+        Answer(1, valueBytes: 100);
+        using (_output.Hold()) Answer(2, valueBytes: 100);
+        Assert.Equal([[1]], IdsByMessage());
+        _client.TakeAll();
+        await _output.DrainedAsync();
+        Assert.Equal([[1], [2]], IdsByMessage());
+    }
+
+    [Fact]
+    public void A_hold_that_ends_early_delays_no_further_answer()
+    {
+        _client.TakeAll();
+        using var hold = _output.Hold();
+        Answer(1, valueBytes: 100);
+        _output.EndHold();
+        Answer(2, valueBytes: 100);
+        Assert.Equal([[1], [2]], IdsByMessage());
+    }
+
+    private ulong[][] IdsByMessage() =>
+    [
+        .. _client.Messages.Select(
+            message => SessionResponse.Parser.ParseFrom(message).Results.Select(result => result.Id).ToArray()),
+    ];
+
     private void Fill()
     {
         for (ulong id = 1; _output.HasRoom; id++)
         {
             Assert.InRange(id, 1ul, 100ul);
-            _output.Opened();
-            var piece = new ResultBuffer(1);
-            piece.Write(
-                new OperationResult
-                {
-                    Id = id, Get = new GetResponse
-                    {
-                        Kv = new KeyValue { Value = Google.Protobuf.ByteString.CopyFrom(new byte[64 << 10]) },
-                    },
-                });
-            _output.PostAndWrite(piece);
+            Answer(id, valueBytes: 64 << 10);
         }
+    }
+
+    private void Answer(ulong id, int valueBytes)
+    {
+        var value = new KeyValue { Value = Google.Protobuf.ByteString.CopyFrom(new byte[valueBytes]) };
+        var piece = new ResultBuffer(1);
+        piece.Write(new OperationResult { Id = id, Get = new GetResponse { Kv = value } });
+        _output.Opened();
+        _output.PostAndWrite(piece);
     }
 
     /// <summary>Takes no message before it is told to.</summary>
