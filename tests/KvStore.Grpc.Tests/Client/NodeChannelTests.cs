@@ -33,6 +33,21 @@ public sealed class NodeChannelTests
     }
 
     [Fact]
+    public async Task A_request_omits_the_user_agent_and_the_accepted_encodings()
+    {
+        var node = new SingleNode();
+        await node.InitializeAsync();
+        var observer = new HeaderObserver();
+        using var channel = NodeChannel.Open(node.Endpoint, clusterId: () => "00", observer: observer);
+
+        await Expect.StatusAsync(StatusCode.FailedPrecondition,
+            () => new Kv.KvClient(channel).GetAsync(Get, new Metadata { { "baggage", "a=b" } }).ResponseAsync);
+
+        Assert.Equal(["baggage", CallHeaders.ClusterId, "te"], observer.Names.Order(StringComparer.Ordinal));
+        await node.DisposeAsync();
+    }
+
+    [Fact]
     public async Task Every_hundred_waiting_calls_take_another_connection_and_later_ones_the_first_with_room()
     {
         var connections = new List<Held>();
@@ -73,6 +88,21 @@ public sealed class NodeChannelTests
 
     private static Task<HttpResponseMessage> SendAsync(HttpMessageInvoker http) =>
         http.SendAsync(new HttpRequestMessage(), CancellationToken.None);
+
+    /// <summary>Records the header names of the last request that was answered.</summary>
+    private sealed class HeaderObserver : IConnectionObserver
+    {
+        public string[] Names { get; private set; } = [];
+
+        public TimeSpan? DialLimit(HttpRequestMessage request) => null;
+
+        public TimeSpan? FirstReplyLimit(HttpRequestMessage request) => null;
+
+        public void Answered(HttpResponseMessage response) =>
+            Names = [.. response.RequestMessage!.Headers.Select(header => header.Key.ToLowerInvariant())];
+
+        public void Failed(HttpRequestException failure) => Assert.Fail(failure.Message);
+    }
 
     /// <summary>A connection whose calls the test answers.</summary>
     private sealed class Held : HttpMessageHandler
