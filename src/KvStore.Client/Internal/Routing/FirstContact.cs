@@ -5,33 +5,48 @@ namespace KvStore.Client.Internal.Routing;
 /// both sides. It dials one endpoint, and the others only if that one fails or is slow.
 /// </summary>
 /// <param name="timeout">The time that the client has for connecting. Each wait takes at most a quarter of it.</param>
-internal sealed class FirstContact(TimeSpan timeout)
+/// <param name="turns">Limits how many clients dial at once. The default is shared by the whole process.</param>
+internal sealed class FirstContact(TimeSpan timeout, SemaphoreSlim? turns = null)
 {
-    private const int DialsAtOnceMax = 16;
+    private const int ClientsAtOnceMax = 8;
 
     private static readonly TimeSpan PatienceMax = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>
-    /// Shared by all clients of the process. If hundreds of them dialled at once, every endpoint would seem slow.
-    /// </summary>
-    private static readonly SemaphoreSlim Dials = new(DialsAtOnceMax);
+    /// <summary>If hundreds of clients of one process dialled at once, every endpoint would seem slow.</summary>
+    private static readonly SemaphoreSlim SharedTurns = new(ClientsAtOnceMax);
+
+    private readonly SemaphoreSlim _turns = turns ?? SharedTurns;
 
     /// <returns>The requests that were started. The result of each is null if it has brought a map.</returns>
     public async Task<List<Task<Failure?>>> AskAsync(string[] addresses, Func<string, Task<Failure?>> ask)
     {
         if (addresses is [var only]) return [ask(only)];
         var waitMax = timeout / 4;
-        var hasTurn = await Dials.WaitAsync(waitMax).ConfigureAwait(false);
+        var hasTurn = await _turns.WaitAsync(waitMax).ConfigureAwait(false);
+        List<Task<Failure?>> requests = [];
         try
         {
             var first = ask(addresses[0]);
+            requests.Add(first);
             var patience = Task.Delay(Backoff.WithJitter(waitMax < PatienceMax ? waitMax : PatienceMax));
-            return await Task.WhenAny(first, patience).ConfigureAwait(false) == first
-                && await first.ConfigureAwait(false) is null ? [first] : [first, .. addresses[1..].Select(ask)];
+            if (await Task.WhenAny(first, patience).ConfigureAwait(false) != first
+                || await first.ConfigureAwait(false) is not null)
+                requests.AddRange(addresses[1..].Select(ask));
+            return requests;
         }
         finally
         {
-            if (hasTurn) Dials.Release();
+            if (hasTurn) _ = ReleaseTurnAfterAnyAsync([.. requests]);
         }
+    }
+
+    /// <summary>
+    /// Releases the turn when any request completes. If it were released as soon as the client dials its other
+    /// endpoints, a busy process would accumulate handshakes, which would make later clients dial all endpoints too.
+    /// </summary>
+    private async Task ReleaseTurnAfterAnyAsync(Task[] requests)
+    {
+        if (requests.Length > 0) await Task.WhenAny(requests).ConfigureAwait(false);
+        _turns.Release();
     }
 }
