@@ -27,6 +27,10 @@ internal static partial class Libc
     public const int LockExclusiveNonBlocking = 2 | 4;
     /// <summary>F_SETFL.</summary>
     public const int SetStatusFlags = 4;
+    /// <summary>F_SETLEASE with F_WRLCK or F_UNLCK; F_SETSIG with SIGURG.</summary>
+    public const int SetLease = 1024, LeaseWrite = 1, LeaseNone = 2, SetSignal = 10, SignalUrgent = 23;
+    /// <summary>AT_EMPTY_PATH and STATX_NLINK.</summary>
+    public const int EmptyPath = 0x1000, StatusLinks = 4;
     public const int SeekEnd = 2;
     /// <summary>POSIX_FADV_WILLNEED.</summary>
     public const int AdviseWillNeed = 3;
@@ -105,6 +109,13 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "statvfs", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int FileSystemStatus(string path, out StatVfs status);
 
+    [LibraryImport("libc", EntryPoint = "fstatvfs", SetLastError = true)]
+    public static partial int FileSystemStatus(LibcHandle file, out StatVfs status);
+
+    /// <exception cref="EntryPointNotFoundException">glibc has it since 2.28, and musl since 1.2.5.</exception>
+    [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int FileStatus(LibcHandle file, string path, int flags, int fields, out StatX status);
+
     /// <summary>Returns -1 on failure.</summary>
     [LibraryImport("libc", EntryPoint = "mmap", SetLastError = true)]
     public static partial nint MapMemory(nint address, nint length, int protection, int flags, int file, long offset);
@@ -129,5 +140,13 @@ internal static partial class Libc
     {
         [FieldOffset(8)] public ulong FragmentBytes;
         [FieldOffset(32)] public ulong FragmentsAvailable;
+    }
+
+    /// <summary>struct statx, whose layout is the same on every architecture.</summary>
+    [StructLayout(LayoutKind.Explicit, Size = 256)]
+    public struct StatX
+    {
+        [FieldOffset(0)] public uint Fields;
+        [FieldOffset(16)] public uint Links;
     }
 }

@@ -13,6 +13,8 @@ public sealed class PosixFileSystem : IFileSystem
     private const int FileMode = 0x180; // 0600
     private const int DirectoryMode = 0x1C0; // 0700
 
+    internal GradualDeletion Deletion { get; init; } = GradualDeletion.Shared;
+
     public IFile Open(string path, FileOpen mode)
     {
         int flags = mode switch
@@ -67,7 +69,11 @@ public sealed class PosixFileSystem : IFileSystem
 
     public void DeleteFile(string path)
     {
-        if (Libc.Unlink(path) != 0) throw LibcError.Last("unlink", path);
+        // The descriptor keeps the file's space allocated. A file that cannot be opened is freed by the unlink.
+        LibcHandle file = Libc.Open(path, Libc.OpenReadWrite | Libc.OpenNoFollow | Libc.OpenCloseOnExec, 0);
+        if (Libc.Unlink(path) != 0)
+            using (file) throw LibcError.Last("unlink", path);
+        Deletion.Release(file);
     }
 
     public void DeleteDirectory(string path)

@@ -1,0 +1,81 @@
+using System.Collections.Concurrent;
+
+namespace KvStore.Storage.FileSystem;
+
+/// <summary>
+/// Frees the space of large unlinked files in small steps on a background thread. A file system that discards freed
+/// blocks would otherwise delay every sync on the disk while it frees a whole file (docs/internals/decisions/files.md).
+/// </summary>
+/// <param name="freeBytesMin">A disk with less free space needs the space at once.</param>
+/// <param name="pause">Runs after every step.</param>
+internal sealed class GradualDeletion(ulong freeBytesMin, Action pause)
+{
+    internal const long StepBytes = 2 << 20;
+
+    /// <summary>Each waiting file keeps a descriptor open.</summary>
+    private const int WaitingFilesMax = 256;
+
+    private readonly Lazy<BlockingCollection<LibcHandle>> _waitingFiles = new(() => Start(pause));
+
+    public static GradualDeletion Shared { get; } = new(4UL << 30, static () => Thread.Sleep(millisecondsTimeout: 5));
+
+    /// <summary>Takes ownership of the descriptor. Closing it frees all the space that the file still has.</summary>
+    public void Release(LibcHandle unlinked)
+    {
+        if (unlinked.IsInvalid || LengthOf(unlinked) <= StepBytes || !HasFreeSpace(unlinked)
+            || !IsLastReference(unlinked) || !_waitingFiles.Value.TryAdd(unlinked))
+            unlinked.Dispose();
+    }
+
+    /// <summary>Truncation must never reach a file that still has a hard link or a reader.</summary>
+    private static bool IsLastReference(LibcHandle file) => HasNoLinks(file) && HasNoOtherDescriptors(file);
+
+    /// <summary>Stops early if a step fails, because closing the file frees the rest.</summary>
+    private static void Shrink(LibcHandle file, Action pause)
+    {
+        for (long length = LengthOf(file) - StepBytes; length > 0; length -= StepBytes)
+        {
+            if (Libc.Truncate(file, length) != 0) return;
+            pause();
+        }
+    }
+
+    private static long LengthOf(LibcHandle file) => Libc.Seek(file, 0, Libc.SeekEnd);
+
+    private bool HasFreeSpace(LibcHandle file) =>
+        Libc.FileSystemStatus(file, out Libc.StatVfs status) == 0
+        && (UInt128)status.FragmentBytes * status.FragmentsAvailable >= freeBytesMin;
+
+    private static bool HasNoLinks(LibcHandle file)
+    {
+        try
+        {
+            return Libc.FileStatus(file, "", Libc.EmptyPath, Libc.StatusLinks, out Libc.StatX status) == 0
+                && (status.Fields & Libc.StatusLinks) != 0 && status.Links == 0;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Linux grants a write lease only to the sole descriptor of a file. An open that races with the lease sends a
+    /// signal, so the default SIGIO, which would end the process, is replaced by one that is ignored.
+    /// </summary>
+    private static bool HasNoOtherDescriptors(LibcHandle file) =>
+        Libc.Control(file, Libc.SetSignal, Libc.SignalUrgent) == 0
+        && Libc.Control(file, Libc.SetLease, Libc.LeaseWrite) == 0
+        && Libc.Control(file, Libc.SetLease, Libc.LeaseNone) == 0;
+
+    private static BlockingCollection<LibcHandle> Start(Action pause)
+    {
+        BlockingCollection<LibcHandle> files = new(WaitingFilesMax);
+        new Thread(() =>
+        {
+            foreach (LibcHandle file in files.GetConsumingEnumerable())
+                using (file) Shrink(file, pause);
+        }) { IsBackground = true, Name = "file deletion" }.Start();
+        return files;
+    }
+}

@@ -1,0 +1,71 @@
+using System.Diagnostics;
+using System.Runtime.Versioning;
+using KvStore.Storage.FileSystem;
+
+namespace KvStore.Storage.Tests.FileSystem;
+
+/// <summary>These run alone, because a process that another test starts briefly inherits open descriptors.</summary>
+[SupportedOSPlatform("linux")]
+[Collection(nameof(GradualDeletionTests))]
+[CollectionDefinition(nameof(GradualDeletionTests), DisableParallelization = true)]
+public sealed class GradualDeletionTests : IDisposable
+{
+    private const int Steps = 3;
+    private const long FileBytes = (Steps + 1) * GradualDeletion.StepBytes;
+
+    private readonly string _root = Directory.CreateTempSubdirectory().FullName;
+    private readonly SemaphoreSlim _finishedSteps = new(0);
+    private readonly PosixFileSystem _fileSystem;
+
+    public GradualDeletionTests() =>
+        _fileSystem = new() { Deletion = new(freeBytesMin: 0, pause: () => _finishedSteps.Release()) };
+
+    public void Dispose()
+    {
+        Directory.Delete(_root, recursive: true);
+        _finishedSteps.Dispose();
+    }
+
+    [LinuxFact]
+    public async Task A_large_file_loses_its_name_at_once_and_its_space_in_steps()
+    {
+        await DeleteLargeFileAsync();
+        Assert.Empty(_fileSystem.List(_root));
+    }
+
+    [LinuxFact]
+    public async Task A_reader_of_a_deleted_file_still_sees_all_of_it()
+    {
+        string path = Create("open");
+        using IFile reader = _fileSystem.Open(path, FileOpen.ReadOnly);
+        _fileSystem.DeleteFile(path);
+        await DeleteLargeFileAsync();
+        Assert.Equal(FileBytes, reader.Length);
+    }
+
+    [LinuxFact]
+    public async Task Links_to_a_file_keep_its_content_when_one_of_them_is_deleted()
+    {
+        string path = Create("original"), hardLink = $"{_root}/hard", symbolicLink = $"{_root}/symbolic";
+        using (Process link = Process.Start("ln", [path, hardLink])) await link.WaitForExitAsync();
+        File.CreateSymbolicLink(symbolicLink, path);
+        _fileSystem.DeleteFile(symbolicLink);
+        _fileSystem.DeleteFile(path);
+        await DeleteLargeFileAsync();
+        Assert.Equal(FileBytes, new FileInfo(hardLink).Length);
+    }
+
+    /// <summary>Files are truncated in order, so any earlier file has been handled when this returns.</summary>
+    private async Task DeleteLargeFileAsync()
+    {
+        _fileSystem.DeleteFile(Create("large"));
+        for (int step = 0; step < Steps; step++) Assert.True(await _finishedSteps.WaitAsync(TimeSpan.FromMinutes(1)));
+    }
+
+    private string Create(string name)
+    {
+        using IFile file = _fileSystem.Open($"{_root}/{name}", FileOpen.CreateNew);
+        file.Allocate(FileBytes);
+        return file.Path;
+    }
+}
