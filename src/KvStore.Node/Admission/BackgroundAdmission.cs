@@ -10,10 +10,13 @@ namespace KvStore.Node.Admission;
 internal sealed class BackgroundAdmission
 {
     internal const double BytesPerSecondMin = 4 << 20, BytesPerSecondAtStart = 8 << 20;
-    private const double BytesPerSecondMax = 1 << 30, Growth = 1.1;
+    private const double BytesPerSecondMax = 1 << 30, Growth = 1.05;
 
-    /// <summary>A write is slow if it takes this many times the usual latency.</summary>
-    private const int SlowFactor = 3;
+    /// <summary>
+    /// A write is slow if it takes this many times the usual latency. The rate grows until writes are slow, so the
+    /// factor must be below the slowdown that is acceptable.
+    /// </summary>
+    private const int SlowFactor = 2;
 
     /// <summary>The usual latency is a moving average over about this many windows.</summary>
     private const int WindowsAveraged = 16;

@@ -26,10 +26,18 @@ public sealed class BackgroundAdmissionTests
     [Fact]
     public void The_rate_grows_while_writes_are_fast_and_falls_to_its_minimum_while_they_are_slow()
     {
-        Run(seconds: 4, Usual);
+        Run(seconds: 8, Usual);
         Assert.True(Run(seconds: 1, Usual) > 200);
         Run(seconds: 1, 1000 * Usual);
         Assert.InRange(Run(seconds: 1, 1000 * Usual), 3.9, 4.1);
+    }
+
+    [Fact]
+    public void The_rate_falls_before_writes_take_three_times_the_usual_latency()
+    {
+        Run(seconds: 8, Usual);
+        Run(seconds: 0.5, 2.5 * Usual);
+        Assert.True(Run(seconds: 0.2, 2.5 * Usual) < 50);
     }
 
     [Fact]
@@ -56,7 +64,7 @@ public sealed class BackgroundAdmissionTests
     [Fact]
     public void A_latency_that_stays_high_at_the_lowest_rate_becomes_the_usual_one()
     {
-        Run(seconds: 10, 10 * Usual);
+        Run(seconds: 15, 10 * Usual);
         Assert.True(Run(seconds: 1, 10 * Usual) > 200);
     }
 
