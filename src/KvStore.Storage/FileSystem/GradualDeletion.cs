@@ -6,16 +6,21 @@ namespace KvStore.Storage.FileSystem;
 /// Frees the space of large unlinked files in small steps on a background thread. A file system that discards freed
 /// blocks would otherwise delay every sync on the disk while it frees a whole file (docs/internals/decisions/files.md).
 /// </summary>
-/// <param name="freeBytesMin">A disk with less free space needs the space at once.</param>
-/// <param name="pause">Runs after every step.</param>
-internal sealed class GradualDeletion(ulong freeBytesMin, Action pause)
+internal sealed class GradualDeletion
 {
     internal const long StepBytes = 2 << 20;
 
     /// <summary>Each waiting file keeps a descriptor open.</summary>
-    private const int WaitingFilesMax = 256;
+    private const int WaitingFilesMax = 64;
 
-    private readonly Lazy<BlockingCollection<LibcHandle>> _waitingFiles = new(() => Start(pause));
+    private readonly ulong _freeBytesMin;
+    private readonly Action _pause;
+    private readonly Lazy<BlockingCollection<LibcHandle>> _waitingFiles;
+
+    /// <param name="freeBytesMin">A disk with less free space needs the space at once.</param>
+    /// <param name="pause">Runs after every step.</param>
+    public GradualDeletion(ulong freeBytesMin, Action pause) =>
+        (_freeBytesMin, _pause, _waitingFiles) = (freeBytesMin, pause, new(Start));
 
     public static GradualDeletion Shared { get; } = new(4UL << 30, static () => Thread.Sleep(millisecondsTimeout: 5));
 
@@ -30,13 +35,13 @@ internal sealed class GradualDeletion(ulong freeBytesMin, Action pause)
     /// <summary>Truncation must never reach a file that still has a hard link or a reader.</summary>
     private static bool IsLastReference(LibcHandle file) => HasNoLinks(file) && HasNoOtherDescriptors(file);
 
-    /// <summary>Stops early if a step fails, because closing the file frees the rest.</summary>
-    private static void Shrink(LibcHandle file, Action pause)
+    /// <summary>Stops early if the disk fills up or a step fails, because closing the file frees the rest.</summary>
+    private void Shrink(LibcHandle file)
     {
         for (long length = LengthOf(file) - StepBytes; length > 0; length -= StepBytes)
         {
-            if (Libc.Truncate(file, length) != 0) return;
-            pause();
+            if (!HasFreeSpace(file) || Libc.Truncate(file, length) != 0) return;
+            _pause();
         }
     }
 
@@ -44,7 +49,7 @@ internal sealed class GradualDeletion(ulong freeBytesMin, Action pause)
 
     private bool HasFreeSpace(LibcHandle file) =>
         Libc.FileSystemStatus(file, out Libc.StatVfs status) == 0
-        && (UInt128)status.FragmentBytes * status.FragmentsAvailable >= freeBytesMin;
+        && (UInt128)status.FragmentBytes * status.FragmentsAvailable >= _freeBytesMin;
 
     private static bool HasNoLinks(LibcHandle file)
     {
@@ -61,20 +66,20 @@ internal sealed class GradualDeletion(ulong freeBytesMin, Action pause)
 
     /// <summary>
     /// Linux grants a write lease only to the sole descriptor of a file. An open that races with the lease sends a
-    /// signal, so the default SIGIO, which would end the process, is replaced by one that is ignored.
+    /// signal, so the default SIGIO, which would terminate the process, is replaced by one that is ignored.
     /// </summary>
     private static bool HasNoOtherDescriptors(LibcHandle file) =>
         Libc.Control(file, Libc.SetSignal, Libc.SignalUrgent) == 0
         && Libc.Control(file, Libc.SetLease, Libc.LeaseWrite) == 0
         && Libc.Control(file, Libc.SetLease, Libc.LeaseNone) == 0;
 
-    private static BlockingCollection<LibcHandle> Start(Action pause)
+    private BlockingCollection<LibcHandle> Start()
     {
         BlockingCollection<LibcHandle> files = new(WaitingFilesMax);
         new Thread(() =>
         {
             foreach (LibcHandle file in files.GetConsumingEnumerable())
-                using (file) Shrink(file, pause);
+                using (file) Shrink(file);
         }) { IsBackground = true, Name = "file deletion" }.Start();
         return files;
     }

@@ -14,7 +14,7 @@ public interface IFileSystem
     void CreateDirectory(string path);
     /// <summary>Names (not paths) of the files and directories in a directory, in ordinal order.</summary>
     IReadOnlyList<string> List(string path);
-    /// <summary>Removes the name at once. On a disk with ample room, the space may become free later.</summary>
+    /// <summary>Removes the name at once. On a disk with enough free space, the file may be freed later.</summary>
     void DeleteFile(string path);
     /// <summary>Deletes a directory and all in it.</summary>
     void DeleteDirectory(string path);

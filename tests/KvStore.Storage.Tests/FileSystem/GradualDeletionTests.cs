@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
+using System.Threading.Channels;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Tests.FileSystem;
@@ -14,23 +15,29 @@ public sealed class GradualDeletionTests : IDisposable
     private const long FileBytes = (Steps + 1) * GradualDeletion.StepBytes;
 
     private readonly string _root = Directory.CreateTempSubdirectory().FullName;
-    private readonly SemaphoreSlim _finishedSteps = new(0);
+    private readonly Channel<bool> _finishedSteps = Channel.CreateUnbounded<bool>();
     private readonly PosixFileSystem _fileSystem;
 
     public GradualDeletionTests() =>
-        _fileSystem = new() { Deletion = new(freeBytesMin: 0, pause: () => _finishedSteps.Release()) };
+        _fileSystem = new() { Deletion = new(freeBytesMin: 0, pause: () => _finishedSteps.Writer.TryWrite(true)) };
 
-    public void Dispose()
-    {
-        Directory.Delete(_root, recursive: true);
-        _finishedSteps.Dispose();
-    }
+    public void Dispose() => Directory.Delete(_root, recursive: true);
 
     [LinuxFact]
     public async Task A_large_file_loses_its_name_at_once_and_its_space_in_steps()
     {
-        await DeleteLargeFileAsync();
+        await DeleteLargeFileAsync("first");
         Assert.Empty(_fileSystem.List(_root));
+        await DeleteLargeFileAsync();
+        Assert.False(IsOpen("first"));
+    }
+
+    [LinuxFact]
+    public void A_disk_with_little_free_space_gets_the_space_back_at_once()
+    {
+        PosixFileSystem almostFull = new() { Deletion = new(ulong.MaxValue, pause: static () => { }) };
+        almostFull.DeleteFile(Create("large"));
+        Assert.False(IsOpen("large"));
     }
 
     [LinuxFact]
@@ -56,11 +63,15 @@ public sealed class GradualDeletionTests : IDisposable
     }
 
     /// <summary>Files are truncated in order, so any earlier file has been handled when this returns.</summary>
-    private async Task DeleteLargeFileAsync()
+    private async Task DeleteLargeFileAsync(string name = "large")
     {
-        _fileSystem.DeleteFile(Create("large"));
-        for (int step = 0; step < Steps; step++) Assert.True(await _finishedSteps.WaitAsync(TimeSpan.FromMinutes(1)));
+        _fileSystem.DeleteFile(Create(name));
+        for (int step = 0; step < Steps; step++)
+            await _finishedSteps.Reader.ReadAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(1));
     }
+
+    private bool IsOpen(string name) => new DirectoryInfo("/proc/self/fd").EnumerateFileSystemInfos()
+        .Any(descriptor => descriptor.LinkTarget == $"{_root}/{name} (deleted)");
 
     private string Create(string name)
     {
