@@ -21,21 +21,21 @@ public sealed class FirstContactTests
     [Fact]
     public async Task A_client_with_slow_endpoints_keeps_its_turn_until_any_request_completes()
     {
-        using var turns = new SemaphoreSlim(1);
+        var turns = new DialTurns(1);
         var answer = new TaskCompletionSource<Failure?>();
 
         await new FirstContact(TimeSpan.FromSeconds(1), turns).AskAsync(["a", "b", "c"],
             address => address == "b" ? answer.Task : new TaskCompletionSource<Failure?>().Task);
 
-        Assert.Equal(0, turns.CurrentCount);
+        Assert.False(await turns.TryTakeAsync(() => Task.CompletedTask));
         answer.SetResult(null);
-        await turns.WaitAsync().WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.True(await turns.TryTakeAsync(() => new TaskCompletionSource().Task).WaitAsync(TimeSpan.FromMinutes(1)));
     }
 
     private static async Task<List<string>> DialledAsync(Task<Failure?> answer)
     {
         var dialled = new List<string>();
-        await new FirstContact(TimeSpan.FromSeconds(1), new SemaphoreSlim(1)).AskAsync(["a", "b", "c"], address =>
+        await new FirstContact(TimeSpan.FromSeconds(1), new DialTurns(1)).AskAsync(["a", "b", "c"], address =>
         {
             dialled.Add(address);
             return answer;

@@ -4,25 +4,18 @@ namespace KvStore.Client.Internal.Routing;
 /// Asks for a client's first cluster map with as few connections as possible, because each costs a TLS handshake on
 /// both sides. It dials one endpoint, and the others only if that one fails or is slow.
 /// </summary>
-/// <param name="timeout">The time that the client has for connecting. Each wait takes at most a quarter of it.</param>
-/// <param name="turns">Limits how many clients dial at once. The default is shared by the whole process.</param>
-internal sealed class FirstContact(TimeSpan timeout, SemaphoreSlim? turns = null)
+/// <param name="timeout">The time that the client has for connecting. A period of waiting is a quarter of it.</param>
+/// <param name="turns">Limits how many clients dial at once.</param>
+internal sealed class FirstContact(TimeSpan timeout, DialTurns turns)
 {
-    private const int ClientsAtOnceMax = 8;
-
     private static readonly TimeSpan PatienceMax = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>If hundreds of clients of one process dialled at once, every endpoint would seem slow.</summary>
-    private static readonly SemaphoreSlim SharedTurns = new(ClientsAtOnceMax);
-
-    private readonly SemaphoreSlim _turns = turns ?? SharedTurns;
 
     /// <returns>The requests that were started. The result of each is null if it has brought a map.</returns>
     public async Task<List<Task<Failure?>>> AskAsync(string[] addresses, Func<string, Task<Failure?>> ask)
     {
         if (addresses is [var only]) return [ask(only)];
         var waitMax = timeout / 4;
-        var hasTurn = await _turns.WaitAsync(waitMax).ConfigureAwait(false);
+        var hasTurn = await turns.TryTakeAsync(() => Task.Delay(waitMax)).ConfigureAwait(false);
         List<Task<Failure?>> requests = [];
         try
         {
@@ -44,9 +37,9 @@ internal sealed class FirstContact(TimeSpan timeout, SemaphoreSlim? turns = null
     /// Releases the turn when any request completes. If it were released as soon as the client dials its other
     /// endpoints, a busy process would accumulate handshakes, which would make later clients dial all endpoints too.
     /// </summary>
-    private async Task ReleaseTurnAfterAnyAsync(Task[] requests)
+    private async Task ReleaseTurnAfterAnyAsync(Task<Failure?>[] requests)
     {
-        if (requests.Length > 0) await Task.WhenAny(requests).ConfigureAwait(false);
-        _turns.Release();
+        var first = requests.Length > 0 ? await Task.WhenAny(requests).ConfigureAwait(false) : null;
+        turns.Release(hasConnected: first is { IsCompletedSuccessfully: true, Result: null });
     }
 }
