@@ -32,6 +32,27 @@ public sealed class FirstContactTests
         Assert.True(await turns.TryTakeAsync(() => new TaskCompletionSource().Task).WaitAsync(TimeSpan.FromMinutes(1)));
     }
 
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 1)]
+    public async Task Only_a_successful_contact_makes_other_clients_wait_longer(bool succeeds, int expectedPeriods)
+    {
+        var turns = new DialTurns(1);
+        var answer = new TaskCompletionSource<Failure?>();
+        await new FirstContact(TimeSpan.FromSeconds(1), turns).AskAsync(["a", "b"], _ => answer.Task);
+        var nextClient = turns.TryTakeAsync(() => new TaskCompletionSource().Task);
+        var periods = 0;
+
+        await turns.TryTakeAsync(() =>
+        {
+            periods++;
+            answer.TrySetResult(succeeds ? null : new Failure(ErrorCode.Unavailable, "refused"));
+            return nextClient;
+        });
+
+        Assert.Equal(expectedPeriods, periods);
+    }
+
     private static async Task<List<string>> DialledAsync(Task<Failure?> answer)
     {
         var dialled = new List<string>();
