@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace KvStore.Server.Tests.EndToEnd;
 
 /// <summary>
-/// docs/operating/monitoring.md has every metric as a node tells it, and neither it nor alerts and dashboards name
-/// another one. KVSTORE_REWRITE=1 writes the table anew.
+/// docs/reference/metrics.md lists every metric that a node reports. That page, the runbooks, the alerts and the
+/// dashboards name no other metric. KVSTORE_REWRITE=1 regenerates the table.
 /// </summary>
 public sealed partial class MetricsPageTests(SingleNode node) : IClassFixture<SingleNode>
 {
@@ -15,7 +15,7 @@ public sealed partial class MetricsPageTests(SingleNode node) : IClassFixture<Si
         var told = Told().Matches(await http.GetStringAsync(new Uri("/metrics", UriKind.Relative)));
         var expected = "| metric | type | description | when to investigate |\n|---|---|---|---|\n"
             + string.Concat(told.OrderBy(metric => metric.Groups["name"].Value, StringComparer.Ordinal).Select(Row));
-        var page = Path.Combine(TestPaths.Root, "docs", "operating", "monitoring.md");
+        var page = Path.Combine(TestPaths.Root, "docs", "reference", "metrics.md");
         var text = await File.ReadAllTextAsync(page);
         var begin = text.IndexOf("| metric |", StringComparison.Ordinal);
         var end = text.IndexOf("\n\n", begin, StringComparison.Ordinal) + 1;
@@ -24,7 +24,8 @@ public sealed partial class MetricsPageTests(SingleNode node) : IClassFixture<Si
         else Assert.Equal(expected, text[begin..end]);
         var names = told.Select(metric => metric.Groups["name"].Value);
         var config = Path.Combine(TestPaths.Root, "config");
-        foreach (var file in Directory.GetFiles(config, "*.*", SearchOption.AllDirectories).Append(page))
+        var runbooks = Path.Combine(TestPaths.Root, "docs", "operating", "monitoring.md");
+        foreach (var file in Directory.GetFiles(config, "*.*", SearchOption.AllDirectories).Concat([page, runbooks]))
             Assert.Empty(Named().Matches(await File.ReadAllTextAsync(file)).Select(name => name.Value).Except(names));
     }
 
