@@ -1,4 +1,4 @@
-# Sourced by the scripts in tools/: where things are, and building what is not built.
+# Sourced by the scripts in tools/ and tests/scripts/. It locates the programs and builds those that are out of date.
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 configuration=Release
 server=$root/artifacts/KvStore.Server/KvStore.Server
@@ -32,67 +32,115 @@ stale() {
   [ -n "$(find "$@" "$root/Directory.Build.props" "$root/Directory.Packages.props" "$root/tools/kvprofile/kvstore.mibc" \( -name bin -o -name obj \) -prune -o -type f -newer "$output" -print -quit)" ]
 }
 
-# build PROJECT...: quietly, and the compiler's words when it fails.
+# compile ARGUMENT...: runs dotnet without analyzers and prints each finished project. The full output goes to $log.
+compile() {
+  local began=$SECONDS line
+  dotnet "$@" -c $configuration -p:RunAnalyzers=false -v m -nologo -tl:off 2>&1 | tee "$log" | while IFS= read -r line; do
+    case $line in
+      *"Determining projects to restore"*) echo "  checking the packages of a project" ;;
+      *" -> "*.dll) echo "${line% -> *} ($((SECONDS - began)) s)" ;;
+      *"Generating native code"*) echo "  generating native code, which takes a few minutes" ;;
+    esac
+  done >&2
+  return "${PIPESTATUS[0]}"
+}
+
+build_failed() { cat "$log" >&2; rm -f "$log"; echo "Building $1 failed." >&2; exit 1; }
+
+# build PROJECT...: builds for the .NET runtime.
 build() {
   need_sdk
   local log project
   log=$(mktemp)
-  for project in "$@"; do
-    if ! dotnet build "$root/$project" -c $configuration -v q -nologo >"$log" 2>&1; then
-      cat "$log" >&2; rm -f "$log"
-      echo "Building $project failed." >&2
-      exit 1
-    fi
-  done
+  for project in "$@"; do compile build "$root/$project" || build_failed "$project"; done
   rm -f "$log"
 }
 
-# publish PROJECT...: into artifacts/, as native programs, which neither start slowly nor compile while they run. Where there is no linker, or no such compiler in the registry, it says so
-# and they run on the runtime, compiled ahead of time as far as that goes.
+# publish PROJECT...: compiles native programs into artifacts/. If the machine has no linker, or the package source has no
+# native compiler, it reports that and publishes them for the .NET runtime. KV_CPU selects an instruction set other than
+# the portable baseline, such as "native".
 publish() {
   need_sdk
   local log project output linker variant
   linker=$(command -v clang || command -v gcc || echo "")
-  [ -n "$linker" ] || echo "Neither clang nor gcc is installed: $* will run on the runtime." >&2
-  # For a quick try of a change: compiling natively takes minutes.
-  if [ "${KV_NATIVE:-yes}" = no ]; then linker=""; fi
+  [ -n "$linker" ] || echo "Neither clang nor gcc is installed: $* will run on the .NET runtime." >&2
+  [ "${KV_NATIVE:-yes}" = yes ] || linker=""
   log=$(mktemp)
   for project in "$@"; do
     output=$root/artifacts/$(basename "$project")
     for variant in ${linker:+"--use-current-runtime -p:PublishAot=true -p:CppCompilerAndLinker=$linker${KV_CPU:+ -p:IlcInstructionSet=$KV_CPU}"} "--use-current-runtime --no-self-contained -p:PublishReadyToRun=true" ""; do
-      rm -rf "$output"
-      case $variant in
-        *PublishAot*) echo "  $project: restoring packages and compiling a native program …" >&2 ;;
-        *) echo "  $project: restoring packages and compiling for the .NET runtime …" >&2 ;;
-      esac
-      # In folders of its own: else it and the ordinary build would compile everything anew after each other.
+      rm -rf "$output" "$output.kind"
+      # With shared intermediate folders, this and the ordinary build would recompile everything after each other.
       # shellcheck disable=SC2086
-      if dotnet publish "$root/$project" -c $configuration $variant -p:RunAnalyzers=false --artifacts-path "$root/artifacts/publishing" -o "$output" -v q -nologo >"$log" 2>&1; then
-        [ -z "${KV_CPU:-}" ] || echo "$KV_CPU" >"$output/instruction-set"
+      if compile publish "$root/$project" $variant --artifacts-path "$root/artifacts/publishing" -o "$output"; then
+        requested_kind >"$output.kind"
         continue 2
       fi
-      # What this machine or the registry lacks leads on to the next variant, what is wrong with the code does not.
+      # A missing tool leads to the next variant, but an error in the code does not.
       if [ -z "$variant" ] || grep -qE 'error (CS|CA|IL|IDE|RS)[0-9]+' "$log"; then break; fi
-      echo "$project: $(grep -m 1 -oE 'error [^[]*' "$log"); it is built to run on the runtime." >&2
+      echo "$project: $(grep -m 1 -oE 'error [^[]*' "$log"); it will run on the .NET runtime." >&2
     done
-    cat "$log" >&2; rm -f "$log"
-    echo "Building $project failed." >&2
-    exit 1
+    build_failed "$project"
   done
   rm -f "$log"
 }
 
-# for_other_cpu PROGRAM: true when it was published with another value of KV_CPU. Unset, that variable means the portable
-# baseline; KV_CPU=native uses every instruction of this machine.
-for_other_cpu() { [ "$(cat "$(dirname "$1")/instruction-set" 2>/dev/null)" != "${KV_CPU:-}" ]; }
+requested_kind() { echo "native=${KV_NATIVE:-yes} cpu=${KV_CPU:-}"; }
 
+# other_kind PROGRAM: true unless the program was published with the current values of KV_NATIVE and KV_CPU.
+other_kind() { [ "$(cat "$(dirname "$1").kind" 2>/dev/null)" != "$(requested_kind)" ]; }
+
+outdated_product() { stale "$server" "$root/src" || stale "$kvctl" "$root/src"; }
+
+# build_product: brings the server and kvctl in artifacts/ up to date. With KV_NATIVE=yes they are native programs.
+# Otherwise current programs of either kind are kept, and outdated ones are built for the .NET runtime.
 build_product() {
   [ "${KV_PROGRAMS:-}" != solution ] || return 0
-  if stale "$server" "$root/src" || stale "$kvctl" "$root/src" || for_other_cpu "$server" || for_other_cpu "$kvctl"; then
-    echo "Building the server and kvctl. The first build downloads packages and takes several minutes." >&2
+  if [ "${KV_NATIVE:-no}" = yes ]; then
+    outdated_product || other_kind "$server" || other_kind "$kvctl" || return 0
+    echo "Compiling the server and kvctl to native programs. This takes about seven minutes on two cores." >&2
     publish src/KvStore.Server src/KvStore.Cli
-    touch "$server" "$kvctl"
+  else
+    outdated_product || return 0
+    echo "Building the server and kvctl." >&2
+    need_sdk
+    local log name
+    log=$(mktemp)
+    compile build "$root/tools/Programs.proj" || build_failed "the server and kvctl"
+    rm -f "$log"
+    mkdir -p "$root/artifacts"
+    # Running nodes have the old files mapped, so the files are replaced and never overwritten.
+    for name in KvStore.Server KvStore.Cli; do
+      rm -rf "$root/artifacts/$name" "$root/artifacts/$name.kind"
+      cp -r "$root/src/$name/bin/$configuration/net10.0" "$root/artifacts/$name"
+    done
   fi
+  touch "$server" "$kvctl"
+}
+
+has_commit() { git -C "$root" cat-file -e "$1^{commit}" 2>/dev/null; }
+
+# check_out_release COMMIT: extracts the sources of an earlier release once, and sets release_root.
+check_out_release() {
+  has_commit "$1" || { echo "This clone has no commit $1. If it is shallow, run: git fetch --unshallow" >&2; exit 1; }
+  release_root=$root/artifacts/releases/$(git -C "$root" rev-parse --short=8 "$1^{commit}")
+  [ ! -d "$release_root" ] || return 0
+  mkdir -p "$release_root.partial"
+  git -C "$root" archive "$1" | tar x -C "$release_root.partial" && mv "$release_root.partial" "$release_root"
+}
+
+# build_release COMMIT: builds the programs of an earlier release once for the .NET runtime, and sets release_server and
+# release_kvctl.
+build_release() {
+  check_out_release "$1"
+  release_server=$release_root/src/KvStore.Server/bin/$configuration/net10.0/KvStore.Server
+  release_kvctl=$release_root/src/KvStore.Cli/bin/$configuration/net10.0/kvctl
+  [ ! -f "$release_root/built" ] || return 0
+  echo "Building release $1 …" >&2
+  cp "$root/tools/Programs.proj" "$release_root/tools/"
+  # A vulnerability that was published after a release must not fail its build.
+  (root=$release_root; export NuGetAudit=false; build tools/Programs.proj) || exit 1
+  touch "$release_root/built"
 }
 
 jepsen_dll=$root/jepsen/KvStore.Jepsen/bin/$configuration/net10.0/KvStore.Jepsen.dll
