@@ -1,9 +1,9 @@
 using System.Globalization;
 using KvStore.Node.Startup;
 using KvStore.Raft;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
-using KvStore.Storage.FileSystem;
 
 namespace KvStore.Node.Tests.Cluster;
 

@@ -1,5 +1,6 @@
 using KvStore.Node.Startup;
 using KvStore.Raft;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,6 +1,6 @@
 using KvStore.Node.Startup;
 using KvStore.Raft;
-using KvStore.Storage.FileSystem;
+using KvStore.Simulation.MemoryStorage;
 
 namespace KvStore.Node.Tests.Startup;
 

@@ -3,13 +3,13 @@ using Google.Protobuf;
 using KvStore.Node.Peer;
 using KvStore.Node.Snapshots;
 using KvStore.Raft;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
 using KvStore.StateMachine.Sessions;
 using KvStore.Storage.Engine;
-using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Node.Tests.StateMachine;

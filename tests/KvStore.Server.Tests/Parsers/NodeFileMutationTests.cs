@@ -5,9 +5,9 @@ using KvStore.Node.Scrubbing;
 using KvStore.Node.Startup;
 using KvStore.Raft;
 using KvStore.Server.Identity;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage;
-using KvStore.Storage.FileSystem;
 using KvStore.Tests;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -2,9 +2,9 @@ using Google.Protobuf;
 using KvStore.Node.Peer;
 using KvStore.Node.Snapshots;
 using KvStore.Raft;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
-using KvStore.Storage.FileSystem;
 using KvStore.Tests;
 using Microsoft.Extensions.Logging.Abstractions;
 

@@ -7,9 +7,8 @@ using KvStore.Server.Hosting.Turns;
 using KvStore.Server.Identity;
 using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.Transport;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.StateMachine.Placement;
-using KvStore.Storage.Engine;
-using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Server.Tests.Transport;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Simulation.World;
 using KvStore.Storage.FileSystem;
 

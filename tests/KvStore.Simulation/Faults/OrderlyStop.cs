@@ -1,3 +1,4 @@
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Simulation.World;
 using KvStore.Storage.FileSystem;
 

@@ -1,7 +1,7 @@
 using KvStore.Raft;
 using KvStore.Simulation.Checks;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Simulation.World;
-using KvStore.Storage.FileSystem;
 using KvStore.Storage.Wal;
 using Microsoft.Extensions.Logging.Abstractions;
 

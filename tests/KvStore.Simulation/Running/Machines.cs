@@ -1,5 +1,6 @@
 using KvStore.Node;
 using KvStore.Raft;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Simulation.World;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;

@@ -1,6 +1,7 @@
 using KvStore.Node;
 using KvStore.Node.Startup;
 using KvStore.Raft;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.Engine;
 using KvStore.Storage.FileSystem;
 

@@ -1,6 +1,6 @@
 using System.Text;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.Engine;
-using KvStore.Storage.FileSystem;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Storage.Tests.Engine;

@@ -1,3 +1,4 @@
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.Engine;
 using KvStore.Storage.FileSystem;
 

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Tests.FileSystem;

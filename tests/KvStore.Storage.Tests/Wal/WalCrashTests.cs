@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Wal;
 using static KvStore.Storage.Tests.Wal.WalBench;

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using KvStore.Raft;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Wal;
 using static KvStore.Storage.Tests.Wal.WalBench;

@@ -1,4 +1,4 @@
-using KvStore.Storage.FileSystem;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.Wal;
 using KvStore.Tests;
 using static KvStore.Storage.Tests.Wal.WalBench;

@@ -1,5 +1,5 @@
 using KvStore.Raft;
-using KvStore.Storage.FileSystem;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.Scrubbing;
 using KvStore.Storage.Wal;
 using static KvStore.Storage.Tests.Wal.WalBench;

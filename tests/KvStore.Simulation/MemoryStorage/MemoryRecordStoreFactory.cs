@@ -1,6 +1,7 @@
+using KvStore.Storage.Engine;
 using KvStore.Storage.FileSystem;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
 /// The deterministic twin of FASTER for simulation: what was checkpointed survives a crash of the file system, later

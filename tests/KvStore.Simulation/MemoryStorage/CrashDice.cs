@@ -1,4 +1,4 @@
-namespace KvStore.Storage.FileSystem;
+namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
 /// What happens to the unsynced sectors of one file in one crash; drawn per file, so that whole losses and whole

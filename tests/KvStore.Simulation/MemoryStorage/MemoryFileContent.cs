@@ -1,4 +1,4 @@
-namespace KvStore.Storage.FileSystem;
+namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
 /// The bytes of one in-memory file, sparse; what was written since the last sync can be lost in a crash.

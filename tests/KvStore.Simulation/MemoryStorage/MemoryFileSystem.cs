@@ -1,6 +1,7 @@
 using KvStore.Raft;
+using KvStore.Storage.FileSystem;
 
-namespace KvStore.Storage.FileSystem;
+namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
 /// The file system of simulation: it can crash (unsynced sectors and names are kept, lost or torn, by seed), fail, fill

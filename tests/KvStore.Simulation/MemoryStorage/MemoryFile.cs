@@ -1,4 +1,6 @@
-namespace KvStore.Storage.FileSystem;
+using KvStore.Storage.FileSystem;
+
+namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>An open file of a <see cref="MemoryFileSystem"/>; dead after a crash.</summary>
 internal sealed class MemoryFile(MemoryFileSystem fileSystem, string path, MemoryFileContent content, long incarnation,

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Numerics;
 using KvStore.Raft;
 
-namespace KvStore.Storage.FileSystem;
+namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
 /// A piece of an in-memory file, with what its unsynced sectors held when they were last durable. What is known of a

@@ -2,10 +2,12 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using KvStore.Raft;
+using KvStore.Storage;
+using KvStore.Storage.Engine;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
 /// Records in memory; a checkpoint appends what came since the last one to the file DATA-n and seals n, length and

@@ -1,4 +1,4 @@
-namespace KvStore.Storage.FileSystem;
+namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
 /// One call that reaches a <see cref="MemoryFileSystem"/>. <see cref="Number"/> counts the calls that change or sync

@@ -1,7 +1,8 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
+using KvStore.Storage.Engine;
 
-namespace KvStore.Storage.Engine;
+namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
 /// Records by id, and in the order in which they came: one hash table over a list, so that the collector finds no

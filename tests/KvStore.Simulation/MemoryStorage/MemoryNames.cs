@@ -1,4 +1,4 @@
-namespace KvStore.Storage.FileSystem;
+namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
 /// The names of an in-memory file system: what processes see, and what a crash would leave of it while directories are
