@@ -43,8 +43,9 @@ public sealed class LimitsPageTests
         yield return ("Keys examined by a transaction", Count(TransactionLimits.KeysVisitedMax), Invalid);
         yield return ("Nesting depth of transactions", $"{TransactionLimits.DepthMax} levels", Invalid);
         yield return ("History retention",
-            $"{Count(settings.HistorySecondsKept)} s (`HistorySecondsKept`) and "
-            + $"{Count(settings.HistoryRevisionsKept)} revisions per range (`HistoryRevisionsKept`)",
+            $"{Count(settings.HistorySecondsKept)} s (`HistorySecondsKept`) and at most "
+            + $"{Count(settings.HistoryRevisionsKept)} revisions per range (`HistoryRevisionsKept`), "
+            + "within a budget per group",
             "Reads and watches of older revisions fail with `COMPACTED`.");
         yield return ("Time to live (TTL) of a lease or lock",
             $"{Count(LeaseLimits.TimeToLiveMin.TotalSeconds)} s to {Count(LeaseLimits.TimeToLiveMax.TotalSeconds)} s",
