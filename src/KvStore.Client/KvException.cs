@@ -17,6 +17,9 @@ public abstract class KvException : Exception
     /// </summary>
     public abstract bool IsTransient { get; }
 
+    /// <summary>The cause, where the exception's type covers several. A timeout has that of its last error.</summary>
+    public KvErrorReason Reason { get; init; }
+
     /// <summary>Whether the failed write may have taken effect.</summary>
     public KvOutcome Outcome { get; }
 

@@ -19,6 +19,9 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
     /// </summary>
     public int NewestClusterVersion { get; init; } = 1;
 
+    /// <summary>The machine-readable form of <see cref="NotReadyReason"/>.</summary>
+    public KvErrorReason NotReadyCause { get; init; }
+
     internal static KvNodeStatus From(StatusResponse status) => new(
         status.NodeId,
         status.ClusterId,
@@ -30,6 +33,7 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
         [.. status.Replicas.OrderBy(r => r.GroupId).Select(KvReplicaStatus.From)])
     {
         NewestClusterVersion = (int)Math.Max(status.NewestClusterVersion, 1),
+        NotReadyCause = Internal.Failure.ToPublic(Protocol.ErrorReasons.Of(status)),
     };
 }
 

@@ -168,12 +168,16 @@ public sealed class KvNode : IDisposable
     /// Null when the node serves: it has the map, and every local replica knows a leader and has caught up since the
     /// start; else why not.
     /// </summary>
-    public string? NotReadyReason => Failure is { } failure ? $"the node has stopped: {failure.Message}"
-        : _runtime.IsStopping ? "the node is stopping"
-        : Membership.NotReadyReason is { } notAMember ? notAMember
+    public string? NotReadyReason => NotReady?.Text;
+
+    private NotReady? NotReady =>
+        Failure is { } failure ? new(NodeErrorReason.Stopping, $"the node has stopped: {failure.Message}")
+        : _runtime.IsStopping ? new(NodeErrorReason.Stopping, NodeError.Stopping.Message)
+        : Membership.NotReady is { } notAMember ? notAMember
         : Readiness.Reason(_options.Id, _replicas.View) is not { } reason ? null
-        : _runtime.WalWriter.HasRoomForOthers ? reason
-        : $"{reason}; this node's disk is nearly full, so it cannot store the entries that it has missed";
+        : _runtime.WalWriter.HasRoomForOthers ? new(NodeErrorReason.Other, reason)
+        : new(NodeErrorReason.DiskFull,
+            $"{reason}; this node's disk is nearly full, so it cannot store the entries that it has missed");
 
     /// <summary>Whether the node is joining, a member, or removed.</summary>
     public NodeMembership Membership => _runtime.Membership;
@@ -291,8 +295,7 @@ public sealed class KvNode : IDisposable
         ArgumentNullException.ThrowIfNull(completed);
         if (_failure.Exception is not null)
             completed(LogIndex.None, default, _failure.AsError() with { OutcomeUnknown = false });
-        else if (_runtime.IsStopping)
-            completed(LogIndex.None, default, new NodeError(NodeErrorCode.Unavailable, "the node is stopping"));
+        else if (_runtime.IsStopping) completed(LogIndex.None, default, NodeError.Stopping);
         else _runtime.Calls.Call(group, command, deadline, retry, completed);
     }
 
@@ -407,10 +410,8 @@ public sealed class KvNode : IDisposable
     private void ThrowIfFailedOrStopping()
     {
         ThrowIfFailed();
-        if (_runtime.IsStopping) throw new NodeException(Stopping);
+        if (_runtime.IsStopping) throw new NodeException(NodeError.Stopping);
     }
-
-    private static NodeError Stopping => new(NodeErrorCode.Unavailable, "the node is stopping");
 
     private void ThrowIfFailed()
     {
@@ -446,7 +447,7 @@ public sealed class KvNode : IDisposable
     internal ulong? GroupTimeOf(GroupId group) => _replicas.View.Find(group)?.GroupTimeAt(_services.Time.Now);
 
     public NodeStatus Status() =>
-        new(Id, ClusterId, NotReadyReason, [.. _replicas.View.Replicas.Select(StatusOf)], _wal.Bytes);
+        new(Id, ClusterId, NotReady, [.. _replicas.View.Replicas.Select(StatusOf)], _wal.Bytes);
 
     private ReplicaStatus StatusOf(GroupReplica replica) =>
         ReplicaStatus.Of(replica, _services.Time.Now, _runtime.Transactions.Torn.Of(replica.Group));
@@ -459,7 +460,7 @@ public sealed class KvNode : IDisposable
     {
         if (_runtime.BeginStopping() && Failure is null)
         {
-            _runtime.Watches.EndAll(Stopping);
+            _runtime.Watches.EndAll(NodeError.Stopping);
             var drain = new Drain(_runtime.Workers.Loops.Count, _services.Time.Now + deadline);
             foreach (var loop in _runtime.Workers.Loops) loop.Post(LoopInput.BeginDrain(drain));
             await drain.Completion;
@@ -483,7 +484,7 @@ public sealed class KvNode : IDisposable
         try
         {
             if (ending == Ending.Orderly) _runtime.HandOffWaits.Close();
-            if (ending == Ending.Orderly) _runtime.Calls.Close(Stopping);
+            if (ending == Ending.Orderly) _runtime.Calls.Close(NodeError.Stopping);
             if (ending == Ending.Orderly && Failure is null) _wal.Seal();
         }
         finally

@@ -9,6 +9,11 @@ namespace KvStore.Node;
 /// </summary>
 public sealed record NodeError(NodeErrorCode Code, string Message)
 {
+    internal static NodeError Stopping { get; } =
+        new(NodeErrorCode.Unavailable, "the node is stopping") { Reason = NodeErrorReason.Stopping };
+
+    /// <summary>The cause, for code that must distinguish errors. Such code never examines the message.</summary>
+    public NodeErrorReason Reason { get; init; } = NodeErrorReason.Other;
     public bool OutcomeUnknown { get; init; }
     public TimeSpan RetryAfter { get; init; }
     public StateMachine.Placement.RangeDescriptor? Range { get; init; }
@@ -32,7 +37,27 @@ public sealed record NodeError(NodeErrorCode Code, string Message)
         ArgumentNullException.ThrowIfNull(refusal);
         var code = refusal.Status == CommandStatus.NotColocated
             ? NodeErrorCode.NotColocated : NodeErrorCode.InvalidArgument;
-        return new NodeError(code, refusal.Message) { Keys = refusal.Keys };
+        return OfRefusal(code, refusal.Message) with { Keys = refusal.Keys };
+    }
+
+    /// <summary>Returns the error for a refusal of the state machine, whose stored text identifies the cause.</summary>
+    internal static NodeError OfRefusal(NodeErrorCode code, string text)
+    {
+        var cause = text.EndsWith(RefusalTexts.NothingChanged, StringComparison.Ordinal)
+            ? text[..^RefusalTexts.NothingChanged.Length] : text;
+        return new NodeError(code, text)
+        {
+            Reason = code switch
+            {
+                NodeErrorCode.InvalidArgument when Is(RefusalTexts.DuplicateKey) => NodeErrorReason.DuplicateKey,
+                NodeErrorCode.FailedPrecondition when Is(RefusalTexts.KeyNotFound) => NodeErrorReason.KeyNotFound,
+                NodeErrorCode.FailedPrecondition when Is(RefusalTexts.Migrating) => NodeErrorReason.Migrating,
+                NodeErrorCode.ResourceExhausted when Is(RefusalTexts.LeaseTableFull) => NodeErrorReason.LeaseTableFull,
+                _ => NodeErrorReason.Other,
+            },
+        };
+
+        bool Is(string ending) => cause.EndsWith(ending, StringComparison.Ordinal);
     }
 }
 

@@ -7,7 +7,7 @@ using KvStore.Raft;
 
 namespace KvStore.Node;
 
-public sealed record NodeStatus(NodeId Id, ReadOnlyMemory<byte> ClusterId, string? NotReadyReason,
+public sealed record NodeStatus(NodeId Id, ReadOnlyMemory<byte> ClusterId, NotReady? NotReady,
     IReadOnlyList<ReplicaStatus> Replicas, long WalBytes);
 
 /// <summary>

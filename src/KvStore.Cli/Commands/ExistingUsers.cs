@@ -13,8 +13,7 @@ internal static class ExistingUsers
         {
             await create().ConfigureAwait(false);
         }
-        catch (KvPreconditionFailedException refusal) when (
-            refusal.Message.Contains(" already", StringComparison.Ordinal))
+        catch (KvPreconditionFailedException refusal) when (refusal.Reason == KvErrorReason.AlreadyExists)
         {
             var users = await client.Users.ListAsync(cancellationToken).ConfigureAwait(false);
             if (!users.Any(user => user.Name == name && user.HasPassword == (password is not null)

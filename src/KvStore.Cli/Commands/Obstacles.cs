@@ -17,7 +17,7 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
             return new Obstacle($"node {node} does not respond. Check its log and start it", RestartPatience);
         return AwaitsReplacement(status) ? new Obstacle(
             $"node {node} still waits to be admitted: {status.NotReadyReason}", RestartPatience)
-            : status.NotReadyReason.Contains("disk is nearly full", StringComparison.Ordinal)
+            : status.NotReadyCause == KvErrorReason.DiskFull
                 ? new Obstacle($"the disk of node {node} is nearly full. Free some space", RestartPatience) : null;
     }
 
@@ -40,8 +40,7 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
     public Obstacle? ToRecover() => FirstWithoutQuorum(map.Groups);
 
     /// <summary>The node runs with an empty data directory and has not been admitted yet.</summary>
-    public static bool AwaitsReplacement(KvNodeStatus status) =>
-        status.NotReadyReason.Contains("was wiped", StringComparison.Ordinal);
+    public static bool AwaitsReplacement(KvNodeStatus status) => status.NotReadyCause == KvErrorReason.NodeWiped;
 
     private Obstacle? ToMove(KvGroup group, ulong node)
     {

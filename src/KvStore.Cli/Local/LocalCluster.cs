@@ -119,7 +119,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         {
             var process = NodeProcess.StateOf(node);
             var answers = process == ProcessState.Running
-                ? (await NodeStates.AskAsync(client, node, cancellationToken).ConfigureAwait(false))
+                ? (await NodeStates.AskAsync(client, node, cancellationToken).ConfigureAwait(false)).Text
                 : process.ToString().ToLowerInvariant();
             return new object?[] { node.NodeId, process == ProcessState.Stopped ? "-" : node.ProcessId, answers,
                 node.ClientAddress, node.HttpAddress };
@@ -270,9 +270,8 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
                 if (started.TryGetValue(node.NodeId, out var process) && process.HasExited)
                     throw new CommandException(ExitCode.Error,
                         $"node {node.NodeId} exited with code {process.ExitCode}: {LastLine(node)}");
-                reason = await NodeStates.AskAsync(client, node, cancellationToken).ConfigureAwait(false);
-                if (reason == NodeStates.Removed
-                    || reason.StartsWith($"node {node.NodeId} was wiped", StringComparison.Ordinal))
+                (reason, var cause) = await NodeStates.AskAsync(client, node, cancellationToken).ConfigureAwait(false);
+                if (cause is KvErrorReason.NodeRemoved or KvErrorReason.NodeWiped)
                 {
                     waiting.Remove(node);
                     _progress.WriteLine($"node {node.NodeId} is running but is not a cluster member: {reason}");
@@ -357,11 +356,11 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     private static class NodeStates
     {
         public const string Ready = "ready";
-        public const string Removed = "this node was removed from the cluster";
         private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(1);
 
         /// <summary>Ready, or why not.</summary>
-        public static async Task<string> AskAsync(KvClient client, LocalNode node, CancellationToken cancellationToken)
+        public static async Task<(string Text, KvErrorReason Cause)> AskAsync(KvClient client, LocalNode node,
+            CancellationToken cancellationToken)
         {
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             limit.CancelAfter(AskTimeout);
@@ -369,13 +368,14 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             {
                 var status = await client.Cluster.StatusAsync(node.ClientAddress, limit.Token).ConfigureAwait(false);
                 if (status.NodeId != (ulong)node.NodeId)
-                    return $"another node ({status.NodeId}) answers at {node.ClientAddress}";
-                return status.Ready ? Ready : status.NotReadyReason.Length > 0 ? status.NotReadyReason : "not ready";
+                    return ($"another node ({status.NodeId}) answers at {node.ClientAddress}", KvErrorReason.None);
+                return (status.Ready ? Ready : status.NotReadyReason.Length > 0 ? status.NotReadyReason : "not ready",
+                    status.NotReadyCause);
             }
             catch (Exception e) when (e is KvException
                 || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
             {
-                return "no answer";
+                return ("no answer", KvErrorReason.None);
             }
         }
     }

@@ -71,36 +71,36 @@ public sealed class KvElections : IKvElections
         for (var attempt = 0; ; attempt++)
         {
             using var stream = _calls.Observe(name, attempt, cancellationToken);
-            while (await NextAsync(stream, cancellationToken).ConfigureAwait(false) is { } leader)
+            (LeaderResponse? Leader, Failure? Failure) next;
+            while ((next = await NextAsync(stream, cancellationToken).ConfigureAwait(false)).Leader is { } leader)
             {
                 attempt = 0;
                 if (leader.Equals(last)) continue;
                 last = leader;
                 yield return KvLeader.From(leader);
             }
+            var failure = next.Failure ?? new Failure(Protocol.V1.ErrorCode.Unavailable, "the node closed the stream");
+            if (!failure.IsTransient)
+                throw FailureTranslation.ToException(failure, failure.Message, KvOutcome.NotApplied);
             _ = _client.Dispatcher.Topology.RefreshAsync();
-            await Task.Delay(_client.Dispatcher.Pause(attempt), _client.Options.TimeProvider, cancellationToken)
-                .ConfigureAwait(false);
+            await _client.Dispatcher.PauseAsync(attempt, failure, null, cancellationToken).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Null: the stream has ended, and another one may go on.</summary>
-    private async Task<LeaderResponse?> NextAsync(AsyncServerStreamingCall<LeaderResponse> stream,
-        CancellationToken cancellationToken)
+    /// <summary>Returns the next state or the stream's failure, or neither if the node has closed the stream.</summary>
+    private async Task<(LeaderResponse? Leader, Failure? Failure)> NextAsync(
+        AsyncServerStreamingCall<LeaderResponse> stream, CancellationToken cancellationToken)
     {
         try
         {
             return await stream.ResponseStream.MoveNext(cancellationToken).ConfigureAwait(false)
-                ? stream.ResponseStream.Current : null;
+                ? (stream.ResponseStream.Current, null) : default;
         }
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
             ObjectDisposedException.ThrowIf(_client.IsDisposed, _client);
-            var failure = FailureReader.Read(e, "observe");
-            if (failure.Denied || failure.Code is Protocol.V1.ErrorCode.InvalidArgument)
-                throw FailureTranslation.ToException(failure, failure.Message, KvOutcome.NotApplied);
-            return null;
+            return (null, FailureReader.Read(e, "observe"));
         }
     }
 }

@@ -87,6 +87,18 @@ internal sealed class Dispatcher
 
     public TimeSpan Pause(int attempts) => _backoff.After(attempts);
 
+    /// <summary>The pause after a failed attempt: the backoff, or the longer time that the node asks for.</summary>
+    public TimeSpan Pause(int attempts, Failure failure) =>
+        Pause(attempts) is var pause && pause >= failure.RetryAfter ? pause : failure.RetryAfter;
+
+    /// <summary>Waits before the next attempt of a retry loop, but not beyond the loop's deadline.</summary>
+    public Task PauseAsync(int attempts, Failure failure, long? deadline, CancellationToken cancellationToken)
+    {
+        var pause = Pause(attempts, failure);
+        var left = deadline is { } end ? TimeSpan.FromMilliseconds(MillisecondsUntil(end, Now) + 1.0) : pause;
+        return Task.Delay(left < pause ? left : pause, _time, cancellationToken);
+    }
+
     /// <summary>Whether so many maps prove that a keyspace or a cluster version is missing.</summary>
     public bool MayRefuseAfter(int maps) => maps >= MapsBeforeRefusal && Topology.HasAskedOthers;
 
@@ -161,14 +173,13 @@ internal sealed class Dispatcher
                 break;
             case ErrorCode.Unavailable or ErrorCode.DeadlineExceeded when !_disposed:
                 _ = Topology.RefreshAsync();
-                Retry(operation, Pause(operation.Attempts));
+                Retry(operation, Pause(operation.Attempts, failure));
                 break;
             // No write needs a higher version than a TTL does, and the version never falls, so the node's map is stale.
             case ErrorCode.FailedPrecondition
                 when failure.IsVersionRefusal && Topology.ClusterVersion >= KeyTtl.ClusterVersion:
-            case ErrorCode.ResourceExhausted:
-                var pause = Pause(operation.Attempts);
-                Retry(operation, failure.RetryAfter > pause ? failure.RetryAfter : pause);
+            case var _ when failure.IsTransient && !_disposed:
+                Retry(operation, Pause(operation.Attempts, failure));
                 break;
             case ErrorCode.SessionExpired when operation.Session is { } session:
                 if (_sessions.Forget(session)) Internal.Log.SessionExpired(Log, session.Group, session.Index);

@@ -24,19 +24,21 @@ internal static class FailureTranslation
 
     public static KvException ToException(Failure failure, string message, KvOutcome outcome)
     {
-        var cause = failure.Cause;
-        if (failure.Denied) return new KvPermissionDeniedException(message, outcome, cause);
+        var (cause, reason) = (failure.Cause, failure.Reason);
+        if (failure.Denied) return new KvPermissionDeniedException(message, outcome, cause) { Reason = reason };
         if (failure.IsClusterReplaced) return new KvPreconditionFailedException(message, outcome, cause);
         return failure.Code switch
         {
-            ErrorCode.InvalidArgument => new KvInvalidArgumentException(message, outcome, cause),
-            ErrorCode.ResourceExhausted => new KvResourceExhaustedException(message, outcome, cause),
-            ErrorCode.DeadlineExceeded => new KvTimeoutException(message, outcome, cause),
+            ErrorCode.InvalidArgument => new KvInvalidArgumentException(message, outcome, cause) { Reason = reason },
+            ErrorCode.ResourceExhausted =>
+                new KvResourceExhaustedException(message, outcome, cause) { Reason = reason },
+            ErrorCode.DeadlineExceeded => new KvTimeoutException(message, outcome, cause) { Reason = reason },
             ErrorCode.Unavailable or ErrorCode.NotLeader or ErrorCode.EpochNotMatch or ErrorCode.TokenExpired =>
-                new KvUnavailableException(message, outcome, cause),
+                new KvUnavailableException(message, outcome, cause) { Reason = reason },
             ErrorCode.SessionExpired => new KvSessionExpiredException(message, outcome, cause),
             ErrorCode.Compacted => new KvCompactedException(message, outcome, cause),
-            ErrorCode.FailedPrecondition => new KvPreconditionFailedException(message, outcome, cause),
+            ErrorCode.FailedPrecondition =>
+                new KvPreconditionFailedException(message, outcome, cause) { Reason = reason },
             ErrorCode.FutureRevision => new KvFutureRevisionException(message, outcome, cause),
             ErrorCode.NotFound => new KvNotFoundException(message, outcome, cause),
             ErrorCode.QuotaExceeded => new KvQuotaExceededException(message, outcome, cause),
@@ -61,11 +63,10 @@ internal static class FailureTranslation
         if (outcome == KvOutcome.Unknown) message.Append("; the write may or may not have taken effect");
         if (operation.LastFailure is not { } last) return new KvTimeoutException(message.ToString(), outcome);
         message.Append("; last error: ").Append(last.Message);
-        if (phase == ExpiredWhile.Sent || last.Code == ErrorCode.DeadlineExceeded)
-            return new KvTimeoutException(message.ToString(), outcome, last.Cause);
-        return last.Code == ErrorCode.ResourceExhausted
-            ? new KvResourceExhaustedException(message.ToString(), outcome, last.Cause)
-            : new KvUnavailableException(message.ToString(), outcome, last.Cause);
+        var code = phase == ExpiredWhile.Sent ? ErrorCode.DeadlineExceeded
+            : last.IsTransient ? last.Code : ErrorCode.Unavailable;
+        return ToException(new Failure(code, last.Message) { Reason = last.Reason, Cause = last.Cause },
+            message.ToString(), outcome);
     }
 
     public static string Show(ReadOnlySpan<byte> key)

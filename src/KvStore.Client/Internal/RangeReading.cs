@@ -44,12 +44,10 @@ internal sealed class RangeReading(Dispatcher dispatcher, KvRangePlace range, Kv
             if (call is not null && failure is null) continue;
             if (dispatcher.MayRefuseAfter(attempt)) dispatcher.Topology.Current.RequireKeyspace(range);
             failure ??= new Failure(ErrorCode.Unavailable, "no replica of the range is known");
-            if (failure.Denied || failure.Code is not (ErrorCode.Unavailable or ErrorCode.NotLeader
-                or ErrorCode.DeadlineExceeded or ErrorCode.ResourceExhausted or ErrorCode.EpochNotMatch)
-                || dispatcher.Now >= deadline)
+            if (!failure.IsTransient || dispatcher.Now >= deadline)
                 throw FailureTranslation.ToException(failure, $"{What}: {failure.Message}", KvOutcome.NotApplied);
             await dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
-            await Task.Delay(dispatcher.Pause(attempt), options.TimeProvider, cancellationToken).ConfigureAwait(false);
+            await dispatcher.PauseAsync(attempt, failure, deadline, cancellationToken).ConfigureAwait(false);
         }
     }
 

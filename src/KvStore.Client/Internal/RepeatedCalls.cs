@@ -1,6 +1,5 @@
 using Grpc.Core;
 using KvStore.Client.Internal.Telemetry;
-using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
 
@@ -74,9 +73,8 @@ internal sealed class RepeatedCalls(KvClient client)
                 outcome = outcomeOfLostAnswer;
                 unknown?.Invoke();
             }
-            var pause = failure.RetryAfter > _dispatcher.Pause(attempt)
-                ? failure.RetryAfter : _dispatcher.Pause(attempt);
-            if (!MayTryAgain(failure) || _time.GetElapsedTime(started) + pause >= limit)
+            var pause = _dispatcher.Pause(attempt, failure);
+            if (!(failure.IsTransient || IsFromOutdatedMap(failure)) || _time.GetElapsedTime(started) + pause >= limit)
                 throw FailureTranslation.ToException(failure, $"{what}: {failure.Message}", outcome);
             var refresh = _dispatcher.Topology.RefreshAsync();
             if ((_dispatcher.Topology.Current.ClusterId.Length == 0 || failure.IsOtherCluster)
@@ -99,12 +97,6 @@ internal sealed class RepeatedCalls(KvClient client)
     }
 
     public CallInvoker InvokerTo(string address) => _dispatcher.Connections.To(address).Invoker;
-
-    private bool MayTryAgain(Failure failure) =>
-        IsFromOutdatedMap(failure)
-            || (!failure.Denied
-                && failure.Code is ErrorCode.Unavailable or ErrorCode.NotLeader or ErrorCode.ResourceExhausted
-                    or ErrorCode.DeadlineExceeded or ErrorCode.EpochNotMatch);
 
     /// <summary>The node has not yet seen the upgrade that another node has reported.</summary>
     private bool IsFromOutdatedMap(Failure failure) =>

@@ -123,7 +123,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     telemetry?.Failed(failure);
                     // The page before came from a replica that is further than this one.
                     var isBehind = failure.Code == ErrorCode.FutureRevision && cursor.Snapshot is not null;
-                    if (!IsTransient(failure) && !isBehind)
+                    if (!failure.IsTransient && !isBehind)
                         throw FailureTranslation.ToException(failure, $"scan: {failure.Message}", KvOutcome.NotApplied);
                     if (failure.Range is { } moved) dispatcher.Topology.Learn(moved);
                     if (failure.Code == ErrorCode.NotLeader && Choice == ReplicaChoice.Leader)
@@ -135,7 +135,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             {
                 throw new KvNotFoundException($"scan: there is no keyspace '{keyspace}'");
             }
-            await PauseAsync(attempt, failure, cancellationToken).ConfigureAwait(false);
+            await PauseAsync(attempt, failure, deadline, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -166,21 +166,16 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         return dispatcher.Paths.To(route.Group, cursor.Node, attempt)?.Connection;
     }
 
-    private async Task PauseAsync(int attempt, Failure failure, CancellationToken cancellationToken)
+    private async Task PauseAsync(int attempt, Failure failure, long deadline, CancellationToken cancellationToken)
     {
-        if (failure.LeaderNode != 0 && attempt == 0) return;
+        var mayRetryAtOnce = attempt == 0 && failure.RetryAfter == TimeSpan.Zero;
+        if (failure.LeaderNode != 0 && mayRetryAtOnce) return;
         var refreshed = await dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
-        if (refreshed is null && attempt == 0) return;
+        if (refreshed is null && mayRetryAtOnce) return;
         if (refreshed is { IsFinal: true })
             throw FailureTranslation.ToException(refreshed, $"scan: {refreshed.Message}", KvOutcome.NotApplied);
-        var pause = dispatcher.Pause(attempt);
-        await Task.Delay(failure.RetryAfter > pause ? failure.RetryAfter : pause, cancellationToken)
-            .ConfigureAwait(false);
+        await dispatcher.PauseAsync(attempt, failure, deadline, cancellationToken).ConfigureAwait(false);
     }
-
-    private static bool IsTransient(Failure failure) => !failure.Denied
-        && failure.Code is ErrorCode.Unavailable or ErrorCode.NotLeader or ErrorCode.EpochNotMatch
-            or ErrorCode.ResourceExhausted or ErrorCode.DeadlineExceeded;
 
     private KvException Expired(Failure last)
     {

@@ -20,7 +20,7 @@ internal static class CallRecords
                 {
                     Code = (uint)error.Code, Message = error.Message, OutcomeUnknown = error.OutcomeUnknown,
                     RetryAfterMs = (uint)Math.Clamp(error.RetryAfter.TotalMilliseconds, 0, uint.MaxValue),
-                    LeaderNode = error.LeaderNode.Value,
+                    LeaderNode = error.LeaderNode.Value, Reason = (uint)error.Reason,
                 },
             };
         }
@@ -42,6 +42,6 @@ internal static class CallRecords
     public static NodeError Error(CallError error) => new((NodeErrorCode)error.Code, error.Message)
     {
         OutcomeUnknown = error.OutcomeUnknown, RetryAfter = TimeSpan.FromMilliseconds(error.RetryAfterMs),
-        LeaderNode = new NodeId(error.LeaderNode),
+        LeaderNode = new NodeId(error.LeaderNode), Reason = (NodeErrorReason)error.Reason,
     };
 }

@@ -14,7 +14,7 @@ internal static class FullDisk
             $"the disk of node {node} is nearly full: writes are refused until space is freed, but reads are still "
             + "served")
         {
-            RetryAfter = TimeSpan.FromSeconds(1),
+            Reason = NodeErrorReason.DiskFull, RetryAfter = TimeSpan.FromSeconds(1),
         };
 
     /// <summary>

@@ -78,7 +78,7 @@ internal sealed class LeaseAdmissions(GroupCalls calls, Func<ClusterMap?> map)
                 Finish(group, lease,
                     new NodeError(NodeErrorCode.ResourceExhausted, $"lease: the lease table of group {group} is full")
                     {
-                        RetryAfter = TimeSpan.FromSeconds(1),
+                        Reason = NodeErrorReason.LeaseTableFull, RetryAfter = TimeSpan.FromSeconds(1),
                     });
             else if (result.Status != CommandStatus.Ok || result.Flag) Finish(group, lease, null);
             else Register(group, lease, (ulong)result.Number, deadline);

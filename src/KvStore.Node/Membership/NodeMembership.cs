@@ -27,7 +27,7 @@ public sealed class NodeMembership
     private volatile bool _acceptsMetaReplica;
     /// <summary>The replica of the meta group is being rebuilt, so its removal does not remove the node.</summary>
     private volatile bool _rebuildsMetaReplica;
-    private volatile string? _refusal;
+    private volatile NotReady? _refusal;
 
     internal NodeMembership(NodeOptions options, DataDirectory directory, PeerIdentities peers,
         ReplicaRegistry registry, ITransport transport, BackgroundWorker background, NodeFailure failure,
@@ -53,11 +53,13 @@ public sealed class NodeMembership
     public bool AwaitsAdmission => State is MembershipState.Bootstrapping or MembershipState.AwaitingReplacement;
 
     /// <summary>Why the state keeps the node from serving, or null if it does not.</summary>
-    internal string? NotReadyReason => State switch
+    internal NotReady? NotReady => State switch
     {
-        MembershipState.Bootstrapping => _refusal ?? _greetings.Awaited,
-        MembershipState.AwaitingReplacement => _refusal ?? "the node is waiting to replace a lost node",
-        MembershipState.Removed => "this node was removed from the cluster",
+        MembershipState.Bootstrapping =>
+            _refusal ?? (_greetings.Awaited is { } awaited ? new(NodeErrorReason.Other, awaited) : null),
+        MembershipState.AwaitingReplacement =>
+            _refusal ?? new(NodeErrorReason.Other, "the node is waiting to replace a lost node"),
+        MembershipState.Removed => new(NodeErrorReason.NodeRemoved, "this node was removed from the cluster"),
         _ => null,
     };
 
@@ -75,7 +77,7 @@ public sealed class NodeMembership
     });
 
     /// <summary>Records why the cluster has not admitted this node yet, for the readiness probe.</summary>
-    public void AdmissionRefused(string reason) => _refusal = reason;
+    public void AdmissionRefused(NotReady refusal) => _refusal = refusal;
 
     /// <summary>
     /// Asks whether another node is down and may be replaced. Only the leader of the meta group can tell.

@@ -10,7 +10,7 @@ internal static class ClientAccess
         new(NodeErrorCode.Unavailable, "the keyspace is closed while it is migrated from etcd; complete the migration "
             + "with kvctl etcd migrate --cut-over, or discard it with --abandon")
         {
-            RetryAfter = TimeSpan.FromMilliseconds(200),
+            Reason = NodeErrorReason.Migrating, RetryAfter = TimeSpan.FromMilliseconds(200),
         };
 
     /// <exception cref="NodeException">A migration is in progress.</exception>

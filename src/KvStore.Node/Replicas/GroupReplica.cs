@@ -165,7 +165,10 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
         };
 
     public NodeError StoppedError() =>
-        new(NodeErrorCode.Unavailable, $"the replica of group {Group} on this node has stopped: {StoppedReason}");
+        new(NodeErrorCode.Unavailable, $"the replica of group {Group} on this node has stopped: {StoppedReason}")
+        {
+            Reason = NodeErrorReason.Stopping,
+        };
 }
 
 /// <summary>Counts that status shows, published by the apply worker.</summary>

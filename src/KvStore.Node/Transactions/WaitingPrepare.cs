@@ -33,7 +33,7 @@ internal sealed class WaitingPrepare(GroupProposal proposal, MonotonicTime arriv
 
     /// <summary>
     /// An overload is answered as a result, because <see cref="Calls.GroupCalls"/> would repeat the call after an error
-    /// while the transaction holds its locks in other groups.
+    /// while the transaction holds its locks in other groups. The result's number is the error's reason.
     /// </summary>
     public override void Fail(NodeError error)
     {
@@ -42,7 +42,7 @@ internal sealed class WaitingPrepare(GroupProposal proposal, MonotonicTime arriv
             Proposal.Completed(LogIndex.None, default, error);
             return;
         }
-        Answer(LogIndex.None, new CommandResult(CommandStatus.ResourceExhausted, default)
+        Answer(LogIndex.None, new CommandResult(CommandStatus.ResourceExhausted, default, Number: (long)error.Reason)
         {
             Response = System.Text.Encoding.UTF8.GetBytes(error.Message),
         });

@@ -28,5 +28,5 @@ internal sealed class NodeFailure(ILogger logger)
 
     /// <summary>What a caller hears whose write may have been appended.</summary>
     public NodeError AsError() =>
-        new(NodeErrorCode.Unavailable, $"the node has stopped: {Exception?.Message}") { OutcomeUnknown = true };
+        NodeError.Stopping with { Message = $"the node has stopped: {Exception?.Message}", OutcomeUnknown = true };
 }

@@ -178,11 +178,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     {
         replica = replicas.View.Find(group);
         if (failure.Exception is not null) return failure.AsError() with { OutcomeUnknown = false };
-        if (isStopping())
-            return new NodeError(NodeErrorCode.Unavailable, "the node is stopping")
-            {
-                LeaderNode = replica?.View.Leader ?? NodeId.None,
-            };
+        if (isStopping()) return NodeError.Stopping with { LeaderNode = replica?.View.Leader ?? NodeId.None };
         if (replica is null)
             return new NodeError(NodeErrorCode.NotLeader, $"this node has no replica of group {group}")
             {

@@ -40,7 +40,10 @@ internal static class Authorizer
             return TokenEnded;
         return rights is not null ? Refusal(rights, demand)
             : new NodeError(NodeErrorCode.Unauthenticated,
-                $"the certificate was issued to '{caller.Name}', which is not a user of this cluster");
+                $"the certificate was issued to '{caller.Name}', which is not a user of this cluster")
+            {
+                Reason = NodeErrorReason.UnknownUser,
+            };
     }
 
     private static NodeError? ClaimRefusal(UserTable users, uint granter, AccessRequest demand) =>

@@ -17,10 +17,10 @@ internal sealed class UserEdits(UserTable table)
 
     public ChangeUsers Initialize(UserRecord user) => table.IsEmpty
         ? Put(WithRoles(user, user.Roles.Append(UserTable.Admin.Name)))
-        : throw Impossible("the cluster already has users; add more with kvctl user add");
+        : throw Exists("the cluster already has users; add more with kvctl user add");
 
     public ChangeUsers AddUser(UserRecord user) => Users.FindUser(user.Name) is null
-        ? Put(WithRoles(user, user.Roles)) : throw Impossible($"user {user.Name} already exists");
+        ? Put(WithRoles(user, user.Roles)) : throw Exists($"user {user.Name} already exists");
 
     public ChangeUsers DeleteUser(string name) => new() { DeletedUsers = { UserOf(Users, name).Name } };
 
@@ -41,7 +41,7 @@ internal sealed class UserEdits(UserTable table)
     }
 
     public ChangeUsers AddRole(string name) => Users.FindRole(name) is null
-        ? Put(new RoleRecord { Name = name }) : throw Impossible($"role {name} already exists");
+        ? Put(new RoleRecord { Name = name }) : throw Exists($"role {name} already exists");
 
     public ChangeUsers DeleteRole(string name) => new()
     {

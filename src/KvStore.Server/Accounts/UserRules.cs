@@ -65,6 +65,9 @@ internal static class UserRules
 
     public static NodeException Impossible(string why) => new(new NodeError(NodeErrorCode.FailedPrecondition, why));
 
+    public static NodeException Exists(string what) =>
+        new(new NodeError(NodeErrorCode.FailedPrecondition, what) { Reason = NodeErrorReason.AlreadyExists });
+
     public static NodeException Invalid(string why) => new(new NodeError(NodeErrorCode.InvalidArgument, why));
 
     private static void CheckName(string name, string kind)

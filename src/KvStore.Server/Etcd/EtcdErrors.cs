@@ -1,7 +1,9 @@
 using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Node;
+using KvStore.Protocol;
 using KvStore.Protocol.V1;
+using KvStore.Server.Grpc;
 using KvStore.Server.Requests;
 
 namespace KvStore.Server.Etcd;
@@ -27,7 +29,8 @@ internal static class EtcdErrors
         return error.StatusCode switch
         {
             StatusCode.DeadlineExceeded => EtcdError.DeadlineExceeded.ToException(),
-            StatusCode.Unavailable when IsStop(error.Status.Detail) => EtcdError.Stopped.ToException(),
+            StatusCode.Unavailable when error.Status.Detail == StreamsEndWithServer.Stopped.Detail =>
+                EtcdError.Stopped.ToException(),
             _ => error,
         };
     }
@@ -36,40 +39,34 @@ internal static class EtcdErrors
     public static Error? NativeOf(RpcException error) =>
         error.Trailers.GetValueBytes(Errors.Trailer) is { } bytes ? Error.Parser.ParseFrom(bytes) : null;
 
-    /// <summary>Some native codes cover several etcd errors, which only the message distinguishes.</summary>
-    private static EtcdError? Find(Error error, ServerCallContext context) => error.Code switch
-    {
-        ErrorCode.InvalidArgument when Says(error, "is written twice in one branch") => EtcdError.DuplicateKey,
-        ErrorCode.FailedPrecondition when Says(error, "put: there is no key") => EtcdError.KeyNotFound,
-        ErrorCode.FailedPrecondition when Says(error, "this id already exists") => EtcdError.LeaseExists,
-        // Clients retry this code, so one that is switched too early resumes after the cut-over.
-        _ when Says(error, "closed while it is migrated from etcd") => EtcdError.Migrating,
-        ErrorCode.Compacted => EtcdError.Compacted,
-        ErrorCode.FutureRevision => EtcdError.FutureRevision,
-        ErrorCode.LeaseNotFound => EtcdError.LeaseNotFound,
-        ErrorCode.QuotaExceeded => EtcdError.NoSpace,
-        ErrorCode.ResourceExhausted =>
-            Says(error, " is nearly full") || Says(error, " is full") || Says(error, "reached LeaseMebibytesMax")
-                ? EtcdError.NoSpace : EtcdError.TooManyRequests,
-        ErrorCode.Unavailable or ErrorCode.NotLeader when error.OutcomeUnknown => EtcdError.TimedOut,
-        ErrorCode.Unavailable when IsStop(error.Message) => EtcdError.Stopped,
-        ErrorCode.Unavailable => EtcdError.NoLeader,
-        ErrorCode.NotLeader => error.LeaderNode == 0 ? EtcdError.NoLeader : EtcdError.LeaderChanged,
-        ErrorCode.EpochNotMatch => EtcdError.LeaderChanged,
-        ErrorCode.DeadlineExceeded => HasOwnDeadline(context) ? EtcdError.DeadlineExceeded : EtcdError.TimedOut,
-        ErrorCode.PermissionDenied => EtcdError.PermissionDenied,
-        ErrorCode.Unauthenticated =>
-            Says(error, "is not a user of this cluster") ? EtcdError.PermissionDenied : EtcdError.UserNameEmpty,
-        ErrorCode.TokenExpired => EtcdError.InvalidAuthToken,
-        _ => null,
-    };
+    private static EtcdError? Find(Error error, ServerCallContext context) =>
+        (error.Code, ErrorReasons.Of(error)) switch
+        {
+            (_, ErrorReason.DuplicateKey) => EtcdError.DuplicateKey,
+            (_, ErrorReason.KeyNotFound) => EtcdError.KeyNotFound,
+            // A lease is the only thing that the etcd API creates exclusively.
+            (_, ErrorReason.AlreadyExists) => EtcdError.LeaseExists,
+            // Clients retry this code, so one that is switched too early resumes after the cut-over.
+            (_, ErrorReason.Migrating) => EtcdError.Migrating,
+            (ErrorCode.Compacted, _) => EtcdError.Compacted,
+            (ErrorCode.FutureRevision, _) => EtcdError.FutureRevision,
+            (ErrorCode.LeaseNotFound, _) => EtcdError.LeaseNotFound,
+            (ErrorCode.Unavailable or ErrorCode.NotLeader, _) when error.OutcomeUnknown => EtcdError.TimedOut,
+            (ErrorCode.QuotaExceeded, _) or (_, ErrorReason.DiskFull or ErrorReason.LeaseTableFull) =>
+                EtcdError.NoSpace,
+            (ErrorCode.ResourceExhausted, _) => EtcdError.TooManyRequests,
+            (ErrorCode.Unavailable, ErrorReason.Stopping) => EtcdError.Stopped,
+            (ErrorCode.Unavailable, _) => EtcdError.NoLeader,
+            (ErrorCode.NotLeader, _) => error.LeaderNode == 0 ? EtcdError.NoLeader : EtcdError.LeaderChanged,
+            (ErrorCode.EpochNotMatch, _) => EtcdError.LeaderChanged,
+            (ErrorCode.DeadlineExceeded, _) =>
+                HasOwnDeadline(context) ? EtcdError.DeadlineExceeded : EtcdError.TimedOut,
+            (ErrorCode.PermissionDenied, _) or (_, ErrorReason.UnknownUser) => EtcdError.PermissionDenied,
+            (ErrorCode.Unauthenticated, _) => EtcdError.UserNameEmpty,
+            (ErrorCode.TokenExpired, _) => EtcdError.InvalidAuthToken,
+            _ => null,
+        };
 
     private static bool HasOwnDeadline(ServerCallContext context) =>
         context.Deadline != DateTime.MaxValue || context.GetHttpContext().Request.Headers.ContainsKey("grpc-timeout");
-
-    private static bool Says(Error error, string text) => error.Message.Contains(text, StringComparison.Ordinal);
-
-    private static bool IsStop(string message) =>
-        message.Contains("node is stopping", StringComparison.Ordinal)
-        || message.Contains("node has stopped", StringComparison.Ordinal);
 }

@@ -49,18 +49,27 @@ internal static class CommandResponses
                 RetryAfter = TimeSpan.FromMilliseconds(10),
             },
         CommandStatus.InvalidArgument =>
-            new NodeError(NodeErrorCode.InvalidArgument, ReasonOr(result, "the command is malformed; nothing changed")),
+            NodeError.OfRefusal(NodeErrorCode.InvalidArgument,
+                ReasonOr(result, "the command is malformed; nothing changed")),
         CommandStatus.LeaseNotFound =>
             new NodeError(NodeErrorCode.LeaseNotFound,
                 ReasonOr(result, "lease: the lease does not exist, has expired or was revoked; nothing changed")),
         CommandStatus.LeaseExists =>
             new NodeError(NodeErrorCode.FailedPrecondition,
-                "lease: a lease with this id already exists; nothing changed"),
-        CommandStatus.ResourceExhausted =>
-            new NodeError(NodeErrorCode.ResourceExhausted,
-                ReasonOr(result, "the group's leases and their keys have reached LeaseMebibytesMax; nothing changed"))
+                "lease: a lease with this id already exists; nothing changed")
+            {
+                Reason = NodeErrorReason.AlreadyExists,
+            },
+        CommandStatus.ResourceExhausted when result.Response is { Length: > 0 } text =>
+            NodeError.OfRefusal(NodeErrorCode.ResourceExhausted, Encoding.UTF8.GetString(text)) with
             {
                 RetryAfter = TimeSpan.FromSeconds(1),
+            },
+        CommandStatus.ResourceExhausted =>
+            new NodeError(NodeErrorCode.ResourceExhausted,
+                "the group's leases and their keys have reached LeaseMebibytesMax; nothing changed")
+            {
+                Reason = NodeErrorReason.LeaseTableFull, RetryAfter = TimeSpan.FromSeconds(1),
             },
         CommandStatus.QuotaExceeded =>
             new NodeError(NodeErrorCode.QuotaExceeded,
@@ -70,7 +79,7 @@ internal static class CommandResponses
             new NodeError(NodeErrorCode.NotColocated,
                 ReasonOr(result, "the keys are in different colocation units; nothing changed")),
         CommandStatus.FailedPrecondition =>
-            new NodeError(NodeErrorCode.FailedPrecondition,
+            NodeError.OfRefusal(NodeErrorCode.FailedPrecondition,
                 ReasonOr(result, "a precondition of the command is not met; nothing changed")),
         CommandStatus.Compacted =>
             new NodeError(NodeErrorCode.Compacted, ReasonOr(result, "the revision has been compacted")),

@@ -120,7 +120,9 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
                 node.Membership.ReplaceLostNode(new ReplicaId(given.LostReplicaId));
             else if (response.Outcome is AdmissionOutcome.AwaitingOperator or AdmissionOutcome.Refused)
             {
-                node.Membership.AdmissionRefused(response.Reason);
+                var cause = response.Outcome == AdmissionOutcome.AwaitingOperator
+                    ? NodeErrorReason.NodeWiped : NodeErrorReason.Other;
+                node.Membership.AdmissionRefused(new NotReady(cause, response.Reason));
                 JoinLog.Waits(logger, url, response.Reason);
             }
             await Task.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);

@@ -95,8 +95,9 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
         {
             NodeId = status.Id.Value,
             Version = typeof(ClusterService).Assembly.GetName().Version!.ToString(3),
-            Ready = status.NotReadyReason is null,
-            NotReadyReason = status.NotReadyReason ?? "",
+            Ready = status.NotReady is null,
+            NotReadyReason = status.NotReady?.Text ?? "",
+            NotReadyCause = (V1.ErrorReason)(status.NotReady?.Cause ?? default),
             WalBytes = (ulong)status.WalBytes,
             UptimeMs = (ulong)(time.Now - _started).TotalMilliseconds,
             ClusterId = Convert.ToHexStringLower(status.ClusterId.Span),

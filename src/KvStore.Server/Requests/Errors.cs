@@ -14,6 +14,7 @@ internal static class Errors
     public static Error ToProto(NodeError error) => new()
     {
         Code = (ErrorCode)error.Code,
+        Reason = (ErrorReason)error.Reason,
         Message = MessageOf(error),
         OutcomeUnknown = error.OutcomeUnknown,
         RetryAfterMs = (uint)Math.Clamp(error.RetryAfter.TotalMilliseconds, 0, uint.MaxValue),
@@ -48,6 +49,13 @@ internal static class Errors
         Start = ByteString.CopyFrom(range.Start.Span),
         End = ByteString.CopyFrom(range.End.Span),
         Sharding = ShardingModes.ToProto(range.Colocation),
+    };
+
+    /// <summary>Converts an error that another node or service has returned. The range and keys are omitted.</summary>
+    public static NodeError FromProto(Error error) => new((NodeErrorCode)error.Code, error.Message)
+    {
+        Reason = (NodeErrorReason)error.Reason, OutcomeUnknown = error.OutcomeUnknown,
+        LeaderNode = new Raft.NodeId(error.LeaderNode), RetryAfter = TimeSpan.FromMilliseconds(error.RetryAfterMs),
     };
 
     public static RpcException ToRpc(NodeError error) =>

@@ -77,11 +77,7 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
             var told = Error.Parser.ParseFrom(trailer);
             // All other errors are returned to the caller unchanged.
             if (told is not { OutcomeUnknown: false, Code: ErrorCode.NotLeader or ErrorCode.Unavailable }) throw error;
-            return RefusedAsync(
-                new NodeError((NodeErrorCode)told.Code, told.Message)
-                {
-                    LeaderNode = new NodeId(told.LeaderNode), RetryAfter = TimeSpan.FromMilliseconds(told.RetryAfterMs),
-                });
+            return RefusedAsync(Errors.FromProto(told));
         }
         if (error.StatusCode != StatusCode.Unavailable) throw error;
         return RefusedAsync(

@@ -29,7 +29,7 @@ internal sealed class WatchService(KvNode node, RangeResolver ranges, TimeSpan b
         catch (OperationCanceledException) when (_closing.IsCancellationRequested
             && !context.CancellationToken.IsCancellationRequested)
         {
-            throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, "the node is stopping"));
+            throw Errors.ToRpc(NodeError.Stopping);
         }
     }
 

@@ -18,8 +18,7 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
     private static readonly Revision First = new(1);
 
     /// <summary>The result of a client's write or grant during a migration.</summary>
-    public static readonly CommandResult Closed =
-        Refused("the keyspace is closed while it is migrated from etcd; nothing changed");
+    public static readonly CommandResult Closed = Refused(RefusalTexts.Migrating + RefusalTexts.NothingChanged);
 
     private static readonly CommandResult TryAgain = new(CommandStatus.EpochNotMatch, default);
 

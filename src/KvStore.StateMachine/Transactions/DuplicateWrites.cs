@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Transactions;
@@ -104,5 +105,5 @@ internal sealed class DuplicateWrites
     private static byte[] After(ByteString key) => [.. key.Span, 0];
 
     private static TransactionRefusedException Twice(ReadOnlySpan<byte> key) =>
-        TransactionRefusedException.Invalid($"key {KeyText.Of(key)} is written twice in one branch");
+        TransactionRefusedException.Invalid($"key {KeyText.Of(key)} {RefusalTexts.DuplicateKey}");
 }

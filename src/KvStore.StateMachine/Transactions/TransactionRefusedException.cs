@@ -16,7 +16,7 @@ internal sealed class TransactionRefusedException(CommandStatus status, string m
     public KeysApart? Keys { get; init; }
 
     /// <summary>The text as a command's result carries it.</summary>
-    public byte[] ToResponse() => System.Text.Encoding.UTF8.GetBytes(Message + "; nothing changed");
+    public byte[] ToResponse() => System.Text.Encoding.UTF8.GetBytes(Message + RefusalTexts.NothingChanged);
 
     /// <summary>The same, found further inside.</summary>
     public TransactionRefusedException At(FormattableString where) =>

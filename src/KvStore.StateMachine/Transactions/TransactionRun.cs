@@ -92,8 +92,8 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         var exists = reads.TryGet(put.Key.Memory, out var before);
         if (!exists && (put.KeepValue || put.KeepLease))
             throw new TransactionRefusedException(CommandStatus.FailedPrecondition,
-                $"put: there is no key {KeyText.Of(put.Key.Span)} whose {(put.KeepValue ? "value" : "lease")} could be "
-                + "kept");
+                $"put: there is no key {KeyText.Of(put.Key.Span)} whose {(put.KeepValue ? "value" : "lease")} "
+                + RefusalTexts.KeyNotFound);
         KeyValue previous = default;
         if (exists && (put.KeepValue || put.ReturnPrevious)) reads.TryRead(put.Key.Memory, out previous);
         var value = put.KeepValue ? previous.Value : put.Value.Memory;
@@ -117,8 +117,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         if (status == CommandStatus.LeaseNotFound)
             throw new TransactionRefusedException(status, $"put.lease: {put.Lease:x} is unknown or has ended");
         if (status != CommandStatus.Ok)
-            throw new TransactionRefusedException(status,
-                "put.lease: the group's table of leases and their keys is full");
+            throw new TransactionRefusedException(status, "put.lease: " + RefusalTexts.LeaseTableFull);
         AttachedBytes += LeaseAttachments.BytesOf(put.Key.Span);
     }
 

@@ -98,7 +98,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
                     continue;
                 }
                 failure = outcome.Failure;
-                if (!IsTransient(failure))
+                if (!failure.IsTransient)
                     throw FailureTranslation.ToException(failure, $"watch: {failure.Message}", KvOutcome.NotApplied);
                 if (failure.Range is { } moved) dispatcher.Topology.Learn(moved);
             }
@@ -109,17 +109,14 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
             }
             if (failure == Dispatcher.Disposed || (!_wasEstablished && dispatcher.Now >= deadline))
                 throw Unavailable(failure);
-            await PauseAsync(attempts, failure, cancellationToken).ConfigureAwait(false);
+            await PauseAsync(attempts, failure, _wasEstablished ? null : deadline, cancellationToken)
+                .ConfigureAwait(false);
         }
     }
 
     private KvUnavailableException Unavailable(Failure last) => new(_wasEstablished ? $"watch: {last.Message}"
         : $"watch: not established within {FailureTranslation.Seconds(session.Timeout)}; last error: {last.Message}",
-        KvOutcome.NotApplied, last.Cause);
-
-    private static bool IsTransient(Failure failure) => !failure.Denied
-        && failure.Code is ErrorCode.Unavailable or ErrorCode.NotLeader or ErrorCode.EpochNotMatch
-            or ErrorCode.ResourceExhausted or ErrorCode.DeadlineExceeded;
+        KvOutcome.NotApplied, last.Cause) { Reason = last.Reason };
 
     /// <summary>
     /// Where to watch: the leader first, then the other replicas in turn. What lies behind the border of the range
@@ -201,15 +198,13 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         NoDeletes = (session.Options.Kinds & KvWatchKinds.Deletes) == 0,
     };
 
-    private async Task PauseAsync(int attempts, Failure failure, CancellationToken cancellationToken)
+    private async Task PauseAsync(int attempts, Failure failure, long? deadline, CancellationToken cancellationToken)
     {
         var refreshed = await dispatcher.Topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
         if (refreshed is { IsClusterReplaced: true })
             throw FailureTranslation.ToException(refreshed, $"watch: {refreshed.Message}", KvOutcome.NotApplied);
-        if (refreshed is null && attempts == 0) return;
-        var pause = dispatcher.Pause(attempts);
-        await Task.Delay(failure.RetryAfter > pause ? failure.RetryAfter : pause, session.Time, cancellationToken)
-            .ConfigureAwait(false);
+        if (refreshed is null && attempts == 0 && failure.RetryAfter == TimeSpan.Zero) return;
+        await dispatcher.PauseAsync(attempts, failure, deadline, cancellationToken).ConfigureAwait(false);
     }
 
     private sealed record Place(RangeRoute Route, NodeConnection Connection, ulong? RelayedGroup);

@@ -23,8 +23,7 @@ internal sealed class NativeRenewals(LocalServices native)
         var response = exchange.Response ?? throw new NodeException(
             new NodeError(NodeErrorCode.Unavailable, "the renewal was interrupted") { OutcomeUnknown = true });
         return response.Error is not { } error ? [.. response.Renewed.Select(id => (long)id)]
-            : throw new NodeException(
-                new NodeError((NodeErrorCode)error.Code, error.Message) { OutcomeUnknown = error.OutcomeUnknown });
+            : throw new NodeException(Requests.Errors.FromProto(error));
     }
 
     private sealed class Exchange(LeaseKeepAliveRequest request)

@@ -1,0 +1,31 @@
+namespace KvStore.Client;
+
+/// <summary>
+/// Distinguishes causes of errors that share an exception type, so that programs need not parse messages. Later
+/// releases may add members.
+/// </summary>
+public enum KvErrorReason
+{
+    /// <summary>No more specific cause is known.</summary>
+    None = 0,
+    /// <summary>A node's disk is nearly full, so the node refuses writes.</summary>
+    DiskFull = 2,
+    /// <summary>The group's leases and their keys have reached LeaseMebibytesMax.</summary>
+    LeaseTableFull = 3,
+    /// <summary>The node or its replica of the group is stopping or has stopped.</summary>
+    Stopping = 4,
+    /// <summary>The keyspace is closed while it is migrated from etcd.</summary>
+    Migrating = 5,
+    /// <summary>A transaction writes a key twice in one branch.</summary>
+    DuplicateKey = 6,
+    /// <summary>A put was to keep the value or the lease of a key that does not exist.</summary>
+    KeyNotFound = 7,
+    /// <summary>The lease, user or role to be created exists, or the cluster already has users.</summary>
+    AlreadyExists = 8,
+    /// <summary>The client's certificate does not name a user of the cluster.</summary>
+    UnknownUser = 9,
+    /// <summary>The node has lost its data and waits for kvctl node replace.</summary>
+    NodeWiped = 10,
+    /// <summary>The node was removed from the cluster.</summary>
+    NodeRemoved = 11,
+}

@@ -1,0 +1,45 @@
+using KvStore.Protocol.V1;
+
+namespace KvStore.Protocol;
+
+/// <summary>
+/// Reads the reason of an error. Nodes of release 0.3.0 and earlier send none, so theirs is derived from the message.
+/// The texts below are those of these releases, and must not follow later changes of wording.
+/// </summary>
+internal static class ErrorReasons
+{
+    private static readonly (ErrorCode Code, string Text, ErrorReason Reason)[] ReleasedErrors =
+    [
+        (ErrorCode.InvalidArgument, "is written twice in one branch", ErrorReason.DuplicateKey),
+        (ErrorCode.FailedPrecondition, "put: there is no key", ErrorReason.KeyNotFound),
+        (ErrorCode.FailedPrecondition, " already exists", ErrorReason.AlreadyExists),
+        (ErrorCode.FailedPrecondition, "already has users", ErrorReason.AlreadyExists),
+        (ErrorCode.FailedPrecondition, "closed while it is migrated from etcd", ErrorReason.Migrating),
+        (ErrorCode.Unavailable, "closed while it is migrated from etcd", ErrorReason.Migrating),
+        (ErrorCode.Unavailable, "node is stopping", ErrorReason.Stopping),
+        (ErrorCode.Unavailable, "node has stopped", ErrorReason.Stopping),
+        (ErrorCode.ResourceExhausted, " is nearly full", ErrorReason.DiskFull),
+        (ErrorCode.ResourceExhausted, " is full", ErrorReason.LeaseTableFull),
+        (ErrorCode.ResourceExhausted, "reached LeaseMebibytesMax", ErrorReason.LeaseTableFull),
+        (ErrorCode.Unauthenticated, "is not a user of this cluster", ErrorReason.UnknownUser),
+    ];
+
+    private static readonly (string Text, ErrorReason Reason)[] ReleasedStates =
+    [
+        ("node is stopping", ErrorReason.Stopping),
+        ("node has stopped", ErrorReason.Stopping),
+        ("disk is nearly full", ErrorReason.DiskFull),
+        ("was wiped", ErrorReason.NodeWiped),
+        ("was removed from the cluster", ErrorReason.NodeRemoved),
+    ];
+
+    public static ErrorReason Of(Error error) => error.Reason != ErrorReason.Unspecified ? error.Reason
+        : Array.Find(ReleasedErrors,
+            known => known.Code == error.Code && error.Message.Contains(known.Text, StringComparison.Ordinal)).Reason;
+
+    /// <summary>Returns why the node is not ready.</summary>
+    public static ErrorReason Of(StatusResponse status) => status.NotReadyCause != ErrorReason.Unspecified
+        ? status.NotReadyCause
+        : Array.Find(ReleasedStates,
+            known => status.NotReadyReason.Contains(known.Text, StringComparison.Ordinal)).Reason;
+}
