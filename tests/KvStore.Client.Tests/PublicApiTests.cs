@@ -43,7 +43,7 @@ public sealed class PublicApiTests
     /// <summary>The API files list a method as <c>Name(…)</c> and a getter as <c>Name.get</c>.</summary>
     private static string PrefixOf(MethodInfo method) =>
         method.IsSpecialName && method.Name.Split('_', 2) is [var accessor, var property]
-            ? $"{property}.{accessor} " : $"{method.Name}(";
+            ? $"{property}.{accessor} " : method.Name + (method.IsGenericMethod ? '<' : '(');
 
     private static string ShippedFile([CallerFilePath] string source = "") =>
         Path.Combine(Path.GetDirectoryName(source)!, "..", "..", "src", "KvStore.Client", "PublicAPI.Shipped.txt");
