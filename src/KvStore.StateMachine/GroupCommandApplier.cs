@@ -202,8 +202,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (revision <= range.Store.CompactRevision || range.Leaving is not null)
             return new CommandResult(CommandStatus.Ok, range.Revision);
         range.Store.Compact(revision);
-        ranges.Hold(range, range.Held.CompactedTo(revision));
-        ranges.Hold(range, range.SnapshotHolds.CompactedTo(revision));
+        ranges.Set(range, range.Properties.CompactTo(revision));
         hash.Change(EffectKind.RangeCompacted, range.Store.Stay.Value, revision.Value, 0);
         return new CommandResult(CommandStatus.Ok, range.Revision, Flag: true);
     }

@@ -90,9 +90,10 @@ public sealed class GroupStateMachine
         _reconciler.Restore(state.Reconciliation);
         var expiry = new ExpiryCommands(_ranges, records, Expiries);
         var sessionTransfer = new SessionTransfer(_sessions);
+        var release = new RangeRelease(Parts, _leases, sessionTransfer);
         _handOffs = new HandOffCommands(group, _ranges, _leases, Expiries, _hash,
-            new HandOffSource(group, _ranges, _leases, Parts, sessionTransfer,
-                new RangeMerge(_ranges, sessionTransfer, _entry)),
+            new HandOffSource(group, _ranges, _leases, Parts, sessionTransfer, release,
+                new RangeMerge(_ranges, sessionTransfer, _entry), _entry),
             new HandOffTarget(group, _ranges, _leases, sessionTransfer, _hash, _entry));
         _handOffs.Restore(state.HandOffs);
         Keyspaces.Restore(state);
@@ -102,7 +103,7 @@ public sealed class GroupStateMachine
                 state.Users is null ? UserTable.Empty : new UserTable(state.Users), expiry)
             {
                 Reconciler = _reconciler, Parts = Parts, HandOffs = _handOffs,
-                Keyspaces = new KeyspaceCommands(group, Keyspaces, _ranges, _leases, Parts, Expiries, sessionTransfer,
+                Keyspaces = new KeyspaceCommands(group, Keyspaces, _ranges, _leases, Parts, Expiries, release,
                     _handOffs, _hash),
                 EtcdRevisions = new EtcdRevisions(_ranges, _hash, _entry),
                 Migrations = new MigrationCommands(_ranges, new MigratedLeases(_leases), _hash),

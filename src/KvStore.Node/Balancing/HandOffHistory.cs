@@ -58,7 +58,7 @@ internal sealed class HandOffHistory
 
     /// <summary>
     /// Returns the number of the group's aborted moves since its last complete one, and the time until which it should
-    /// be left alone. Aborted merges do not count, because the first attempt only aligns the revisions.
+    /// be left alone. Aborted merges do not count, because they have copied nothing.
     /// </summary>
     public (int Aborts, MonotonicTime? Until) BackoffOf(GroupId group, TimeSpan first)
     {

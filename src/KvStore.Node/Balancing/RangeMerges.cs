@@ -22,7 +22,7 @@ internal static class RangeMerges
         if (pairs.Count == 0) return;
         var groups = survey.Groups.ToDictionary(group => group.Id);
         var together = pairs.FindAll(pair => pair.Lower.Descriptor.Group == pair.Upper.Descriptor.Group);
-        // If the revisions differ, the attempt only aligns them, and the merge follows after another idle time.
+        // Before cluster version 4, an attempt on ranges with different revisions only aligns them.
         var alignedFirst = together.OrderBy(pair => pair.Lower.Report.Revision != pair.Upper.Report.Revision);
         foreach (var (lower, upper) in alignedFirst)
         {

@@ -28,6 +28,9 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
 
     private static readonly TimeSpan PausePatienceMin = TimeSpan.FromSeconds(2);
 
+    /// <summary>How often a merge checks whether the continuous backups have reached its revision.</summary>
+    private static readonly TimeSpan BackupPollInterval = TimeSpan.FromMilliseconds(200);
+
     private readonly HandOffWorker _worker = services.Worker;
     private readonly StepCalls _steps = new(replica, services.Worker, services.Calls);
     private volatile RangeCopy? _copy;
@@ -141,7 +144,8 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     private async Task CloseAsync(RangeCopy? copy)
     {
         RequireMetaLeader();
-        var until = _worker.Now + KeyLockTimes.ReservationLifetime + PausePatience;
+        var drainTime = KeyLockTimes.ReservationLifetime + PausePatience;
+        var (until, backupsUntil) = (_worker.Now + drainTime, _worker.Now + CopyPatience);
         while (true)
         {
             var proposedAt = _worker.Now;
@@ -150,6 +154,16 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
             {
                 _closedAt = proposedAt;
                 return;
+            }
+            if (begun.IsMerge && result.Status == CommandStatus.ResourceExhausted)
+            {
+                if (_worker.Now >= backupsUntil)
+                    throw new StepFailedException(StepFailure.Refused,
+                        $"a continuous backup has not saved all history within {CopyPatience.TotalSeconds} s; check "
+                        + "that it is running, and try again");
+                await _worker.DelayAsync(BackupPollInterval);
+                until = _worker.Now + drainTime;
+                continue;
             }
             if (_worker.Now >= until)
                 throw new StepFailedException(StepFailure.Refused, result.Status == CommandStatus.KeyLocked

@@ -213,7 +213,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     private async ValueTask<GetAnswer> GetAsync(GroupReplica replica, GetQuery query)
     {
         var owned = Owned(replica, query.Route, query.Consistency).ForClients();
-        owned.RequireReadable(query.At);
+        Revision? at = query.At is { } asked ? owned.StoredRevision(query.Key.Span, asked) : null;
+        owned.RequireReadable(at);
         var store = owned.Store;
         replica.Load.CountRead(query.Route.Range, query.Key.Span);
         while (true)
@@ -223,7 +224,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
             var revision = store.Revision;
             try
             {
-                return new GetAnswer(await store.GetAsync(query.Key, query.At ?? revision), revision);
+                return new GetAnswer(await store.GetAsync(query.Key, at ?? revision), revision);
             }
             catch (CompactedException) when (query.At is null)
             {

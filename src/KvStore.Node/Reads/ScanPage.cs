@@ -16,7 +16,7 @@ internal static class ScanPage
                 : await selected.ReadPageAsync(query.After, query.Order, query.Content, query.Limit, query.BytesMax);
         var count = query.Kind != ScanResultKind.Count ? values.Count
             : query.Selection.HasFilter ? selected!.Count() : store.Count(snapshot, query.Start.Span, query.End.Span);
-        return new ScanAnswer(values, count, more, snapshot.Revision)
+        return new ScanAnswer(values, count, more, query.At ?? snapshot.Revision)
         {
             TotalCount = query.Counted is not var (start, end) ? 0
                 : !more && IsWholeInterval(query, start, end) ? count : store.Count(snapshot, start.Span, end.Span),

@@ -71,9 +71,11 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTra
     /// <summary>Returns null if the scan must be linearizable and its interval has a write lock.</summary>
     private async ValueTask<ScanAnswer?> TryReadAsync(OwnedRange owned, ScanQuery query)
     {
-        owned.RequireReadable(query.At);
+        var at = query is { At: { } asked, Counted: null }
+            ? owned.StoredRevision(new KeyBounds(query.Start, query.End), asked) : query.At;
+        owned.RequireReadable(at);
         using var snapshot = query is { At: null, Consistency: not (ReadConsistency.Stale or ReadConsistency.Bounded) }
-            ? SnapshotWithoutWriters(owned, KeysOf(query)) : owned.Store.Snapshot(query.At);
+            ? SnapshotWithoutWriters(owned, KeysOf(query)) : owned.Store.Snapshot(at);
         if (snapshot is null) return null;
         replicas.View.Find(owned.Descriptor.Group)?.Load.CountRead(owned.Descriptor.Id, query.Start.Span);
         return await ScanPage.ReadAsync(owned.Store, snapshot, query);

@@ -67,12 +67,14 @@ internal sealed class WatchHub : NodeWorker
         try
         {
             var expires = _time.Now + RangeFeed.HoldMax;
-            if (query.From < owned.ReadFloor && owned.ReadFloor > owned.Store.CompactRevision)
-                throw new NodeException(Compacted(query.From.Value, new Revision(owned.ReadFloor.Value - 1)));
+            Revision? from = query.From is { } first
+                ? owned.StoredRevision(new KeyBounds(query.Start, query.End), new Revision(first.Value - 1)).Next
+                : null;
+            if (from < owned.ReadFloor && owned.ReadFloor > owned.Store.CompactRevision)
+                throw new NodeException(Compacted(from.Value, new Revision(owned.ReadFloor.Value - 1)));
             // A watch of the future follows the range from now on, and skips the events before its first revision.
-            var next = owned.Store.Revision.Next;
-            var cursor = query.AllowsFuture && query.From > next
-                ? OpenCursorBefore(owned.Store, query.From.Value) : OpenCursor(owned.Store, query.From);
+            var cursor = query.AllowsFuture && from > owned.Store.Revision.Next
+                ? OpenCursorBefore(owned.Store, from.Value) : OpenCursor(owned.Store, from);
             var watch = new Watch(query, owned.Descriptor, query.From ?? cursor.Position.Next, sink, _budget)
             {
                 NewestAtStart = query.From is null ? cursor.Position : owned.Store.Revision,

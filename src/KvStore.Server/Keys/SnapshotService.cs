@@ -6,6 +6,7 @@ using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Commands;
+using KvStore.Storage.Engine;
 using RangeRevision = KvStore.Protocol.V1.RangeRevision;
 
 namespace KvStore.Server.Keys;
@@ -82,7 +83,7 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
         if (key.Length > CommandLimits.KeyBytesMax)
             throw Invalid($"intervals[{i}].key: {key.Length} bytes; the limit is {CommandLimits.KeyBytesMax}");
         if (!interval.HasEnd)
-            return key.IsEmpty ? throw Invalid($"intervals[{i}].key: must not be empty") : KeyBounds.Single(key.Memory);
+            return key.IsEmpty ? throw Invalid($"intervals[{i}].key: must not be empty") : KeyBounds.Single(key.Span);
         if (end.Length > CommandLimits.KeyBytesMax + 1)
             throw Invalid($"intervals[{i}].end: {end.Length} bytes; the limit is {CommandLimits.KeyBytesMax + 1}");
         return !end.IsEmpty && key.Span.SequenceCompareTo(end.Span) > 0

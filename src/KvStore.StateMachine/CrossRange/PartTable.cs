@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Google.Protobuf;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Protos.State;
 
@@ -86,6 +87,15 @@ internal sealed class PartTable(LeaseTable leases, EffectHash hash, EntryContext
         if (leaseBytes <= part.ReservedLeaseBytes) return;
         leases.ReservedBytes += leaseBytes - part.ReservedLeaseBytes;
         part.ReservedLeaseBytes = leaseBytes;
+    }
+
+    /// <summary>The parts that have a share in one of the ranges, oldest first.</summary>
+    public IEnumerable<OpenPart> In(IReadOnlyList<RangeDescriptor> ranges) => All.Where(part =>
+        part.Command.Shares.Any(share => ranges.Any(range => range.Id.Value == share.Route.RangeId)));
+
+    public void ReleaseAllIn(IReadOnlyList<RangeDescriptor> ranges)
+    {
+        foreach (var part in In(ranges).ToList()) Release(part);
     }
 
     public void Release(OpenPart part)

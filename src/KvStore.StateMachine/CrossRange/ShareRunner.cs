@@ -41,7 +41,7 @@ internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWrit
         var visited = 0;
         foreach (var (range, share) in shares)
         {
-            using var reads = new TransactionReads(range.Store, new StagedWrites(),
+            using var reads = new TransactionReads(range, new StagedWrites(),
                 TransactionLimits.KeysVisitedMax - visited);
             try
             {
@@ -72,7 +72,7 @@ internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWrit
         foreach (var (range, share) in shares)
         {
             var staged = new StagedWrites();
-            using var reads = new TransactionReads(range.Store, staged);
+            using var reads = new TransactionReads(range, staged);
             var run = new TransactionRun(range, reads, staged, leases, entry, RunMode.DryRun, leaseBytes);
             try
             {
@@ -108,7 +108,7 @@ internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWrit
         foreach (var (range, share) in shares)
         {
             var staged = new StagedWrites();
-            using (var reads = new TransactionReads(range.Store, staged))
+            using (var reads = new TransactionReads(range, staged))
             {
                 new TransactionRun(range, reads, staged, leases, entry, RunMode.Finish)
                     .Execute(share, PathEncoding.Decode(share, path));

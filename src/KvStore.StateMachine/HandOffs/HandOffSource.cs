@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
@@ -12,7 +13,7 @@ namespace KvStore.StateMachine.HandOffs;
 
 /// <summary>Applies the steps of the group that gives a range away, or that merges two ranges.</summary>
 internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable leases, PartTable parts,
-    SessionTransfer sessions, RangeMerge merge)
+    SessionTransfer sessions, RangeRelease release, RangeMerge merge, EntryContext entry)
 {
     public OutgoingHandOff? Current { get; private set; }
 
@@ -26,7 +27,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
             if (handOff.Phase == HandOffPhase.Committed) Current = Current with { HandOff = handOff };
             return StepResults.Unchanged;
         }
-        if (handOff.IsMerge) RangeMerge.AlignRevisions(leaving);
+        if (handOff.IsMerge) merge.Start(leaving);
         Current = new OutgoingHandOff(handOff, SourcePhase.Copying, leaving[0].Store);
         ranges.SetLeaving(leaving, SourcePhase.Copying);
         return StepResults.Changed;
@@ -39,13 +40,15 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         if (Locate(handOff) is not { } leaving) return StepResults.NotOwned;
         if (Refusal(handOff, leaving) is { } reason) return StepResults.Failed(reason);
         if (Current.Phase == SourcePhase.Closed) return StepResults.Unchanged;
+        if (handOff is { IsMerge: true, Phase: HandOffPhase.Copying }
+            && (merge.IsCheckedBeforeDraining || !PartsIn(handOff).Any())
+            && merge.Prepare(handOff, leaving) is { } obstacle)
+            return obstacle;
         if (PartsIn(handOff).FirstOrDefault() is { } part)
         {
             Enter(SourcePhase.Draining, leaving);
             return CommandResult.LockedBy(part.Number);
         }
-        if (handOff is { IsMerge: true, Phase: HandOffPhase.Copying } && merge.Refusal(handOff, leaving) is { } loss)
-            return StepResults.Failed(loss);
         Enter(SourcePhase.Closed, leaving);
         return StepResults.Changed;
     }
@@ -63,8 +66,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
         if (Locate(handOff) is { } leaving)
         {
             if (handOff.IsMerge && !merge.CanRunNow) return StepResults.TryAgain;
-            foreach (var part in PartsIn(handOff).ToList()) parts.Release(part);
-            if (handOff.IsMerge) merge.Run(leaving[0], leaving[1], handOff.Moved);
+            if (handOff.IsMerge) Merge(leaving, handOff);
             else GiveAway(leaving[0], handOff);
         }
         Current = null;
@@ -104,27 +106,28 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
 
     private ClosedRangeState Describe(HostedRange range, OutgoingHandOff outgoing)
     {
-        var state = new ClosedRangeState
-        {
-            Revision = range.Revision.Value, CompactRevision = range.Store.CompactRevision.Value,
-            Held = range.Held.Capture(), SnapshotHolds = { range.SnapshotHolds.Capture() },
-            Sessions = { sessions.Export(range) }, Interrupted = outgoing.IsInterrupted,
-        };
+        var state = range.Properties.Export(entry.ClusterVersion);
+        (state.Revision, state.CompactRevision) = (range.Revision.Value, range.Store.CompactRevision.Value);
+        state.Sessions.AddRange(sessions.Export(range));
+        state.Interrupted = outgoing.IsInterrupted;
+        // The target's leader copies the quota from the cluster map as well, but the range may open before that.
+        if (entry.ClusterVersion >= ClusterVersions.CompleteHandOffs)
+            state.Quota = entry.Keyspaces.Quotas.GetValueOrDefault(range.Descriptor.Keyspace);
         if (outgoing.HandOff.Kept is null) (state.Keys, state.Bytes) = (range.Store.Keys, range.Store.Bytes);
         return state;
     }
 
     private void GiveAway(HostedRange range, HandOff handOff)
     {
-        foreach (var (lease, key) in leases.AttachedIn(handOff.Moved, static _ => true)) leases.Detach(lease.Id, key);
-        if (handOff.Kept is { } kept)
-        {
-            sessions.Split(range.Descriptor.Id, kept.Id);
-            ranges.Narrow(range, kept);
-            return;
-        }
-        sessions.Forget(range.Descriptor.Id);
-        ranges.Remove(range);
+        release.Release([range.Descriptor], handOff.Kept);
+        if (handOff.Kept is { } kept) ranges.Narrow(range, kept);
+        else ranges.Remove(range);
+    }
+
+    private void Merge(HostedRange[] pair, HandOff handOff)
+    {
+        parts.ReleaseAllIn(handOff.Sources);
+        merge.Run(pair[0], pair[1], handOff.Moved);
     }
 
     /// <summary>A committed hand-off is copied again only after a recovery, and nothing may prevent that.</summary>
@@ -146,8 +149,7 @@ internal sealed class HandOffSource(GroupId group, RangeTable ranges, LeaseTable
             + $"in group {group}; revoke the lease or wait until it expires";
     }
 
-    private IEnumerable<OpenPart> PartsIn(HandOff handOff) => parts.All.Where(part =>
-        part.Command.Shares.Any(share => handOff.Sources.Any(range => range.Id.Value == share.Route.RangeId)));
+    private IEnumerable<OpenPart> PartsIn(HandOff handOff) => parts.In(handOff.Sources);
 
     private HostedRange[]? Locate(HandOff handOff)
     {

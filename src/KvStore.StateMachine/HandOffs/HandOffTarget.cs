@@ -2,7 +2,6 @@ using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
-using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -96,7 +95,7 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
 
     /// <summary>Applies a commit.</summary>
     /// <param name="handOff">The committed hand-off.</param>
-    /// <param name="sessionFloor">See <see cref="HostedRange.SessionFloor"/>.</param>
+    /// <param name="sessionFloor">See <see cref="RangeProperties.SessionFloor"/>.</param>
     /// <param name="revisionFloor">No revision that the range may have had in this group is greater.</param>
     public CommandResult Open(HandOff handOff, ulong sessionFloor, Revision revisionFloor)
     {
@@ -127,14 +126,12 @@ internal sealed class HandOffTarget(GroupId group, RangeTable ranges, LeaseTable
         var range = staging.Records.Range;
         range.Store.Compact(new Revision(closed.CompactRevision));
         range.StartAbove(revisionFloor);
-        var compacted = range.Store.CompactRevision;
-        range.Held = HeldHistory.From(closed.Held).CompactedTo(compacted).Dated(HeldHistory.Undated, range.Revision);
-        range.SnapshotHolds = SnapshotHolds.From(closed.SnapshotHolds).CompactedTo(compacted);
-        range.SessionFloor = sessionFloor;
+        var properties = RangeProperties.Import(closed, range.Store, sessionFloor);
+        if (closed.Quota is { } quota) entry.Keyspaces.Adopt(quota, hash);
         sessions.Import(closed.Sessions, range.Descriptor.Id);
         AttachOrDelete(range, staging.Leases);
         hash.Change(EffectKind.RangeArrived, range.Descriptor.Id.Value, range.Revision.Value, (ulong)range.Store.Keys);
-        ranges.OpenStaged();
+        ranges.OpenStaged(properties);
         _staging = null;
         return StepResults.Changed;
     }

@@ -1,3 +1,4 @@
+using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Placement;
@@ -16,35 +17,35 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
     /// <summary>False if this entry has already created a range.</summary>
     public bool CanRunNow => ranges.IsUnused(NewStay);
 
+    /// <summary>Whether <see cref="Prepare"/> comes first, so that a refused merge turns no transaction away.</summary>
+    public bool IsCheckedBeforeDraining => RecordsSkips;
+
+    private bool RecordsSkips => entry.ClusterVersion >= ClusterVersions.CompleteHandOffs;
+
     private Stay NewStay => new(entry.Index.Value);
 
     /// <summary>
-    /// Raises the lower revision counter to the higher one. If both ranges then stay idle, their watchers and backups
-    /// reach the revision at which the merged range starts, and lose nothing.
+    /// Without <see cref="SkippedRevisions"/>, watchers lose nothing only if both ranges reach the same revision well
+    /// before the merge. Earlier cluster versions therefore raise the lower one at every attempt.
     /// </summary>
-    public static void AlignRevisions(HostedRange[] pair)
+    public void Start(HostedRange[] pair)
     {
-        var revision = pair.Max(range => range.Revision);
-        foreach (var range in pair) range.RaiseTo(revision);
+        if (!RecordsSkips) AlignRevisions(pair);
     }
 
     public static string? SizeRefusal(HostedRange[] pair) =>
         pair.Sum(range => range.Store.Bytes) is var bytes && bytes <= HandOffRules.MergeBytesMax ? null
             : $"{Name(pair)} have {bytes} bytes together; the limit for a merge is {HandOffRules.MergeBytesMax}";
 
-    /// <summary>Why a merge would drop history that is still needed, or null.</summary>
-    public string? Refusal(HandOff handOff, HostedRange[] pair)
+    /// <summary>Returns null if the ranges may be closed, and otherwise the result of Close.</summary>
+    public CommandResult? Prepare(HandOff handOff, HostedRange[] pair)
     {
+        if (Refusal(handOff, pair) is { } reason) return StepResults.Failed(reason);
         var revision = pair.Max(range => range.Revision);
-        var live = pair.SelectMany(range => range.Held.Holds).Where(hold => !hold.IsLost).Select(hold => hold.Name);
-        var merged = HeldHistory.Merge(pair[0].Held, pair[1].Held, revision);
-        if (live.FirstOrDefault(name => merged.Find(name)!.IsLost) is { } backup)
-            return $"the continuous backup '{backup}' has not saved all history of {Name(pair)}; try again later";
-        if (pair.Any(range => range.SnapshotHolds.FloorAt(entry.Now) is not null))
-            return $"an export or a backup is reading {Name(pair)}; try again when it has finished";
-        return handOff.DropsHistory || pair.All(range => range.Store.CompactRevision == revision) ? null
-            : $"{Name(pair)} still have history, which a merge would compact; try again when they have been idle "
-            + "for the history retention time, or use --now";
+        if (LiveHolds(pair).All(hold => hold.Saved == revision)) return null;
+        // A backup has one position per range, so it must reach the revision of the merged range in both.
+        AlignRevisions(pair);
+        return StepResults.TryAgain;
     }
 
     public void Run(HostedRange lower, HostedRange upper, RangeDescriptor descriptor)
@@ -64,10 +65,53 @@ internal sealed class RangeMerge(RangeTable ranges, SessionTransfer sessions, En
             }
         }
         merged.StartAbove(revision);
-        merged.Held = HeldHistory.Merge(lower.Held, upper.Held, revision);
         sessions.Merge(lower, upper, merged);
-        ranges.OpenStaged(lower, upper);
+        var properties = RangeProperties.Merge(PropertiesAt(revision, lower), PropertiesAt(revision, upper), revision,
+            entry.ClusterVersion);
+        ranges.OpenStaged(properties, lower, upper);
     }
+
+    /// <summary>Why a merge would drop history that is still needed, or null.</summary>
+    private string? Refusal(HandOff handOff, HostedRange[] pair)
+    {
+        if (LiveHolds(pair).FirstOrDefault(hold => !pair.All(range => HasSavedAll(hold, range))) is { } backup)
+            return $"the continuous backup '{backup.Name}' has not saved all history of {Name(pair)}; try again later";
+        if (pair.Any(range => range.SnapshotHolds.FloorAt(entry.Now) is not null))
+            return $"an export or a backup is reading {Name(pair)}; try again when it has finished";
+        return handOff.DropsHistory || pair.All(range => range.Store.CompactRevision >= EndOfHistory(range)) ? null
+            : $"{Name(pair)} still have history, which a merge would compact; try again when they have been idle "
+            + "for the history retention time, or use --now";
+
+        bool HasSavedAll(HistoryHold backup, HostedRange range) =>
+            range.Held.Find(backup.Name) is { IsLost: false } hold && hold.Log == backup.Log
+            && hold.Saved >= EndOfHistory(range);
+
+        Revision EndOfHistory(HostedRange range) => RecordsSkips
+            ? range.Properties.Skipped.BeforeSkip(range.Descriptor.Keys, range.Revision)
+            : pair.Max(each => each.Revision);
+    }
+
+    /// <summary>Raises the lower revision counter to the higher one.</summary>
+    private void AlignRevisions(HostedRange[] pair)
+    {
+        var revision = pair.Max(range => range.Revision);
+        foreach (var range in pair)
+        {
+            var raised = PropertiesAt(revision, range);
+            range.RaiseTo(revision);
+            ranges.Set(range, raised);
+        }
+    }
+
+    /// <summary>The properties of a range after it has skipped to the revision.</summary>
+    private RangeProperties PropertiesAt(Revision revision, HostedRange range) => !RecordsSkips ? range.Properties
+        : range.Properties with
+        {
+            Skipped = range.Properties.Skipped.RaisedTo(revision, range.Descriptor.Keys, range.Revision),
+        };
+
+    private static IEnumerable<HistoryHold> LiveHolds(HostedRange[] pair) =>
+        pair.SelectMany(range => range.Held.Holds).Where(hold => !hold.IsLost);
 
     private static List<(RecordId Id, byte[] Record)> LiveRecords(HostedRange range)
     {

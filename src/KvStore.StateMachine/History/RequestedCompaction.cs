@@ -21,7 +21,7 @@ internal static class RequestedCompaction
         if (revision <= range.OldestRevision)
             return Refused(CommandStatus.Compacted,
                 $"the history has already been compacted up to revision {range.OldestRevision}");
-        ranges.RequestCompaction(range, revision);
+        ranges.Set(range, range.Properties.RequestCompaction(revision));
         hash.Change(EffectKind.CompactionRequested, range.Store.Stay.Value, revision.Value, 0);
         return new CommandResult(CommandStatus.Ok, range.Revision, Flag: true);
 

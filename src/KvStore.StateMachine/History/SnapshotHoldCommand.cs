@@ -16,7 +16,7 @@ internal static class SnapshotHoldCommand
         var holds = command.TimeToLiveUs == 0 ? range.SnapshotHolds.Without(command.Id)
             : range.SnapshotHolds.With(command.Id, range.Revision, deadline, now, command.HoldsMax);
         if (holds is null) return new CommandResult(CommandStatus.FailedPrecondition, range.Revision);
-        ranges.Hold(range, holds);
+        ranges.Set(range, range.Properties with { SnapshotHolds = holds });
         hash.Change(EffectKind.SnapshotHeld, range.Store.Stay.Value, command.Id, deadline);
         return new CommandResult(CommandStatus.Ok, range.Revision);
     }

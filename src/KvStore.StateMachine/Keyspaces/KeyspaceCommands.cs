@@ -9,7 +9,6 @@ using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
-using KvStore.StateMachine.Sessions;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Keyspaces;
@@ -19,7 +18,7 @@ namespace KvStore.StateMachine.Keyspaces;
 /// twice, and late (docs/internals/keyspaces.md).
 /// </summary>
 internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, RangeTable ranges, LeaseTable leases,
-    PartTable parts, ExpirySchedule expiries, SessionTransfer sessions, HandOffCommands handOffs, EffectHash hash)
+    PartTable parts, ExpirySchedule expiries, RangeRelease release, HandOffCommands handOffs, EffectHash hash)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
     private static readonly CommandResult NotYet = new(CommandStatus.ResourceExhausted, default);
@@ -36,7 +35,7 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
         // An etcd keyspace is always ahead of its compaction.
         if (range.Descriptor.IsEtcd) range.RaiseTo(new Revision(origin.RevisionFloor).Next);
         // A write that may have been applied in an earlier keyspace of this name must not be retried in this one.
-        if (origin.RevisionFloor > 0) range.SessionFloor = sessionIndex;
+        if (origin.RevisionFloor > 0) ranges.Set(range, range.Properties with { SessionFloor = sessionIndex });
         foreach (var hold in origin.Holds.Take(HeldHistory.HoldsMax))
             ranges.Hold(range, range.Held.With(
                 new HistoryHold(hold.Name, hold.Log, hold.Run, range.Revision, hold.SavedSecond, IsLost: false)
@@ -46,14 +45,7 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
         hash.Change(EffectKind.KeyspaceBegun, origin.RevisionFloor, (ulong)origin.Holds.Count, range.SessionFloor);
     }
 
-    public CommandResult SetQuota(KeyspaceQuota quota)
-    {
-        var id = new KeyspaceId(quota.KeyspaceId);
-        if (IsDropped(id) || table.Quotas.GetValueOrDefault(id)?.Version >= quota.Version) return Done;
-        table.Set(quota);
-        hash.Change(EffectKind.KeyspaceQuotaSet, quota.KeyspaceId, quota.Version, quota.Bytes);
-        return Done with { Flag = true };
-    }
+    public CommandResult SetQuota(KeyspaceQuota quota) => Done with { Flag = table.Adopt(quota, hash) };
 
     public CommandResult Drop(DropRanges command)
     {
@@ -84,13 +76,7 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
     /// <summary>A transaction stays within one keyspace, so releasing its parts tears nothing that remains.</summary>
     private void Remove(KeyspaceId id, HostedRange[] owned)
     {
-        foreach (var part in parts.All.Where(part => part.Command.KeyspaceId == id.Value).ToList()) parts.Release(part);
-        foreach (var range in owned)
-        {
-            foreach (var (lease, key) in leases.AttachedIn(range.Descriptor, static _ => true))
-                leases.Detach(lease.Id, key);
-            sessions.Forget(range.Descriptor.Id);
-        }
+        release.Release(Array.ConvertAll(owned, range => range.Descriptor));
         foreach (var lease in leases.All.Where(lease => lease.Keyspace == id).ToList()) leases.End(lease);
         ranges.Remove(owned);
         expiries.RangesChanged();

@@ -22,7 +22,16 @@ internal sealed class KeyspaceTable
 
     public ImmutableSortedDictionary<KeyspaceId, RangesDropped> Dropped => _dropped;
 
-    public void Set(KeyspaceQuota quota) => _quotas = _quotas.SetItem(new KeyspaceId(quota.KeyspaceId), quota);
+    /// <summary>Enforces a quota, unless the group has a newer one or has dropped the keyspace.</summary>
+    /// <returns>Whether the quota was adopted.</returns>
+    public bool Adopt(KeyspaceQuota quota, EffectHash hash)
+    {
+        var id = new KeyspaceId(quota.KeyspaceId);
+        if (_dropped.ContainsKey(id) || _quotas.GetValueOrDefault(id)?.Version >= quota.Version) return false;
+        Set(quota);
+        hash.Change(EffectKind.KeyspaceQuotaSet, quota.KeyspaceId, quota.Version, quota.Bytes);
+        return true;
+    }
 
     public void Set(RangesDropped dropped)
     {
@@ -59,6 +68,8 @@ internal sealed class KeyspaceTable
         foreach (var dropped in state.DroppedKeyspaces) Set(dropped);
         foreach (var quota in state.KeyspaceQuotas) Set(quota);
     }
+
+    private void Set(KeyspaceQuota quota) => _quotas = _quotas.SetItem(new KeyspaceId(quota.KeyspaceId), quota);
 
     /// <summary>The bytes by which the range may grow.</summary>
     private long RoomIn(HostedRange range) =>

@@ -27,7 +27,7 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
         if (ranges.Find(new RangeRoute(new RangeId(command.RangeId), command.Epoch)) is not { } range) return TryAgain;
         if (command.StepCase == Migrate.StepOneofCase.None) return Progress(range);
         if (command.Begin is { } begin) return Begin(range, begin, index);
-        if (range.Migration is not { } migration || migration.Id != command.Migration)
+        if (range.Properties.Migration is not { } migration || migration.Id != command.Migration)
             return command.Abandon is not null ? Progress(range) : Refused("the migration has been abandoned");
         if (migration.IsCompleted)
             return command.Abandon is null ? Progress(range) : Refused("the migration has already been completed");
@@ -50,10 +50,11 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
         if (range.Leaving is not null || !ranges.IsUnused(stay)) return TryAgain;
         if (range.Revision > First || range.OldestRevision > Revision.Zero) range = Clear(range, stay);
         range.RaiseTo(First);
-        ranges.SetMigration(range, new RangeMigration(new MigrationState
+        var migration = new RangeMigration(new MigrationState
         {
             Id = index.Value, Source = command.Source, BaseRevision = command.BaseRevision, Revision = First.Value,
-        }));
+        });
+        ranges.Set(range, range.Properties with { Migration = migration });
         hash.Change(EffectKind.MigrationBegun, range.Store.Stay.Value, index.Value, command.BaseRevision);
         return Progress(range);
     }
@@ -75,12 +76,11 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
             return $"the keyspace is not at revision {command.Revision}";
         if (leases.GrantAndAttach(range, command) is { } refusal) return refusal;
         range.Store.Compact(HistoryFloor(migration));
-        if (migration.BaseRevision > First) ranges.RequestCompaction(range, migration.BaseRevision);
-        // A continuous backup has saved keys without their leases, so it must start again with a full backup.
-        ranges.Hold(range, range.Held.Lost());
-        ranges.Hold(range, range.SnapshotHolds.CompactedTo(range.Store.CompactRevision));
+        var properties = range.Properties.CompactTo(range.Store.CompactRevision);
+        if (migration.BaseRevision > First) properties = properties.RequestCompaction(migration.BaseRevision);
         migration.Complete();
-        ranges.SetMigration(range, migration);
+        // A continuous backup has saved keys without their leases, so it must start again with a full backup.
+        ranges.Set(range, properties with { Held = range.Held.Lost() });
         hash.Change(EffectKind.MigrationCompleted, range.Store.Stay.Value, command.Revision, 0);
         return null;
     }
@@ -95,8 +95,10 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
 
     private static CommandResult Progress(HostedRange range) => new(CommandStatus.Ok, range.Revision)
     {
-        Response = new MigrationProgress { State = range.Migration?.Describe(), Keys = (ulong)range.Store.Keys }
-            .ToByteArray(),
+        Response = new MigrationProgress
+        {
+            State = range.Properties.Migration?.Describe(), Keys = (ulong)range.Store.Keys,
+        }.ToByteArray(),
     };
 
     private static CommandResult Refused(string reason) =>

@@ -45,6 +45,12 @@ public static class ClusterVersions
     /// <summary>A keyspace can be filled with the keys, revisions and leases of an etcd cluster.</summary>
     public const uint Migrating = 3;
 
+    /// <summary>
+    /// An explicit compaction and the quota travel with their range, a refused merge changes no revision, and a merged
+    /// range remembers the revisions that it has skipped.
+    /// </summary>
+    public const uint CompleteHandOffs = 4;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 4;
 

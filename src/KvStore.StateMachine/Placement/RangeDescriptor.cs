@@ -1,4 +1,5 @@
 using KvStore.Raft;
+using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Placement;
 
@@ -17,6 +18,7 @@ public sealed record RangeDescriptor(RangeId Id, ulong Epoch, GroupId Group, Key
     /// <inheritdoc cref="KeyspaceDescriptor.IsEtcd"/>
     public bool IsEtcd => HasOwnGroup || Keyspace == KeyspaceId.Etcd;
 
-    public bool Contains(ReadOnlySpan<byte> key) =>
-        key.SequenceCompareTo(Start.Span) >= 0 && (End.IsEmpty || key.SequenceCompareTo(End.Span) < 0);
+    internal KeyBounds Keys => new(Start, End);
+
+    public bool Contains(ReadOnlySpan<byte> key) => Keys.Contains(key);
 }

@@ -3,7 +3,6 @@ using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
-using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Placement;
 using KvStore.Storage.Engine;
 
@@ -21,18 +20,19 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
     /// <summary>+1 for each command that changed something; never goes back.</summary>
     public Revision Revision { get; private set; } = revision;
 
-    /// <summary>Set by <see cref="RangeTable"/> alone, which shows it to readers.</summary>
-    public HeldHistory Held { get; set; } = HeldHistory.None;
+    /// <summary>Set by <see cref="RangeTable"/> alone, which shows them to readers.</summary>
+    public required RangeProperties Properties { get; set; }
 
-    /// <inheritdoc cref="Held"/>
-    public SnapshotHolds SnapshotHolds { get; set; } = SnapshotHolds.None;
+    public HeldHistory Held => Properties.Held;
 
-    /// <summary>The revision of a caller's last Compact, or zero. Set by <see cref="RangeTable"/>.</summary>
-    public Revision RequestedCompaction { get; set; }
+    public SnapshotHolds SnapshotHolds => Properties.SnapshotHolds;
+
+    /// <inheritdoc cref="RangeProperties.SessionFloor"/>
+    public ulong SessionFloor => Properties.SessionFloor;
 
     /// <summary>The oldest revision that a transaction can read.</summary>
-    public Revision OldestRevision =>
-        RequestedCompaction > Store.CompactRevision ? RequestedCompaction : Store.CompactRevision;
+    public Revision OldestRevision => Properties.RequestedCompaction > Store.CompactRevision
+        ? Properties.RequestedCompaction : Store.CompactRevision;
 
     /// <summary>How far a hand-off of the range is; null if there is none. Set by <see cref="RangeTable"/>.</summary>
     public SourcePhase? Leaving { get; set; }
@@ -40,20 +40,8 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
     /// <summary>Nothing in a closed range changes, because another group may already own its keys.</summary>
     public bool IsClosed => Leaving == SourcePhase.Closed;
 
-    /// <summary>
-    /// This group's client sessions up to this index may have written to the range's keys in another group. Such a
-    /// session counts for the range only in the copy that arrived with it.
-    /// </summary>
-    public ulong SessionFloor { get; set; }
-
-    /// <summary>The migration that fills or has filled the range. Set by <see cref="RangeTable"/>.</summary>
-    public RangeMigration? Migration { get; set; }
-
-    /// <summary>The highest revision that the range had before a migration discarded its history, or zero.</summary>
-    public Revision DiscardedRevision { get; set; }
-
     /// <summary>Only the migration writes to the range, and its keys are not attached to their leases yet.</summary>
-    public bool IsMigrating => Migration is { IsCompleted: false };
+    public bool IsMigrating => Properties.Migration is { IsCompleted: false };
 
     /// <summary>The range's keys that have a TTL.</summary>
     public ExpiryIndex Expiries { get; init; } = new([]);
@@ -65,6 +53,13 @@ internal sealed class HostedRange(RangeDescriptor descriptor, RangeStore store, 
         foreach (var (key, lease) in snapshot.Attached())
             yield return (new LeaseId(lease), new AttachedKey(Descriptor.Keyspace, key));
     }
+
+    /// <summary>Returns the revision at which the store has the keys as they were at the given one.</summary>
+    public Revision StoredRevision(KeyBounds keys, Revision at) =>
+        Properties.Skipped.Forward(keys.Within(Descriptor.Keys), at);
+
+    /// <inheritdoc cref="StoredRevision(KeyBounds, Revision)"/>
+    public Revision StoredRevision(ReadOnlySpan<byte> key, Revision at) => Properties.Skipped.Forward(key, at);
 
     public void Advance(Revision next)
     {

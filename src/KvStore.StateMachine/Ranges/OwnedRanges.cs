@@ -23,7 +23,7 @@ public sealed record OwnedRange(RangeDescriptor Descriptor, RangeReader Store)
     public bool IsClosed { get; init; }
 
     /// <summary>The revision of a caller's last Compact, or zero. The store may still have older history.</summary>
-    public Revision RequestedCompaction { get; init; }
+    public Revision RequestedCompaction => Properties.RequestedCompaction;
 
     /// <summary>
     /// Clients cannot read or watch revisions below this one, even if the store has them. It is the requested
@@ -43,8 +43,16 @@ public sealed record OwnedRange(RangeDescriptor Descriptor, RangeReader Store)
     public bool IsMigrating { get; init; }
 
     /// <summary>The highest revision that the range had before a migration discarded its history, or zero.</summary>
-    public Revision DiscardedRevision { get; init; }
+    public Revision DiscardedRevision => Properties.DiscardedRevision;
 
-    internal HeldHistory Held { get; init; } = HeldHistory.None;
-    internal SnapshotHolds SnapshotHolds { get; init; } = SnapshotHolds.None;
+    internal RangeProperties Properties { get; init; } = RangeProperties.Initial;
+    internal HeldHistory Held => Properties.Held;
+    internal SnapshotHolds SnapshotHolds => Properties.SnapshotHolds;
+
+    /// <inheritdoc cref="HostedRange.StoredRevision(KeyBounds, Revision)"/>
+    internal Revision StoredRevision(KeyBounds keys, Revision at) =>
+        Properties.Skipped.Forward(keys.Within(Descriptor.Keys), at);
+
+    /// <inheritdoc cref="HostedRange.StoredRevision(KeyBounds, Revision)"/>
+    internal Revision StoredRevision(ReadOnlySpan<byte> key, Revision at) => Properties.Skipped.Forward(key, at);
 }

@@ -3,7 +3,6 @@ using KvStore.StateMachine.Expiry;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.History;
 using KvStore.StateMachine.Leases;
-using KvStore.StateMachine.Migration;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
@@ -103,9 +102,9 @@ internal sealed class RangeTable
 
     /// <summary>The range is meant for this group, is a proper interval and overlaps no other range here.</summary>
     public bool MayCreate(RangeDescriptor range) =>
-        range.Group == _group && range.Epoch > 0
-        && (range.End.IsEmpty || range.Start.Span.SequenceCompareTo(range.End.Span) < 0)
-        && !_ranges.Values.Any(other => Overlap(other.Descriptor, range));
+        range.Group == _group && range.Epoch > 0 && !range.Keys.IsEmpty
+        && !_ranges.Values.Any(other =>
+            other.Descriptor.Keyspace == range.Keyspace && other.Descriptor.Keys.Overlaps(range.Keys));
 
     public void Create(RangeDescriptor range, Stay stay, Revision first = default)
     {
@@ -129,14 +128,15 @@ internal sealed class RangeTable
     }
 
     /// <summary>The group owns the staged range from now on. Readers see it replace the others at once.</summary>
-    public void OpenStaged(params HostedRange[] replaced)
+    public void OpenStaged(RangeProperties properties, params HostedRange[] replaced)
     {
-        _ranges.Add(Staged!.Descriptor.Id, Staged);
+        Staged!.Properties = properties;
+        _ranges.Add(Staged.Descriptor.Id, Staged);
         Staged = null;
         Remove(replaced);
     }
 
-    /// <summary>Drops ranges with their records. Their keys must have been detached from their leases.</summary>
+    /// <summary>Drops ranges with their records. <see cref="RangeRelease"/> must have released them.</summary>
     public void Remove(params HostedRange[] removed)
     {
         foreach (var range in removed) Retire(range);
@@ -153,8 +153,7 @@ internal sealed class RangeTable
         Retire(range);
         _ranges.Add(kept.Id, new HostedRange(kept, store, range.Revision)
         {
-            Held = range.Held, SnapshotHolds = range.SnapshotHolds, Expiries = range.Expiries,
-            SessionFloor = range.SessionFloor, RequestedCompaction = range.RequestedCompaction,
+            Properties = range.Properties.Split(), Expiries = range.Expiries,
         });
         PublishChangedSet();
     }
@@ -165,17 +164,16 @@ internal sealed class RangeTable
     public HostedRange Clear(HostedRange range, Stay stay, Revision revision)
     {
         var cleared = _ranges[range.Descriptor.Id] = NewRange(range.Descriptor, stay);
-        (cleared.Held, cleared.SessionFloor) = (range.Held.Lost(), range.SessionFloor);
-        cleared.DiscardedRevision = new Revision(Math.Max(range.DiscardedRevision.Value, range.Revision.Value));
+        cleared.Properties = range.Properties.Clear(range.Revision);
         cleared.RaiseTo(revision);
         PublishChangedSet();
         _store.DropRange(range.Store.Stay);
         return cleared;
     }
 
-    public void SetMigration(HostedRange range, RangeMigration migration)
+    public void Set(HostedRange range, RangeProperties properties)
     {
-        range.Migration = migration;
+        range.Properties = properties;
         PublishOwned();
     }
 
@@ -191,29 +189,13 @@ internal sealed class RangeTable
         foreach (var range in All)
         {
             range.StartAbove(revision);
-            Hold(range, range.Held.CompactedTo(range.Store.CompactRevision));
-            Hold(range, range.SnapshotHolds.CompactedTo(range.Store.CompactRevision));
+            Set(range, range.Properties.CompactTo(range.Store.CompactRevision));
         }
-    }
-
-    public void RequestCompaction(HostedRange range, Revision revision)
-    {
-        range.RequestedCompaction = revision;
-        PublishOwned();
     }
 
     public void Hold(HostedRange range, HeldHistory held)
     {
-        if (ReferenceEquals(range.Held, held)) return;
-        range.Held = held;
-        PublishOwned();
-    }
-
-    public void Hold(HostedRange range, SnapshotHolds holds)
-    {
-        if (ReferenceEquals(range.SnapshotHolds, holds)) return;
-        range.SnapshotHolds = holds;
-        PublishOwned();
+        if (!ReferenceEquals(range.Held, held)) Set(range, range.Properties with { Held = held });
     }
 
     /// <summary>Before an entry's writes, so that a reader who sees a write sees its second.</summary>
@@ -224,8 +206,9 @@ internal sealed class RangeTable
         foreach (var range in _ranges.Values)
         {
             var dated = range.Held.Dated(unixSecond, range.Revision);
-            hasChanged |= !ReferenceEquals(dated, range.Held);
-            range.Held = dated;
+            if (ReferenceEquals(dated, range.Held)) continue;
+            range.Properties = range.Properties with { Held = dated };
+            hasChanged = true;
         }
         if (hasChanged) PublishOwned();
     }
@@ -242,20 +225,19 @@ internal sealed class RangeTable
         return unixSecond;
     }
 
-    public IEnumerable<RangeState> Capture() =>
-        (Staged is null ? All : All.Append(Staged)).Select(r => new RangeState
-        {
-            Range = r.Descriptor.ToRecord(), Stay = r.Store.Stay.Value, Revision = r.Revision.Value,
-            CompactRevision = r.Store.CompactRevision.Value, Held = r.Held.Capture(),
-            ExpiringKeys = (ulong)r.Expiries.Count, SnapshotHolds = { r.SnapshotHolds.Capture() },
-            Staged = r == Staged, SessionFloor = r.SessionFloor, RequestedCompaction = r.RequestedCompaction.Value,
-            Migration = r.Migration?.Capture(), DiscardedRevision = r.DiscardedRevision.Value,
-        });
+    public IEnumerable<RangeState> Capture() => (Staged is null ? All : All.Append(Staged)).Select(range =>
+    {
+        var state = range.Properties.Capture();
+        (state.Range, state.Stay) = (range.Descriptor.ToRecord(), range.Store.Stay.Value);
+        (state.Revision, state.CompactRevision) = (range.Revision.Value, range.Store.CompactRevision.Value);
+        (state.ExpiringKeys, state.Staged) = ((ulong)range.Expiries.Count, range == Staged);
+        return state;
+    });
 
     private HostedRange NewRange(RangeDescriptor range, Stay stay)
     {
         _lastStay = stay;
-        return new HostedRange(range, _store.CreateRange(stay), Revision.Zero);
+        return new HostedRange(range, _store.CreateRange(stay), Revision.Zero) { Properties = RangeProperties.Initial };
     }
 
     private void Retire(HostedRange range)
@@ -275,11 +257,7 @@ internal sealed class RangeTable
         if (data.CompactRevision.Value < state.CompactRevision) data.Compact(new Revision(state.CompactRevision));
         var range = new HostedRange(RangeRecords.FromRecord(state.Range), data, revision)
         {
-            Held = HeldHistory.From(state.Held), Expiries = RestoreExpiries(data, state.ExpiringKeys),
-            SnapshotHolds = SnapshotHolds.From(state.SnapshotHolds), SessionFloor = state.SessionFloor,
-            Migration = state.Migration is { } migration ? new RangeMigration(migration) : null,
-            DiscardedRevision = new Revision(state.DiscardedRevision),
-            RequestedCompaction = new Revision(state.RequestedCompaction),
+            Properties = RangeProperties.Restore(state), Expiries = RestoreExpiries(data, state.ExpiringKeys),
         };
         if (state.Staged) Staged = range;
         else _ranges.Add(range.Descriptor.Id, range);
@@ -311,13 +289,6 @@ internal sealed class RangeTable
             new OwnedRanges(_ranges.ToDictionary(r => r.Key,
                 r => new OwnedRange(r.Value.Descriptor, r.Value.Store)
                 {
-                    Held = r.Value.Held, SnapshotHolds = r.Value.SnapshotHolds, IsClosed = r.Value.IsClosed,
-                    IsMigrating = r.Value.IsMigrating, DiscardedRevision = r.Value.DiscardedRevision,
-                    RequestedCompaction = r.Value.RequestedCompaction,
+                    Properties = r.Value.Properties, IsClosed = r.Value.IsClosed, IsMigrating = r.Value.IsMigrating,
                 })));
-
-    private static bool Overlap(RangeDescriptor a, RangeDescriptor b) =>
-        a.Keyspace == b.Keyspace
-        && (a.End.IsEmpty || b.Start.Span.SequenceCompareTo(a.End.Span) < 0)
-        && (b.End.IsEmpty || a.Start.Span.SequenceCompareTo(b.End.Span) < 0);
 }

@@ -46,7 +46,6 @@ internal sealed class SessionTransfer(SessionTable sessions)
             sessions.EndArrived(range.Descriptor.Id);
             sessions.Rename(range.Descriptor.Id, merged.Descriptor.Id);
         }
-        merged.SessionFloor = Math.Max(lower.SessionFloor, upper.SessionFloor);
         Import(combined, merged.Descriptor.Id);
     }
 

@@ -11,7 +11,9 @@ namespace KvStore.StateMachine.Transactions;
 internal sealed class SelectedGet(TransactionGet get, HostedRange range, TransactionReads reads)
 {
     private readonly KeySelection _selection = SelectionOf(get);
-    private readonly Revision? _at = get.Revision == 0 ? null : new Revision(get.Revision);
+    private readonly Revision? _at = get.Revision == 0 ? null : range.StoredRevision(
+        get.HasEnd ? new KeyBounds(get.Key.Memory, get.End.Memory) : KeyBounds.Single(get.Key.Span),
+        new Revision(get.Revision));
 
     public static bool Is(TransactionGet get) => get.Revision != 0 || get.TotalCount || SelectionOf(get) != default;
 

@@ -62,7 +62,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
 
     private TransactionResponse Run(HostedRange range, Transaction transaction, StagedWrites staged)
     {
-        using var reads = new TransactionReads(range.Store, staged);
+        using var reads = new TransactionReads(range, staged);
         var path = TransactionPath.Choose(transaction, new CompareEvaluation(reads, entry.VersionOverflow));
         var response = new TransactionRun(range, reads, staged, leases, entry).Execute(transaction, path);
         return response.CalculateSize() <= TransactionLimits.ResponseBytesMax ? response : throw TooLarge();

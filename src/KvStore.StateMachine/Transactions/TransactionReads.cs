@@ -1,3 +1,4 @@
+using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Transactions;
@@ -5,9 +6,10 @@ namespace KvStore.StateMachine.Transactions;
 /// <summary>
 /// The reads of one transaction: what is stored, under what it has written itself. Counts the keys that it looks at.
 /// </summary>
-internal sealed class TransactionReads(RangeStore store, StagedWrites staged,
+internal sealed class TransactionReads(HostedRange range, StagedWrites staged,
     int keysVisitedMax = TransactionLimits.KeysVisitedMax) : IDisposable
 {
+    private readonly RangeStore _store = range.Store;
     private RangeSnapshot? _snapshot;
 
     public int Visited { get; private set; }
@@ -16,7 +18,7 @@ internal sealed class TransactionReads(RangeStore store, StagedWrites staged,
     public bool TryGet(ReadOnlyMemory<byte> key, out KeyState state)
     {
         Visit();
-        if (staged.Find(key) is not { } write) return store.TryGetNewest(key.Span, out state);
+        if (staged.Find(key) is not { } write) return _store.TryGetNewest(key.Span, out state);
         state = write.Put is { Value: var put }
             ? new KeyState(put.Create, put.Modified, put.Version, put.Lease) { Deadline = put.Deadline } : default;
         return !write.Deletes;
@@ -25,7 +27,7 @@ internal sealed class TransactionReads(RangeStore store, StagedWrites staged,
     public bool TryRead(ReadOnlyMemory<byte> key, out KeyValue value)
     {
         Visit();
-        if (staged.Find(key) is not { } write) return store.TryReadNewest(key.Span, out value);
+        if (staged.Find(key) is not { } write) return _store.TryReadNewest(key.Span, out value);
         value = write.Put?.Value ?? default;
         return !write.Deletes;
     }
@@ -37,7 +39,7 @@ internal sealed class TransactionReads(RangeStore store, StagedWrites staged,
     public IEnumerable<KeyValue> Scan(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, ScanOrder order,
         ScanContent content)
     {
-        _snapshot ??= store.SnapshotNewest();
+        _snapshot ??= _store.SnapshotNewest();
         foreach (var value in staged.Over(_snapshot.Scan(start, end, order, content), start, end, order))
         {
             Visit();
@@ -49,7 +51,7 @@ internal sealed class TransactionReads(RangeStore store, StagedWrites staged,
     public IEnumerable<KeyValue> ScanAt(Revision at, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
         ScanOrder order, ScanContent content)
     {
-        using var snapshot = store.SnapshotWritten(at);
+        using var snapshot = _store.SnapshotWritten(at);
         foreach (var value in snapshot.Scan(start, end, order, content))
         {
             Visit();
@@ -61,14 +63,15 @@ internal sealed class TransactionReads(RangeStore store, StagedWrites staged,
     public bool IsUnchanged(ReadOnlySpan<byte> key, Revision since)
     {
         Visit();
-        return store.IsUnchanged(key, since, store.Written);
+        return _store.IsUnchanged(key, range.StoredRevision(key, since), _store.Written);
     }
 
     /// <summary>The same for all keys of [start, end). An empty end is that of the range.</summary>
     public bool IsUnchanged(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end, Revision since)
     {
         Visit();
-        return store.IsUnchanged(start, end, since, store.Written, Visit);
+        return _store.IsUnchanged(start, end, range.StoredRevision(new KeyBounds(start, end), since), _store.Written,
+            Visit);
     }
 
     /// <summary>Before the transaction's records are written.</summary>

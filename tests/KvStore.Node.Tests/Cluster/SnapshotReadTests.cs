@@ -6,6 +6,7 @@ using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Tests.Cluster;
 

@@ -38,6 +38,8 @@ internal sealed class GroupHarness : IDisposable
 
     public GroupStateMachine Machine { get; private set; }
     public ulong Time { get; set; }
+    /// <summary>The cluster version that entries name.</summary>
+    public uint Version { get; set; }
     public IReadOnlyList<Entry> Log => _log;
     public RangeStore Store => _store.FindRange(Machine.Owned.Find(new RangeId(RangeNumber))!.Store.Stay)!;
 
@@ -79,7 +81,7 @@ internal sealed class GroupHarness : IDisposable
     }
 
     public List<CommandResult> Apply(params GroupCommand[] commands) =>
-        Apply(new EntryPayload { GroupTimeUs = Time, GroupCommands = { commands } });
+        Apply(new EntryPayload { GroupTimeUs = Time, ClusterVersion = Version, GroupCommands = { commands } });
 
     public CommandResult Apply(Command command) => Apply(Batch(command)).Single();
 
@@ -90,7 +92,7 @@ internal sealed class GroupHarness : IDisposable
     }
 
     public List<CommandResult> Apply(params RangeCommands[] batches) =>
-        Apply(new EntryPayload { GroupTimeUs = Time, Ranges = { batches } });
+        Apply(new EntryPayload { GroupTimeUs = Time, ClusterVersion = Version, Ranges = { batches } });
 
     public List<CommandResult> Apply(EntryPayload payload)
     {

@@ -42,7 +42,7 @@ internal sealed class RangeChecks(KvNode node, ReadPath reads)
         var keys = check.Intervals.Select(interval => new KeySpan(interval.Start.Memory, interval.End.Memory));
         return node.ReadAsync(new RangeRoute(new RangeId(check.Route.RangeId), check.Route.Epoch),
             new AwaitedKeys(keys, node.LeaderPatience), ReadConsistency.Linearizable, TimeSpan.Zero, check,
-            static (owned, check) => ValueTask.FromResult(Evaluate(owned.Store, check)), CancellationToken.None);
+            static (owned, check) => ValueTask.FromResult(Evaluate(owned, check)), CancellationToken.None);
     }
 
     private ValueTask<CommandResult> ListAsync(GroupId group) =>
@@ -56,11 +56,12 @@ internal sealed class RangeChecks(KvNode node, ReadPath reads)
             return new CommandResult(CommandStatus.Ok, default) { Response = owned.ToByteArray() };
         }, CancellationToken.None);
 
-    private static CommandResult Evaluate(RangeReader store, RangeCheck check)
+    private static CommandResult Evaluate(OwnedRange owned, RangeCheck check)
     {
-        var (since, revision) = (new Revision(check.Since), store.Revision);
-        var isUnchanged = check.HasSince
-            && check.Intervals.All(keys => store.IsUnchanged(keys.Start.Memory, keys.End.Memory, since, revision));
+        var (since, revision) = (new Revision(check.Since), owned.Store.Revision);
+        var isUnchanged = check.HasSince && check.Intervals
+            .Select(interval => new KeyBounds(interval.Start.Memory, interval.End.Memory))
+            .All(keys => owned.Store.IsUnchanged(keys.Start, keys.End, owned.StoredRevision(keys, since), revision));
         return new CommandResult(CommandStatus.Ok, revision, isUnchanged);
     }
 }

@@ -1,4 +1,5 @@
 using KvStore.StateMachine.Placement;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Reads.Snapshots;
 

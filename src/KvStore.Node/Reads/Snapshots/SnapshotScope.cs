@@ -1,5 +1,6 @@
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Reads.Snapshots;
 
@@ -15,8 +16,8 @@ internal sealed record SnapshotScope(IReadOnlyList<KeyspaceId> Keyspaces, IReadO
     public List<SnapshotPart> Cut(ClusterMap map) =>
     [
         .. map.Ranges.Where(range => Keyspaces.Contains(range.Keyspace))
-            .Select(range =>
-                new SnapshotPart(range, [.. Bounds.Select(keys => keys.Within(range)).Where(keys => !keys.IsEmpty)]))
+            .Select(range => new SnapshotPart(range,
+                [.. Bounds.Select(keys => keys.Within(range.Keys)).Where(keys => !keys.IsEmpty)]))
             .Where(part => part.Intervals.Count > 0),
     ];
 }

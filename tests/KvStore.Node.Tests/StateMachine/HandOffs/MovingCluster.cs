@@ -31,6 +31,7 @@ internal sealed class MovingCluster : IDisposable
         first.Ranges.Clear();
         first.Ranges.AddRange([whole, .. others]);
         first.ClusterVersion = version;
+        foreach (var group in _groups) group.Version = version;
         Assert.True(Apply(0, new GroupCommand { InitializeCluster = first }).Flag);
         Assert.True(Apply(1, new GroupCommand { CreateRange = new() { Range = whole } }).Flag);
     }

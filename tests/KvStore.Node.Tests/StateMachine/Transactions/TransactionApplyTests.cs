@@ -1,5 +1,6 @@
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Transactions;
 using KvStore.Storage.Engine;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
@@ -208,7 +209,11 @@ public sealed class TransactionApplyTests
     {
         using var group = WithRange(out _);
         for (var i = 0; i < 4; i++) group.Apply(Put($"a/{i}", ""));
-        using var reads = new TransactionReads(group.Store, new StagedWrites(), keysVisitedMax: 3);
+        var range = new HostedRange(group.Machine.Owned.All.Single().Descriptor, group.Store, group.Store.Revision)
+        {
+            Properties = RangeProperties.Initial,
+        };
+        using var reads = new TransactionReads(range, new StagedWrites(), keysVisitedMax: 3);
         var refused =
             Assert.Throws<TransactionRefusedException>(
                 () => reads.Scan(default, default, ScanOrder.Ascending, ScanContent.KeysOnly).Count());

@@ -1,0 +1,79 @@
+using System.Collections.Immutable;
+using Google.Protobuf;
+using KvStore.StateMachine.Protos.State;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.History;
+
+/// <summary>
+/// The revisions that a merge has skipped for some keys. A merged range continues at the greater revision of its two
+/// ranges and has no earlier history. The keys of the other range did not change in between, so a read or a watch at
+/// that range's last revision continues at the merged range's first one. Immutable.
+/// </summary>
+internal sealed class SkippedRevisions
+{
+    /// <summary>How many intervals are remembered through a series of merges. Frozen.</summary>
+    private const int SkipsMax = 64;
+
+    public static readonly SkippedRevisions None = new([], Revision.Zero);
+
+    /// <summary>Oldest first.</summary>
+    private readonly ImmutableArray<Skip> _skips;
+
+    /// <summary>The revision at which all skips end.</summary>
+    private readonly Revision _through;
+
+    private SkippedRevisions(ImmutableArray<Skip> skips, Revision through) => (_skips, _through) = (skips, through);
+
+    /// <summary>None of the keys was written after the revision and up to <see cref="_through"/>.</summary>
+    private readonly record struct Skip(KeyBounds Keys, Revision After);
+
+    /// <summary>Returns the end of the skip that contains the revision, or else the revision itself.</summary>
+    public Revision Forward(KeyBounds keys, Revision at) => at < _through && EarliestFor(keys) <= at ? _through : at;
+
+    /// <inheritdoc cref="Forward(KeyBounds, Revision)"/>
+    public Revision Forward(ReadOnlySpan<byte> key, Revision at) =>
+        at < _through ? Forward(KeyBounds.Single(key), at) : at;
+
+    /// <summary>Returns the revision that a range had before it skipped to its newest one, or else that one.</summary>
+    public Revision BeforeSkip(KeyBounds range, Revision newest) => newest == _through ? EarliestFor(range) : newest;
+
+    /// <summary>The skips of a range whose revision rises without a write.</summary>
+    public SkippedRevisions RaisedTo(Revision revision, KeyBounds range, Revision newest) =>
+        revision == newest ? this : Of((newest == _through ? _skips : []).Add(new Skip(range, newest)), revision);
+
+    /// <summary>Both ranges have been raised to the revision at which the merged range starts.</summary>
+    public static SkippedRevisions Merge(SkippedRevisions lower, SkippedRevisions upper, Revision revision) =>
+        Of([.. new[] { lower, upper }.Where(each => each._through == revision).SelectMany(each => each._skips)],
+            revision);
+
+    public SkippedRevisions CompactedTo(Revision revision) => revision > _through ? None : this;
+
+    public SkippedRevisionsState? Capture() => _skips.IsEmpty ? null : new SkippedRevisionsState
+    {
+        Through = _through.Value,
+        Skips =
+        {
+            _skips.Select(skip => new SkipState
+            {
+                Start = ByteString.CopyFrom(skip.Keys.Start.Span), End = ByteString.CopyFrom(skip.Keys.End.Span),
+                After = skip.After.Value,
+            }),
+        },
+    };
+
+    public static SkippedRevisions From(SkippedRevisionsState? state) => state is null ? None : Of(
+        [.. state.Skips.Select(skip => new Skip(new(skip.Start.Memory, skip.End.Memory), new Revision(skip.After)))],
+        new Revision(state.Through));
+
+    private static SkippedRevisions Of(ImmutableArray<Skip> skips, Revision through) =>
+        skips.IsEmpty ? None : new([.. skips.TakeLast(SkipsMax)], through);
+
+    private Revision EarliestFor(KeyBounds keys)
+    {
+        var earliest = _through;
+        foreach (var skip in _skips)
+            if (skip.After < earliest && skip.Keys.Covers(keys)) earliest = skip.After;
+        return earliest;
+    }
+}

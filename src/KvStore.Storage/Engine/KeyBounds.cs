@@ -1,0 +1,34 @@
+namespace KvStore.Storage.Engine;
+
+/// <summary>The keys in [Start, End). An empty End is unbounded, so the default value contains every key.</summary>
+public readonly record struct KeyBounds(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)
+{
+    public bool IsEmpty => !IsBefore(Start.Span, End.Span);
+
+    public static KeyBounds Single(ReadOnlySpan<byte> key)
+    {
+        byte[] successor = [.. key, 0];
+        return new KeyBounds(successor.AsMemory(0, key.Length), successor);
+    }
+
+    /// <summary>Whether a key lies before an end, which may be unbounded.</summary>
+    public static bool IsBefore(ReadOnlySpan<byte> key, ReadOnlySpan<byte> end) =>
+        end.IsEmpty || key.SequenceCompareTo(end) < 0;
+
+    /// <summary>Whether an end is at or after another one. Both may be unbounded.</summary>
+    public static bool Reaches(ReadOnlySpan<byte> end, ReadOnlySpan<byte> other) =>
+        end.IsEmpty || (!other.IsEmpty && other.SequenceCompareTo(end) <= 0);
+
+    public bool Contains(ReadOnlySpan<byte> key) => key.SequenceCompareTo(Start.Span) >= 0 && IsBefore(key, End.Span);
+
+    public bool Covers(KeyBounds other) =>
+        other.Start.Span.SequenceCompareTo(Start.Span) >= 0 && Reaches(End.Span, other.End.Span);
+
+    public bool Overlaps(KeyBounds other) =>
+        IsBefore(other.Start.Span, End.Span) && IsBefore(Start.Span, other.End.Span);
+
+    /// <summary>The keys that are also in the other interval. The result may be empty.</summary>
+    public KeyBounds Within(KeyBounds other) => new(
+        Start.Span.SequenceCompareTo(other.Start.Span) >= 0 ? Start : other.Start,
+        Reaches(other.End.Span, End.Span) ? End : other.End);
+}
