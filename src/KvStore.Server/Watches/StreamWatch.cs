@@ -28,5 +28,8 @@ internal sealed class StreamWatch(WatchStream stream, ulong id) : IWatchSink
     public WatchBatch? Piece { get; set; }
     public int PieceEventsSent { get; set; }
 
+    /// <summary>The revision in the header of the last update.</summary>
+    public ulong ReportedRevision { get; set; }
+
     public void HasNews(Watch watch) => stream.HasNews(this);
 }

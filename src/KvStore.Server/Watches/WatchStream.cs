@@ -271,12 +271,11 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
 
     private int AddNext(WatchResponse response, StreamWatch watch)
     {
-        var isEnd = watch.Piece!.Kind == WatchBatchKind.Ended;
         var update = WatchUpdates.Next(watch, out var bytes);
         lock (_lock)
         {
             if (watch.IsCancelled) return 0;
-            if (isEnd) _watches.Remove(watch.Id);
+            if (update.Ended is not null) _watches.Remove(watch.Id);
             else if (!watch.IsReady)
             {
                 // Perhaps there is more: the watch stands at the end of the queue, so that none of the others starves.

@@ -34,9 +34,18 @@ internal static class WatchUpdates
     {
         var piece = watch.Piece!;
         // A watch of the future must not be resumed before its first revision.
-        var revision = Math.Max(piece.Revision.Value, watch.Watch?.First.Value - 1 ?? 0);
+        var beforeFirst = watch.Watch?.First.Value - 1 ?? 0;
+        var revision = Math.Max(piece.Revision.Value, beforeFirst);
         var update = new WatchUpdate { WatchId = watch.Id, Header = Header(watch.Range!, revision) };
         bytes = EventOverheadBytes;
+        var hasAdvanced = revision > Math.Max(watch.ReportedRevision, beforeFirst);
+        watch.ReportedRevision = revision;
+        // Clients resume after the last event or bookmark, and the history after an old one may have been compacted.
+        if (piece.Kind == WatchBatchKind.Ended && hasAdvanced)
+        {
+            update.Bookmark = new WatchBookmark();
+            return update;
+        }
         switch (piece.Kind)
         {
             case WatchBatchKind.Events:
