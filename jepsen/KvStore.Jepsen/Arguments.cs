@@ -63,6 +63,9 @@ internal sealed class Arguments
     /// <summary>The server that the nodes run.</summary>
     public string Server() => Program("server", "KvStore.Server, a program or a dll,", "KVSTORE_SERVER");
 
+    /// <summary>The server of an earlier release with which the cluster starts, or null.</summary>
+    public string? EarlierServer() => Text("upgrade-from") is { } path ? Existing("upgrade-from", path) : null;
+
     /// <summary>What makes certificates.</summary>
     public string Kvctl() => Program("kvctl", "kvctl", "KVSTORE_KVCTL");
 
@@ -71,9 +74,11 @@ internal sealed class Arguments
         var path = Text(name)
             ?? (Environment.GetEnvironmentVariable(variable) is { Length: > 0 } given ? given : null)
                 ?? throw new UsageException($"--{name}: the path of {what} is missing (or set {variable})");
-        return File.Exists(path)
-            ? Path.GetFullPath(path) : throw new UsageException($"--{name} {path}: there is no such file");
+        return Existing(name, path);
     }
+
+    private static string Existing(string name, string path) => File.Exists(path)
+        ? Path.GetFullPath(path) : throw new UsageException($"--{name} {path}: there is no such file");
 }
 
 /// <summary>A wrong command line; the program says so in one line and exits with 2.</summary>

@@ -20,6 +20,8 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
 
     public int Id => id;
     public NodePorts Ports => ports;
+    /// <summary>The program of the next start.</summary>
+    public string Server { get; set; } = server;
     public string ConfigurationFile => configuration;
     /// <summary>While it runs.</summary>
     public int ProcessId => _process!.Id;
@@ -43,7 +45,7 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
 
     /// <summary>Another process of the same program on the same machine.</summary>
     public NodeProcess WithFiles(string otherConfiguration, string otherLog) =>
-        new(id, server, otherConfiguration, otherLog, ports, guard) { Environment = Environment, Machine = Machine };
+        new(id, Server, otherConfiguration, otherLog, ports, guard) { Environment = Environment, Machine = Machine };
 
     public void Start()
     {
@@ -57,7 +59,7 @@ internal sealed class NodeProcess(int id, string server, string configuration, s
             "if command -v setsid >/dev/null 2>&1; then s=setsid; fi; case $0 in *.dll) d=dotnet;; esac; "
             + "configuration=$1 log=$2; shift 2; exec $s \"$@\" $d \"$0\" --config \"$configuration\" >>\"$log\" 2>&1 "
             + "</dev/null");
-        foreach (var argument in (string[])[server, configuration, log, .. Machine]) start.ArgumentList.Add(argument);
+        foreach (var argument in (string[])[Server, configuration, log, .. Machine]) start.ArgumentList.Add(argument);
         // What this program was told by such variables is not meant for the nodes, which would take it for settings.
         foreach (var name in start.Environment.Keys.Where(
             k => k.StartsWith("KVSTORE_", StringComparison.OrdinalIgnoreCase)).ToList())

@@ -20,6 +20,7 @@ internal sealed class JepsenRun
     // A kind of operation that was tried so often and never succeeded was not tested.
     private const int TriedMin = 10;
     private static readonly TimeSpan ExtraTimeMax = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan SequenceTimeMax = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan ExtraTimeStep = TimeSpan.FromMilliseconds(200);
     private readonly RunOptions _options;
     private readonly TextWriter _output;
@@ -130,8 +131,7 @@ internal sealed class JepsenRun
         {
             await Task.Delay(_options.Time, cancellationToken).ConfigureAwait(false);
             // On a busy machine the first strike of a nemesis may take its time.
-            for (var extra = TimeSpan.Zero; Idle() is not null && extra < ExtraTimeMax && !striking.IsFaulted;
-                 extra += ExtraTimeStep)
+            for (var extra = TimeSpan.Zero; NeedsMoreTime(extra) && !striking.IsFaulted; extra += ExtraTimeStep)
                 await Task.Delay(ExtraTimeStep, cancellationToken).ConfigureAwait(false);
             await storm.CancelAsync().ConfigureAwait(false);
             await striking.ConfigureAwait(false);
@@ -152,7 +152,7 @@ internal sealed class JepsenRun
 
     private ClusterOptions ClusterOptions() => new()
     {
-        Server = _options.Server,
+        Server = _nemeses.OfType<UpgradeNemesis>().FirstOrDefault()?.EarlierServer ?? _options.Server,
         Kvctl = _options.Kvctl,
         Directory = _options.Directory,
         Nodes = _options.Nodes,
@@ -197,12 +197,16 @@ internal sealed class JepsenRun
         if (!entries.Any(e => e.Outcome == Outcome.Completed)) return "no operation succeeded";
         if (NeverDone(entries) is { } never) return $"no {never} succeeded";
         if (_nemeses.Count == 0 && _skipped.Count > 0) return "no fault could be injected";
+        if (_nemeses.Find(n => n.IsUnfinished) is { } unfinished) return $"{unfinished.Name} did not finish in time";
         return Idle() is { } idle ? $"{idle.Name} injected no fault; the run was too short" : null;
     }
 
     private static string? NeverDone(IEnumerable<Entry> entries) =>
         entries.GroupBy(e => e.Op, StringComparer.Ordinal).FirstOrDefault(
             kind => kind.Count() >= TriedMin && kind.All(e => e.Outcome != Outcome.Completed))?.Key;
+
+    private bool NeedsMoreTime(TimeSpan extra) => (Idle() is not null && extra < ExtraTimeMax)
+        || (_nemeses.Exists(n => n.IsUnfinished) && extra < SequenceTimeMax);
 
     private INemesis? Idle() => _nemeses.FirstOrDefault(n => _faults.All().All(f => f.Nemesis != n.Name));
 

@@ -9,7 +9,7 @@ internal static class RunCommand
 {
     public const string Usage =
         "run [--workload cas] --nemesis NAME[,NAME…] [--time 60s] [--nodes 3|5] [--clients N] [--seed N] [--out DIR] "
-        + "[--plant NAME] [--secure]";
+        + "[--plant NAME] [--secure] [--upgrade-from SERVER]";
     private static readonly TimeSpan TimeMax = TimeSpan.FromHours(24);
 
     /// <returns>The exit code: 0 linearizable, 1 anything else.</returns>
@@ -19,7 +19,7 @@ internal static class RunCommand
     {
         var arguments =
             new Arguments(rest, "workload", "nemesis", "time", "nodes", "clients", "seed", "out", "plant", "server",
-                "secure", "kvctl");
+                "secure", "kvctl", "upgrade-from");
         var workload = WorkloadList.Find(arguments.Text("workload") ?? "cas");
         var nemeses =
             NemesisList.Find(
@@ -36,6 +36,8 @@ internal static class RunCommand
         if (isSecure && !workload.SupportsTls)
             throw new UsageException($"--secure: the clients of the workload {workload.Name} do not use TLS");
         if (isSecure) nemeses = [.. nemeses, new TlsNemesis()];
+        if (arguments.EarlierServer() is { } earlier)
+            nemeses = [.. nemeses, new UpgradeNemesis(earlier, arguments.Server(), nemeses)];
         var directory = arguments.Text("out")
             ?? Path.Combine(ResultsDirectory(),
                 FormattableString.Invariant(

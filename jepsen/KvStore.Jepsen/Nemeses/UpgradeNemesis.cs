@@ -1,0 +1,118 @@
+using KvStore.Client;
+
+namespace KvStore.Jepsen.Nemeses;
+
+/// <summary>
+/// The nemesis that <c>--upgrade-from</c> adds to a run. It upgrades the nodes one by one, rolls the first node back
+/// once, and then raises the cluster version. The other nemeses continue meanwhile.
+/// </summary>
+/// <param name="earlierServer">The server with which the cluster starts.</param>
+/// <param name="server">The server to which it is upgraded.</param>
+/// <param name="others">The other nemeses. If one moves ranges, each stage lasts until a range has moved.</param>
+internal sealed class UpgradeNemesis(string earlierServer, string server, IReadOnlyList<INemesis> others) : INemesis
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan StepTimeMax = TimeSpan.FromMinutes(2);
+
+    private volatile bool _isUnfinished = true;
+
+    public string Name => "upgrade";
+
+    public string Summary => "upgrade the nodes one by one, then raise the cluster version";
+
+    public bool IsUnfinished => _isUnfinished;
+
+    public string EarlierServer => earlierServer;
+
+    public async Task StrikeAsync(Battlefield field)
+    {
+        if (!_isUnfinished) return;
+        var before = (await MapAsync(field).ConfigureAwait(false)).ClusterVersion;
+        var order = field.Some(field.Nodes);
+        await RestartAsync(field, order[0], server).ConfigureAwait(false);
+        await RestartAsync(field, order[0], earlierServer).ConfigureAwait(false);
+        foreach (var node in order[..^1]) await RestartAsync(field, node, server).ConfigureAwait(false);
+        if (await TryRaiseVersionAsync(field).ConfigureAwait(false) > before)
+            throw new InvalidOperationException(
+                $"the cluster version rose although node {order[^1] + 1} runs the earlier release");
+        await RestartAsync(field, order[^1], server).ConfigureAwait(false);
+
+        var fault = field.Log.Begin(Name, $"raise the cluster version from {before}");
+        await UntilAsync($"the cluster version does not rise above {before}",
+            async () => await TryRaiseVersionAsync(field).ConfigureAwait(false) > before).ConfigureAwait(false);
+        field.Log.End(fault);
+        await DwellAsync(field).ConfigureAwait(false);
+        _isUnfinished = field.IsOver;
+    }
+
+    private async Task RestartAsync(Battlefield field, int n, string program)
+    {
+        var node = field.Cluster.Nodes[n];
+        using (await field.ClaimAsync(n).ConfigureAwait(false))
+        {
+            var fault = field.Log.Begin(Name, $"{(program == server ? "upgrade" : "roll back")} node {node.Id}");
+            node.Kill();
+            node.Server = program;
+            node.Start();
+            await UntilAsync($"node {node.Id} does not respond after its restart; see node-{node.Id}/log",
+                async () => await field.Leaders.StatusAsync(n, TimeSpan.FromSeconds(1)).ConfigureAwait(false)
+                    is not null).ConfigureAwait(false);
+            field.Log.End(fault);
+        }
+
+        await DwellAsync(field).ConfigureAwait(false);
+    }
+
+    /// <summary>Lets the clients and the other nemeses work on the current mix of releases.</summary>
+    private async Task DwellAsync(Battlefield field)
+    {
+        var before = await MapAsync(field).ConfigureAwait(false);
+        await field.HoldAsync(1, 3).ConfigureAwait(false);
+        if (others.Any(nemesis => nemesis is MoveNemesis))
+            await UntilAsync("no range is split, moved or merged",
+                async () => field.IsOver || HasMoved(await MapAsync(field).ConfigureAwait(false)))
+                .ConfigureAwait(false);
+
+        bool HasMoved(KvClusterMap map) => map.Revision > before.Revision && map.Ranges.Any(
+            range => range.Epoch > 1 && before.Ranges.All(old => (old.Id, old.Epoch) != (range.Id, range.Epoch)));
+    }
+
+    /// <returns>The cluster version after the call, or 0 if the call has failed.</returns>
+    private static async Task<int> TryRaiseVersionAsync(Battlefield field)
+    {
+        try
+        {
+            return await field.Client.Cluster.UpgradeAsync().ConfigureAwait(false);
+        }
+        catch (KvException e) when (e.IsTransient || e is KvPreconditionFailedException)
+        {
+            return 0;
+        }
+    }
+
+    private static async Task<KvClusterMap> MapAsync(Battlefield field)
+    {
+        var began = TimeProvider.System.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                return await field.Client.Cluster.MapAsync().ConfigureAwait(false);
+            }
+            catch (KvException e) when (e.IsTransient && TimeProvider.System.GetElapsedTime(began) < StepTimeMax)
+            {
+                await Task.Delay(Pause).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private static async Task UntilAsync(string failure, Func<Task<bool>> condition)
+    {
+        var began = TimeProvider.System.GetTimestamp();
+        while (!await condition().ConfigureAwait(false))
+        {
+            if (TimeProvider.System.GetElapsedTime(began) > StepTimeMax) throw new TimeoutException(failure);
+            await Task.Delay(Pause).ConfigureAwait(false);
+        }
+    }
+}
