@@ -68,6 +68,12 @@ public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong T
     /// </summary>
     public bool IsRemoved { get; init; }
 
+    /// <summary>
+    /// Describes a corrupt record that the replica has read; empty if it has found none. The replica keeps running, and
+    /// is rebuilt when all other replicas of the group respond.
+    /// </summary>
+    public string Corruption { get; init; } = "";
+
     /// <summary>What the group still has to reconcile after a recovery; empty if nothing remains.</summary>
     public string Reconciliation { get; init; } = "";
 
@@ -95,7 +101,7 @@ public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong T
             Convert.ToHexStringLower(r.StateHash.Span), r.StoppedReason)
         {
             LastTerm = r.LastTerm, WritesPerSecondMax = r.WritesPerSecondMax, IsRemoved = r.Removed,
-            Reconciliation = r.Reconciliation,
+            Reconciliation = r.Reconciliation, Corruption = r.Corruption,
             TornTransactions = r.TornTransactions.Count == 0 ? Array.Empty<string>() : r.TornTransactions,
             CompleteAgo = r.HasCompleteAgoMs ? TimeSpan.FromMilliseconds(r.CompleteAgoMs) : null,
             WholeAgo = r.HasWholeAgoMs ? TimeSpan.FromMilliseconds(r.WholeAgoMs) : null,

@@ -24,6 +24,10 @@ internal static partial class NodeLog
     [LoggerMessage(5, LogLevel.Error, "Group {Group}: replica {Replica} stopped: {Reason}")]
     public static partial void ReplicaStopped(ILogger logger, GroupId group, ReplicaId replica, string reason);
 
+    [LoggerMessage(60, LogLevel.Error,
+        "Group {Group}: replica {Replica} keeps running until all other replicas respond, but is corrupt: {Problem}")]
+    public static partial void RecordCorrupt(ILogger logger, GroupId group, ReplicaId replica, string problem);
+
     [LoggerMessage(6, LogLevel.Information, "Group {Group}: created replica {Replica} in {Directory}")]
     public static partial void ReplicaCreated(ILogger logger, GroupId group, ReplicaId replica, string directory);
 

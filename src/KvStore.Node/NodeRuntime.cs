@@ -89,7 +89,7 @@ internal sealed class NodeRuntime
         Calls.Interceptor = Transactions;
         Writes = new WritePath(options, Budgets, Registry, WalWriter, Calls, LeaseAdmissions, Transactions, moving,
             failure, time, () => IsStopping);
-        var damaged = new DamagedReplicas(directory, () => View, Calls, removal);
+        var damaged = new DamagedReplicas(directory, () => View, Calls, removal, logger);
         _background.AddTimer(damaged.Look);
 
         Outdated = new OutdatedReplicas(services.FileSystem, directory.Path, () => View, logger);

@@ -23,6 +23,9 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
 
     public string? Alarm { get; init; }
 
+    /// <inheritdoc cref="GroupReplica.Corruption"/>
+    internal string? Corruption { get; init; }
+
     /// <summary>Whether a fault has stopped the replica. A move or a rebuild is not a fault.</summary>
     internal bool HasFailed => StoppedReason is not (null or RemovedReason);
 
@@ -74,7 +77,7 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
             statistics.Applied, replica.Last, replica.First, keys, statistics.StateHash, statistics.Sessions,
             replica.StoppedReason)
         {
-            Alarm = statistics.Alarm, LastTerm = replica.LastTerm,
+            Alarm = statistics.Alarm, LastTerm = replica.LastTerm, Corruption = replica.Corruption,
             WholeAt = replica.RecoveryPoint.WholeAt, WritesPerSecondMax = replica.RecoveryPoint.WritesPerSecondMax,
             Reconciliation = machine is null ? null
                 : machine.Reconciliation.Describe() ?? Transactions.TornTransactions.DescribeUnsettled(machine),

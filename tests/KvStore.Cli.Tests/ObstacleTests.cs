@@ -28,6 +28,29 @@ public sealed class ObstacleTests
     }
 
     [Fact]
+    public void A_learner_that_still_names_its_leader_does_not_hide_the_loss_of_the_quorum()
+    {
+        var learner = With(3, [Replica(99, "") with { Leader = 1 }]);
+
+        var obstacle = new Obstacles(Map, [Holding(1, stopped: "bad checksum"), Holding(2), learner]).ToReplace(3);
+
+        Assert.StartsWith("group 1 has lost its quorum", obstacle?.Message);
+    }
+
+    [Fact]
+    public void A_copy_needs_one_replica_without_a_corrupt_record()
+    {
+        var copying = Map with { Groups = [Map.Groups[0] with { Wanted = [Voter(1), Voter(2), Voter(4)] }] };
+
+        Assert.Null(new Obstacles(copying, [Corrupt(1), Holding(2), Down(3), Empty(4)]).ToDrain(3));
+        Assert.StartsWith("every running replica of group 1 has a corrupt record (bad checksum)",
+            new Obstacles(copying, [Corrupt(1), Corrupt(2), Down(3), Empty(4)]).ToDrain(3)?.Message);
+
+        static NodeState Corrupt(int node) =>
+            With(node, [Replica((ulong)node, "") with { Corruption = "bad checksum" }]);
+    }
+
+    [Fact]
     public void An_obstacle_that_goes_away_starts_its_time_again()
     {
         var clock = new Clock();

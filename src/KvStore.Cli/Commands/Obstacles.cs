@@ -12,7 +12,8 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
     /// <summary>Null while the replacement of the node can finish.</summary>
     public Obstacle? ToReplace(ulong node)
     {
-        if (FirstWithoutQuorum(map.Groups.Where(group => Involves(group, node))) is { } lost) return lost;
+        var groups = map.Groups.Where(group => Involves(group, node)).ToList();
+        if ((FirstWithoutQuorum(groups) ?? FirstWithoutIntactReplica(groups)) is { } lost) return lost;
         if (StatusOf(node) is not { } status)
             return new Obstacle($"node {node} does not respond. Check its log and start it", RestartPatience);
         return AwaitsReplacement(status) ? new Obstacle(
@@ -27,8 +28,9 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
         // A user without the permission to read the status sees no node at all.
         if (states.All(state => state.Status is null)) return null;
         var groups = map.Groups.Where(group => Involves(group, node)).ToList();
-        return FirstWithoutQuorum(groups) ?? groups.Where(group => group.Id != MetaGroup)
-            .Select(group => ToMove(group, node)).FirstOrDefault(obstacle => obstacle is not null);
+        return FirstWithoutQuorum(groups) ?? FirstWithoutIntactReplica(groups)
+            ?? groups.Where(group => group.Id != MetaGroup).Select(group => ToMove(group, node))
+                .FirstOrDefault(obstacle => obstacle is not null);
     }
 
     /// <summary>Null while the drained node can leave the cluster.</summary>
@@ -63,8 +65,9 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
         {
             var voters = group.Replicas.Where(replica => replica.Kind == KvReplicaKind.Voter).ToList();
             var faults = voters.Select(FaultOf).OfType<string>().ToList();
-            var hasLeader = states.SelectMany(state => state.Status?.Replicas ?? [])
-                .Any(replica => replica.Group == group.Id && replica is { Leader: not 0, StoppedReason: "" });
+            // A learner has no election timeout, so it keeps naming a leader that is gone.
+            var hasLeader = RunningReplicas(group).Any(replica => replica.Role == "leader"
+                || (replica.Leader != 0 && voters.Exists(voter => voter.Id == replica.Id)));
             if (hasLeader || voters.Count - faults.Count > voters.Count / 2) continue;
             return new Obstacle($"group {group.Id} has lost its quorum: {string.Join("; ", faults)}. Start the nodes "
                 + "that are down. If their replicas are lost for good, run `kvctl cluster recover`, or restore a "
@@ -73,6 +76,26 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
 
         return null;
     }
+
+    /// <summary>A new replica is a copy of one existing replica, so that replica must have no corrupt record.</summary>
+    private Obstacle? FirstWithoutIntactReplica(IEnumerable<KvGroup> groups)
+    {
+        foreach (var group in groups.Where(group => group.Wanted.Count > 0))
+        {
+            var voters = RunningReplicas(group).Where(
+                replica => group.Replicas.Any(each => each.Id == replica.Id && each.Kind == KvReplicaKind.Voter));
+            if (voters.ToList() is [var first, ..] all && all.TrueForAll(voter => voter.Corruption != ""))
+                return new Obstacle($"every running replica of group {group.Id} has a corrupt record "
+                    + $"({first.Corruption}). Start the nodes that are down, or restore a backup "
+                    + "(docs/operating/corruption.md)", RestartPatience);
+        }
+
+        return null;
+    }
+
+    private IEnumerable<KvReplicaStatus> RunningReplicas(KvGroup group) =>
+        states.SelectMany(state => state.Status?.Replicas ?? [])
+            .Where(replica => replica.Group == group.Id && replica.StoppedReason == "");
 
     private string? FaultOf(KvReplica voter) => StatusOf(voter.Node) is not { } status
         ? $"node {voter.Node} does not respond"

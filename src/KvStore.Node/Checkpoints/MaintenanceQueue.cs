@@ -65,9 +65,9 @@ internal sealed class MaintenanceQueue
 
     private void End(GroupStore? store)
     {
-        if (store is { NeedsReclaim: true })
+        if (store is not null && NeedsReclaim(store, _running!.Applier.Replica))
         {
-            _unfinished.Add(_running!.Applier);
+            _unfinished.Add(_running.Applier);
             Reclaim(store, _running.Applier.Replica);
         }
         _running = null;
@@ -79,10 +79,15 @@ internal sealed class MaintenanceQueue
         if (now < _nextLook) return _nextLook;
         _nextLook = now + LookInterval;
         foreach (var applier in _appliers())
-            if (applier.Replica.StoppedReason is null && (_unfinished.Contains(applier) || applier.Store.NeedsReclaim))
+            if (applier.Replica.StoppedReason is null
+                && (_unfinished.Contains(applier) || NeedsReclaim(applier.Store, applier.Replica)))
                 WantCheckpoint(applier);
         return _nextLook;
     }
+
+    /// <summary>Each pass over a store with a corrupt record would copy records and then fail at that one.</summary>
+    private static bool NeedsReclaim(GroupStore store, GroupReplica replica) =>
+        replica.Corruption is null && store.NeedsReclaim;
 
     private static void Reclaim(GroupStore store, GroupReplica replica)
     {
@@ -92,7 +97,7 @@ internal sealed class MaintenanceQueue
         }
         catch (RecordDamagedException damage)
         {
-            replica.ReportDamage(damage.Message);
+            replica.ReportDamage(damage);
         }
     }
 

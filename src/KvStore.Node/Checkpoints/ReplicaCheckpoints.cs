@@ -45,8 +45,8 @@ internal sealed class ReplicaCheckpoints(
                 NodeLog.CheckpointRefused(logger, replica.Group, failure.Message);
                 maintenance.Refused(store);
                 break;
-            case RecordDamagedException:
-                replica.ReportDamage(failure.Message);
+            case RecordDamagedException damage:
+                replica.ReportDamage(damage);
                 maintenance.Finished(null);
                 break;
             default:

@@ -5,21 +5,23 @@ using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.FileSystem;
+using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node.Membership;
 
 /// <summary>
-/// Requests a replacement for each local replica that has stopped because its files are corrupted or its state has
-/// diverged. The node's other replicas keep serving. Runs on the background worker.
+/// Requests a replacement for each local replica that has a corrupt record, or that has stopped because its files are
+/// corrupted or its state has diverged. The node's other replicas keep serving. Runs on the background worker.
 /// </summary>
 internal sealed class DamagedReplicas(
-    DataDirectory directory, Func<NodeView> view, GroupCalls calls, ReplicaRemoval removal)
+    DataDirectory directory, Func<NodeView> view, GroupCalls calls, ReplicaRemoval removal, ILogger logger)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(10);
 
     private readonly SortedDictionary<ReplicaId, MonotonicTime> _asked = [];
     private readonly HashSet<GroupId> _named = [];
+    private readonly HashSet<ReplicaId> _logged = [];
 
     /// <returns>
     /// The time of the next check, or null while the cluster version does not allow membership changes.
@@ -32,6 +34,7 @@ internal sealed class DamagedReplicas(
         {
             var held = known.Find(group.Id);
             if (held is not null) Name(held);
+            if (held is { Corruption: { } corruption, StoppedReason: null }) Rebuild(held, corruption, now);
             if (group.Id == GroupId.Meta) continue;
             if (held is { StoppedReason: not null } && !directory.Removed.Has(held.Id))
                 Repair(held, group, map.LastReplica, now);
@@ -71,6 +74,13 @@ internal sealed class DamagedReplicas(
             // A node with a full disk still serves reads. The next check tries again.
             _named.Remove(held.Group);
         }
+    }
+
+    /// <summary>The group's leader removes a running replica only while all other voters respond.</summary>
+    private void Rebuild(GroupReplica running, string corruption, MonotonicTime now)
+    {
+        if (_logged.Add(running.Id)) NodeLog.RecordCorrupt(logger, running.Group, running.Id, corruption);
+        if (running.View.Configuration.Voters.Count > 1) Ask(running.Group, running.Id, NodeId.None, now);
     }
 
     /// <summary>A stopped replica handles no Raft messages, so only the map can reveal its removal.</summary>

@@ -17,12 +17,15 @@ namespace KvStore.Node.Membership;
 internal sealed class MemberDuties(GroupReplica replica, DriverServices services, FollowerProgress followers)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+    /// <summary>Limits the transfers between two replicas that are both corrupt.</summary>
+    private static readonly TimeSpan ResignationInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(5);
 
     private readonly LeaderBalance _balance = new(replica, services, followers);
     private readonly CatchUpMarks _marks = new(services.Options.ElectionTimeoutMin);
     private readonly FollowerReports _reports = new(replica, services, followers);
     private MonotonicTime _next;
+    private MonotonicTime _nextResignation;
     /// <summary>Cleared by the worker that receives the response.</summary>
     private volatile bool _isReporting;
 
@@ -33,6 +36,7 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
         _next = now + Interval;
         _marks.Note(raft.LastIndex, now);
         _reports.Run(raft, now);
+        if (replica.Corruption is not null && TryResign(raft, now)) return;
         if (services.Map() is not { ClusterVersion: >= ClusterVersions.ChangingMap } map
             || map.Find(replica.Group) is not { } group)
             return;
@@ -46,6 +50,17 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
         if (raft.Commit.Value >= group.ConfigurationIndex
             && committed.Members().All(member => member <= map.LastReplica))
             Advance(raft, committed, group, now);
+    }
+
+    /// <summary>Lets another replica serve the reads and the copies that fail at a corrupt record here.</summary>
+    private bool TryResign(RaftNode raft, MonotonicTime now)
+    {
+        if (now < _nextResignation) return false;
+        var successor = raft.Configuration.Voters.Where(voter => voter != replica.Id && IsLive(voter, now))
+            .OrderByDescending(followers.Of).FirstOrDefault();
+        if (successor == ReplicaId.None || !raft.TransferLeadership(successor, now)) return false;
+        _nextResignation = now + ResignationInterval;
+        return true;
     }
 
     /// <summary>

@@ -248,8 +248,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     }
 
     /// <summary>
-    /// What it means that reading failed; a damaged record stops the replica. Null: the failure is none of the
-    /// engine's.
+    /// Returns the caller's error for a failed read, and reports corruption to the replica. Returns null if the failure
+    /// does not come from the engine.
     /// </summary>
     internal static NodeError? Translate(GroupReplica replica, Exception failure)
     {
@@ -265,8 +265,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
                 {
                     RetryAfter = TimeSpan.FromMilliseconds(10),
                 };
-            case RecordDamagedException:
-                replica.ReportDamage(failure.Message);
+            case RecordDamagedException damage:
+                replica.ReportDamage(damage);
                 return new NodeError(NodeErrorCode.Unavailable, failure.Message);
             default:
                 return null;

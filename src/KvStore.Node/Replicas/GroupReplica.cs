@@ -6,6 +6,7 @@ using KvStore.Node.Membership;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.StateMachine;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Replicas;
 
@@ -64,6 +65,12 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     /// <summary>Why this replica serves no more; null while it does.</summary>
     public string? StoppedReason { get => Volatile.Read(ref _stoppedReason); set =>
         Volatile.Write(ref _stoppedReason, value); }
+
+    /// <summary>
+    /// Describes a corrupt record that a reader has found, or is null. The replica still votes and applies entries, but
+    /// gives up its leadership (<see cref="MemberDuties"/>) and is rebuilt (<see cref="DamagedReplicas"/>).
+    /// </summary>
+    public string? Corruption { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
     /// <summary>How far a RaftSnapshot is that is on its way here, in words; null: none is.</summary>
     public string? Receiving { get => Volatile.Read(ref _receiving); set => Volatile.Write(ref _receiving, value); }
@@ -149,8 +156,15 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
 
     public void Unqueue(WriteBatch batch) => Interlocked.Add(ref _queuedBytes, -batch.Commands.Bytes.Length);
 
-    /// <summary>From any thread: a stored record failed its checksum, so that this replica must stop.</summary>
-    public void ReportDamage(string what) => Loop.Post(LoopInput.StoreDamaged(this, what));
+    /// <summary>
+    /// Stops the replica if its store has failed. One corrupt record only sets <see cref="Corruption"/>, because the
+    /// group may need this replica for its quorum, and every read checks its record anyway. Thread-safe.
+    /// </summary>
+    public void ReportDamage(RecordDamagedException damage)
+    {
+        if (damage.IsConfined) Corruption = damage.Message;
+        else Loop.Post(LoopInput.StoreDamaged(this, damage.Message));
+    }
 
     public NodeError NotLeaderError() =>
         new(NodeErrorCode.NotLeader, $"this node does not lead group {Group}")

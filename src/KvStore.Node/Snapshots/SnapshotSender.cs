@@ -24,6 +24,8 @@ internal sealed class SnapshotSender
     private static readonly TimeSpan FailAfter = TimeSpan.FromMinutes(5);
     /// <summary>A stream that has moved within this time takes part in <see cref="MovingMax"/>.</summary>
     private static readonly TimeSpan MovingWithin = TimeSpan.FromSeconds(3);
+    /// <summary>Another attempt fails in the same way, until the corrupt record is replaced and compacted.</summary>
+    private static readonly TimeSpan PauseAfterCorruption = TimeSpan.FromSeconds(30);
     /// <summary>More streams would only each take longer, and the log grows meanwhile.</summary>
     private const int MovingMax = 2;
 
@@ -35,6 +37,7 @@ internal sealed class SnapshotSender
     private readonly ILogger _logger;
     private readonly SortedDictionary<(GroupId, ReplicaId),
         (OutgoingSnapshot Stream, ReplicaApplier Applier)> _streams = [];
+    private readonly Dictionary<GroupId, MonotonicTime> _pausedUntil = [];
     private readonly Queue<Request> _waiting = new();
     /// <summary>Requests whose state is being pinned.</summary>
     private readonly HashSet<(GroupId, ReplicaId)> _beginning = [];
@@ -73,13 +76,16 @@ internal sealed class SnapshotSender
                 + _streams.Values.Count(each => now - each.Stream.LastProgress < MovingWithin) < MovingMax)
         {
             var request = _waiting.Dequeue();
-            if (!request.Applier.Replica.View.IsLeader)
+            if (!request.Applier.Replica.View.IsLeader || IsPaused(request.Applier.Replica, now))
                 Report(request.Applier.Replica, request.To, SnapshotOutcome.Failed, LogIndex.None);
             else if (_beginning.Add(request.Key))
                 request.Applier.Replica.ApplyWorker.Post(
                     ApplyJob.Inspect(request.Applier, pinned => Pin(pinned, request)));
         }
     }
+
+    private bool IsPaused(GroupReplica replica, MonotonicTime now) =>
+        replica.Corruption is not null && _pausedUntil.TryGetValue(replica.Group, out var until) && now < until;
 
     /// <summary>Apply worker.</summary>
     private void Pin(ReplicaApplier pinned, Request request)
@@ -142,7 +148,8 @@ internal sealed class SnapshotSender
         {
             var replica = _streams[key].Applier.Replica;
             End(key, SnapshotOutcome.Failed, damage.Message);
-            replica.ReportDamage(damage.Message);
+            replica.ReportDamage(damage);
+            _pausedUntil[replica.Group] = _time.Now + PauseAfterCorruption;
         }
     }
 

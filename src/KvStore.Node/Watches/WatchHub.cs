@@ -289,7 +289,7 @@ internal sealed class WatchHub : NodeWorker
         }
         catch (RecordDamagedException damage)
         {
-            _view().Find(feed.Range.Group)?.ReportDamage(damage.Message);
+            _view().Find(feed.Range.Group)?.ReportDamage(damage);
             EndAll(feed, new NodeError(NodeErrorCode.Unavailable, damage.Message));
             return true;
         }

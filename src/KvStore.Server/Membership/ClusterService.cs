@@ -124,6 +124,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 StateHash = UnsafeByteOperations.UnsafeWrap(hash),
                 StoppedReason = r.StoppedReason ?? "",
                 Removed = r.StoppedReason == Node.ReplicaStatus.RemovedReason,
+                Corruption = r.Corruption ?? "",
                 Sessions = (ulong)r.Sessions,
                 WritesPerSecondMax = (ulong)r.WritesPerSecondMax,
                 Reconciliation = r.Reconciliation ?? "",

@@ -73,7 +73,7 @@ internal sealed class NodeMetrics : IDisposable
         HandOffMetrics.Describe(_meter, node);
         KeyspaceMetrics.Describe(_meter, node);
         BalancingMetrics.Describe(_meter, node);
-        if (node.Scrubber is { } scrubber) ScrubMetrics.Describe(_meter, scrubber);
+        if (node.Scrubber is { } scrubber) ScrubMetrics.Describe(_meter, scrubber, node);
         Counters("kvstore_operation_errors_total",
             () => operations.Failures.Select(
                 failed => Of(failed.Count, ("operation", failed.Operation), ("code", NameOf(failed.Code)))),

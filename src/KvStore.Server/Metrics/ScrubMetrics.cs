@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using KvStore.Node;
 using KvStore.Node.Scrubbing;
 
 namespace KvStore.Server.Metrics;
@@ -6,7 +7,7 @@ namespace KvStore.Server.Metrics;
 /// <summary>The metrics of the background verification of stored data.</summary>
 internal static class ScrubMetrics
 {
-    public static void Describe(Meter meter, Scrubber scrubber)
+    public static void Describe(Meter meter, Scrubber scrubber, KvNode node)
     {
         meter.CreateObservableGauge("kvstore_scrub_age_seconds",
             () => Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeSeconds() - scrubber.Status.Progress.Completed),
@@ -17,7 +18,9 @@ internal static class ScrubMetrics
             description: "Stored data that the scrubber has verified.");
         meter.CreateObservableCounter("kvstore_scrub_corruptions_total", () => scrubber.Status.FindingsTotal,
             description: "Corrupt files that the scrubber has found. Investigate if it increases.");
-        meter.CreateObservableGauge("kvstore_scrub_unrepaired", () => (long)scrubber.Status.Unrepaired,
+        meter.CreateObservableGauge("kvstore_scrub_unrepaired",
+            // A reader may have found a corrupt record before the scrubber.
+            () => (long)Math.Max(scrubber.Status.Unrepaired, node.Status().Replicas.Count(r => r.Corruption != null)),
             description: "Corrupt files that have not been repaired yet. Investigate if it stays above 0 for minutes.");
     }
 }

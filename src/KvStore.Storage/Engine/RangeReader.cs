@@ -342,7 +342,7 @@ public abstract class RangeReader
         if (!record.Key.SequenceEqual(key))
             throw new RecordDamagedException(
                 $"record (range incarnation {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) belongs to another "
-                + "key; the replica must be rebuilt");
+                + "key; the replica must be rebuilt") { IsConfined = true };
         var memory = bytes.AsMemory(StoredRecord.HeaderBytes);
         return new KeyValue(memory[..key.Length], memory.Slice(key.Length, record.Value.Length), record.Create,
             record.Modified, record.Version, record.Lease, record.IsTombstone)
@@ -354,5 +354,5 @@ public abstract class RangeReader
     internal static RecordDamagedException Missing(in RecordId id) =>
         new(
             $"record (range incarnation {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) is in the index but not "
-            + "in the store; the replica must be rebuilt");
+            + "in the store; the replica must be rebuilt") { IsConfined = true };
 }

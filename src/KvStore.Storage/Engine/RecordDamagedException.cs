@@ -1,4 +1,8 @@
 namespace KvStore.Storage.Engine;
 
-/// <summary>A stored record failed its checksum, or cannot be read: the replica must stop and be re-seeded.</summary>
-public sealed class RecordDamagedException(string message) : IOException(message);
+/// <summary>A stored record failed its checksum, or cannot be read. The replica must be rebuilt.</summary>
+public sealed class RecordDamagedException(string message) : IOException(message)
+{
+    /// <summary>Whether only one record is affected, so that the store can still read and write all others.</summary>
+    public bool IsConfined { get; init; }
+}

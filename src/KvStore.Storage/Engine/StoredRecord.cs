@@ -120,7 +120,7 @@ public readonly ref struct StoredRecord
     private static RecordDamagedException Damaged(in RecordId id, string what) =>
         new(
             $"record (range incarnation {id.Stay.Value}, revision {id.Revision}, sub {id.Sub}) is corrupted: {what}; "
-            + "the replica must be rebuilt");
+            + "the replica must be rebuilt") { IsConfined = true };
 }
 
 /// <summary>What a record says of its key.</summary>
