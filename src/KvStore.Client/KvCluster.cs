@@ -401,24 +401,23 @@ public sealed class KvCluster : IKvCluster
     /// <exception cref="KvUnavailableException">The node does not respond, or cannot read the current cluster map
     /// yet.</exception>
     public async Task TakeOverAsync(string endpoint, ulong group, IEnumerable<ulong> lostNodes,
-        CancellationToken cancellationToken = default)
-    {
-        var address = Endpoint.Parse(endpoint).First().Address;
-        var request = new TakeOverRequest { GroupId = group, LostNodes = { lostNodes } };
-        try
-        {
-            await new Recovery.RecoveryClient(_dispatcher.Connections.To(address).Invoker)
-                .TakeOverAsync(request, Options(cancellationToken)).ConfigureAwait(false);
-        }
-        catch (RpcException e)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            var failure = FailureReader.Read(e, address);
-            var advice = _dispatcher.Connections.To(address).Reachability.HasAnswered ? ""
-                : ". A recovery is never forwarded: run it on a machine that reaches the nodes' client addresses";
-            throw FailureTranslation.ToException(failure, $"take over: {failure.Message}{advice}", KvOutcome.Unknown);
-        }
-    }
+        CancellationToken cancellationToken = default) =>
+        await new RecoveryCalls(_dispatcher, Endpoint.Parse(endpoint).First().Address)
+            .TakeOverAsync(new() { GroupId = group, LostNodes = { lostNodes } }, Options(cancellationToken))
+            .ConfigureAwait(false);
+
+    /// <summary>
+    /// Returns one node's cluster map and the ranges that its replicas have applied, however old both are. A recovery
+    /// compares them to find the ranges that lose data. The ranges are null if the node runs an earlier release.
+    /// </summary>
+    /// <param name="endpoint">The node's client address.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvUnavailableException">The node does not respond, or has no cluster map.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<(KvClusterMap Map, IReadOnlyList<KvRangePlace>? HeldRanges)> InspectSurvivorAsync(string endpoint,
+        CancellationToken cancellationToken = default) =>
+        new RecoveryCalls(_dispatcher, Endpoint.Parse(endpoint).First().Address)
+            .InspectAsync(Options(cancellationToken));
 
     /// <summary>
     /// Verifies the checksums of all data on one node's disk, and returns when that is complete. The node starts the

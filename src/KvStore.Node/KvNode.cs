@@ -432,11 +432,10 @@ public sealed class KvNode : IDisposable
     }
 
     /// <summary>
-    /// Lets this node's replica go on without voters that are lost for good, a quorum with them. Returns why nothing
-    /// has changed, or null.
+    /// Makes this node take over a group that has permanently lost its quorum. Returns why it was refused, or null.
     /// </summary>
     public Task<string?> TakeOverAsync(GroupId group, RecoveryMark recovery) =>
-        TakeOver.RequestAsync(_replicas, _reads, group, recovery);
+        TakeOver.RequestAsync(this, _replicas, _reads, group, recovery, _services.Time.Now);
 
     /// <summary>Below this revision a range's history is gone; null when this node does not hold the range.</summary>
     public Storage.Engine.Revision? CompactRevisionOf(RangeId range) =>

@@ -4,6 +4,7 @@ using KvStore.Node.Membership;
 using KvStore.Node.Replicas;
 using KvStore.Node.Transactions;
 using KvStore.Raft;
+using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Node;
 
@@ -50,6 +51,9 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <summary>The group's other members, as its leader sees them; none from who does not lead.</summary>
     internal IReadOnlyList<FollowerStatus> Followers { get; init; } = [];
 
+    /// <summary>The ranges that the replica has applied; null while it has no state.</summary>
+    internal OwnedRanges? Owned { get; init; }
+
     /// <summary>The continuous backups, range by range.</summary>
     internal IEnumerable<HoldStatus> Holds { get; init; } = [];
 
@@ -83,7 +87,7 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
                 : machine.Reconciliation.Describe() ?? Transactions.TornTransactions.DescribeUnsettled(machine),
             PreparedParts = parts.Count, CommitRecords = machine?.Commits.Count ?? 0,
             OldestPartAge = parts.Count == 0 ? default : PartResolver.AgeOf(parts[0], replica.GroupTimeAt(now)),
-            TornTransactions = tornTransactions ?? [],
+            TornTransactions = tornTransactions ?? [], Owned = machine?.Owned,
             CompleteAt = replica.HasCaughtUp ? replica.FreshSince : null,
             TimesLed = replica.TimesLed, Followers = view.IsLeader ? replica.Followers : [],
             Holds = replica.Machine?.Owned.All.SelectMany(HoldStatus.Of).ToArray() ?? [],

@@ -176,8 +176,10 @@ internal sealed class Replica
     {
         // A learner never campaigns, so it still names its last leader after the election timeout.
         var hearsLeader = Leader != ReplicaId.None && (MayCampaign || Now < Voter.NotBefore);
-        if (hearsLeader || IsRemoved || !survivors.IsVoter(Self) || !survivors.Voters.All(Configuration.Contains))
-            return false;
+        // A replica that has never heard of its own membership can take over only alone.
+        var areMembers = survivors.Voters.All(Configuration.Contains)
+            || (Configurations.NewestWith(Self) is null && survivors.Members().All(member => member == Self));
+        if (hearsLeader || IsRemoved || !survivors.IsVoter(Self) || !areMembers) return false;
         // Above every term that the lost voters may have reached: a message of theirs that is still on its way is old.
         BecomeFollower(new Term(Term.Value + TakeOverTerms), ReplicaId.None);
         if (!first.IsEmpty) Append(new Entry(Term, Log.Last.Next, EntryKind.Normal, first));

@@ -29,13 +29,27 @@ public sealed class RecoveryPlanTests
     [Fact]
     public void A_group_without_a_replica_is_named_and_nothing_is_done()
     {
-        var map = Map(new KvGroup(7, 0, 0, Replicas(1, 2, 3)), new KvGroup(8, 0, 0, Replicas(2, 3, 5)));
+        var map = Map(new KvGroup(7, 0, 0, Replicas(1, 2, 3)), new KvGroup(8, 0, 0, Replicas(2, 3, 5)))
+            with { Ranges = [new KvRangePlace(4, 1, 8, "default", default)] };
         // A stopped replica is none, nor one that was removed.
         var error = Assert.Throws<CommandException>(() => RecoveryPlan.Of(map, [2, 3, 5],
             [Node(1, Replica(7, 11), Replica(8, 1)), Node(4, Replica(8, 15, role: "stopped"))]));
         Assert.Equal(
-            "no replica is left of group 8: that data can only be restored from a backup. Nothing has changed",
+            "no replica is left of group 8 (range 4): that data can only be restored from a backup. Nothing has "
+            + "changed",
             error.Message);
+    }
+
+    [Theory, InlineData(4, true), InlineData(3, false)]
+    public void A_lost_group_without_ranges_does_not_prevent_the_recovery_of_the_others(int release, bool restarts)
+    {
+        var map = Map(new KvGroup(7, 0, 0, Replicas(1, 2, 3)), new KvGroup(8, 0, 0, Replicas(2, 3, 5)))
+            with { ClusterVersion = 3 };
+
+        var plan = RecoveryPlan.Of(map, [2, 3, 5], [Node(1, Replica(7, 11)) with { NewestClusterVersion = release }]);
+
+        Assert.Equal(restarts ? [7, 8] : [7UL], plan.TakeOvers.Select(step => step.Group));
+        Assert.Equal(restarts, plan.Obstacle is null);
     }
 
     [Fact]

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Text;
 using KvStore.Client;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Cli.Commands;
 
@@ -53,9 +55,9 @@ internal static class RecoverCommand
         CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         var askedAt = TimeProvider.System.GetUtcNow();
-        var survivors = await SurvivorsAsync(client, map, options.Lost, cancellationToken).ConfigureAwait(false);
+        var (map, survivors, held) =
+            await Survivors.AskAsync(client, options.Lost, cancellationToken).ConfigureAwait(false);
         var plan = RecoveryPlan.Of(map, options.Lost, survivors);
         // No group is taken over before the meta group has marked the recovery.
         if (plan.Obstacle is not null
@@ -77,6 +79,8 @@ internal static class RecoverCommand
         }
         error.WriteLine("kvctl: acknowledged writes that reached only the lost nodes will be lost. The survivors "
             + "cannot count them: the actual loss can be larger than the estimates");
+        var losses = new RangeLosses(map, plan, held).Describe(key => Show(key, context.Keys));
+        foreach (var loss in losses) error.WriteLine($"kvctl: {loss}");
         if (map.ClusterVersion < ReconciliationWait.ClusterVersion)
             error.WriteLine("kvctl: below cluster version 3, old fencing tokens can be accepted again and keys of "
                 + "expired leases can remain. Stop all lock holders first, and run kvctl cluster upgrade afterwards");
@@ -89,6 +93,10 @@ internal static class RecoverCommand
         foreach (var step in plan.TakeOvers)
         {
             var address = map.Nodes.Single(node => node.Id == step.Node).ClientAddress;
+            // A replica follows a lost leader, or keeps leading without a quorum, until its election timeout expires.
+            if (step.Replica is not null)
+                await UntilAsync(client, address, step.Group, replica => replica.Leader == 0, Patience,
+                    cancellationToken).ConfigureAwait(false);
             await TakeOverAsync(client, address, step.Group, options.Lost, error, cancellationToken)
                 .ConfigureAwait(false);
             error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"kvctl: group {step.Group} has a leader"));
@@ -103,6 +111,9 @@ internal static class RecoverCommand
         return ExitCode.Ok;
     }
 
+    private static string Show(KvBytes key, KeyEncoding encoding) =>
+        ControlCharacters.Escape(Encoding.UTF8.GetString(encoding.Write(key).Span));
+
     /// <summary>Whether an earlier run of this command has recorded all of these nodes as lost.</summary>
     private static bool AreGivenUp(KvClusterMap map, IReadOnlyCollection<ulong> lost) =>
         map.Nodes.Where(node => lost.Contains(node.Id)).All(node => node.State == KvNodeState.Lost);
@@ -110,9 +121,6 @@ internal static class RecoverCommand
     private static async Task TakeOverAsync(KvClient client, string address, ulong group,
         IReadOnlyCollection<ulong> lost, TextWriter progress, CancellationToken cancellationToken)
     {
-        // A replica follows a lost leader, or keeps leading without a quorum, until its election timeout expires.
-        await UntilAsync(client, address, group, replica => replica.Leader == 0, Patience, cancellationToken)
-            .ConfigureAwait(false);
         try
         {
             await RequestAsync().ConfigureAwait(false);
@@ -134,7 +142,7 @@ internal static class RecoverCommand
 
         bool IsLedBySurvivor(KvReplicaStatus replica) => replica.Leader != 0 && !lost.Contains(replica.Leader);
 
-        // The node refuses while its replica of the meta group is catching up.
+        // The node refuses while its replica of the meta group is catching up, or while it creates an empty replica.
         async Task RequestAsync()
         {
             var began = TimeProvider.System.GetTimestamp();
@@ -155,32 +163,6 @@ internal static class RecoverCommand
                 }
             }
         }
-    }
-
-    /// <summary>All nodes but the lost ones have to answer, and those must not.</summary>
-    private static async Task<IReadOnlyCollection<KvNodeStatus>> SurvivorsAsync(KvClient client, KvClusterMap map,
-        IReadOnlyCollection<ulong> lost, CancellationToken cancellationToken)
-    {
-        foreach (var node in lost)
-            if (map.Nodes.All(known => known.Id != node))
-                throw new CommandException(ExitCode.NotFound, $"there is no node {node}");
-        var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
-        foreach (var (node, status) in states.Where(state => state.Node.State != KvNodeState.Expected))
-        {
-            if (status is { NewestClusterVersion: < 2 })
-                throw new CommandException(ExitCode.Error,
-                    $"node {node.Id} runs an earlier release that does not support recovery; upgrade it first. Nothing "
-                    + "has changed");
-            // One that was wiped may run, and wait for its place.
-            if (lost.Contains(node.Id) && status is { Replicas.Count: > 0 })
-                throw new CommandException(ExitCode.Error,
-                    $"node {node.Id} is alive at {node.ClientAddress}; remove it from --lost. Nothing has changed");
-            if (!lost.Contains(node.Id) && status is null)
-                throw new CommandException(ExitCode.Unavailable,
-                    $"node {node.Id} does not respond at {node.ClientAddress}; start it, or add it to --lost. Nothing "
-                    + "has changed");
-        }
-        return [.. states.Select(state => state.Status).OfType<KvNodeStatus>()];
     }
 
     /// <returns>False if the condition did not hold in time.</returns>

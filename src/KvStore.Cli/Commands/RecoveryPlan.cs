@@ -8,6 +8,11 @@ namespace KvStore.Cli.Commands;
 internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
 {
     private const string Unknown = "unknown";
+    private const string GiveUpNode =
+        "once that node's other groups have replicas elsewhere, stop it and add it to --lost";
+    private const ulong MetaGroup = 0;
+    /// <summary>A node that supports this cluster version can start a lost group again.</summary>
+    private const int RestartingVersion = 4;
 
     /// <summary>What becomes of a group.</summary>
     /// <param name="Group">The group's id.</param>
@@ -17,7 +22,13 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
     internal sealed record Step(ulong Group, ulong Node, string Does, KvReplicaStatus? Replica)
     {
         /// <summary>It stays without a quorum, since survivors that it counts on have no replica that runs.</summary>
-        public bool IsStuck { get; init; }
+        public bool IsStuck => Remedy is not null;
+
+        /// <summary>What the operator can do for a group that stays without a quorum; null for any other.</summary>
+        public string? Remedy { get; init; }
+
+        /// <summary>The node that has <see cref="Replica"/>, also if the group keeps its quorum.</summary>
+        public ulong Source { get; init; }
     }
 
     /// <summary>The groups that change.</summary>
@@ -25,8 +36,8 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
 
     /// <summary>Which groups this plan cannot help, and what would; null: there is none.</summary>
     public string? Obstacle => !Steps.Any(step => step.IsStuck) ? null
-        : string.Join("; ", Steps.Where(step => step.IsStuck).Select(step => $"group {step.Group} {step.Does}"))
-            + ": once that node's other groups have replicas elsewhere, stop it and add it to --lost";
+        : string.Join("; ", Steps.Where(step => step.IsStuck).GroupBy(step => step.Remedy).Select(
+            same => $"{string.Join("; ", same.Select(step => $"group {step.Group} {step.Does}"))}: {same.Key}"));
 
     /// <summary>
     /// No survivor knows what the lost nodes acknowledged without it, so the number of lost writes has no bound.
@@ -64,20 +75,49 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
     /// <param name="map">As a survivor knows it.</param>
     /// <param name="lost">The nodes that never come back.</param>
     /// <param name="survivors">What each other node says about itself.</param>
-    /// <exception cref="CommandException">A group has no replica left.</exception>
+    /// <exception cref="CommandException">A group with data has no replica left.</exception>
     public static RecoveryPlan Of(KvClusterMap map, IReadOnlyCollection<ulong> lost,
         IReadOnlyCollection<KvNodeStatus> survivors)
     {
-        var steps = map.Groups.Select(group => StepOf(group, lost, survivors)).ToList();
-        var gone = steps.Where(step => step is { Node: 0, Replica: null }).Select(step => step.Group).ToList();
-        return gone.Count == 0 ? new RecoveryPlan(steps)
-            : throw new CommandException(ExitCode.Error,
-                $"no replica is left of {(gone.Count == 1 ? "group" : "groups")} "
-                + $"{string.Join(", ", gone.Select(id => id.ToString(CultureInfo.InvariantCulture)))}: that data can "
-                + "only be restored from a backup. Nothing has changed");
+        var steps = map.Groups.Select(group => StepOf(group, lost, survivors) ?? RestartOf(group, map, lost, survivors))
+            .ToList();
+        var gone = map.Groups.Where((_, i) => steps[i] is null).Select(group => group.Id).ToList();
+        if (gone.Count == 0) return new RecoveryPlan([.. steps.OfType<Step>()]);
+        var ranges = map.Ranges.Where(range => gone.Contains(range.Group)).Select(range => range.Id).Order().ToList();
+        throw new CommandException(ExitCode.Error,
+            $"no replica is left of {Named("group", gone)}{(ranges.Count == 0 ? "" : $" ({Named("range", ranges)})")}: "
+            + "that data can only be restored from a backup. Nothing has changed");
+
+        static string Named(string kind, List<ulong> ids) =>
+            $"{kind}{(ids.Count == 1 ? "" : "s")} {string.Join(", ", ids)}";
     }
 
-    private static Step StepOf(KvGroup group, IReadOnlyCollection<ulong> lost,
+    /// <summary>Plans the empty restart of a group without a running voter. Returns null if it had data.</summary>
+    private static Step? RestartOf(KvGroup group, KvClusterMap map, IReadOnlyCollection<ulong> lost,
+        IReadOnlyCollection<KvNodeStatus> survivors)
+    {
+        if (group.Id == MetaGroup || map.Ranges.Any(range => range.Group == group.Id)) return null;
+        var members = group.Replicas.Concat(group.Wanted).Where(replica => !lost.Contains(replica.Node)).ToList();
+        if (group.Replicas.Intersect(members).FirstOrDefault(each => each.Kind == KvReplicaKind.Voter) is { } voter)
+            return Stuck($"has no quorum without node {voter.Node}, whose replica is damaged or gone", GiveUpNode);
+        if (map.ClusterVersion < ReconciliationWait.ClusterVersion)
+            return Stuck("has no replica left", "it had no ranges, but cannot start again below cluster version 3");
+        // An interrupted recovery or replica move may have left a replica, and only the newest one can take over.
+        var candidates = members.MaxBy(replica => replica.Id) is { } newest ? [newest.Node]
+            : map.Nodes.Where(node => node.State == KvNodeState.Active && !lost.Contains(node.Id))
+                .Select(node => node.Id).ToList();
+        var host = survivors.Where(status => candidates.Contains(status.NodeId) && status.Replicas.Count > 0
+            && status.NewestClusterVersion >= RestartingVersion).MinBy(status => status.Replicas.Count);
+        return host is null
+            ? Stuck("has no replica left", "it had no ranges, and starts again if you repeat this command when the "
+                + "survivors run release 0.4.0 or later and are not draining")
+            : new Step(group.Id, host.NodeId, $"has no ranges and starts again on node {host.NodeId}", null);
+
+        Step Stuck(string does, string remedy) => new(group.Id, 0, does, null) { Remedy = remedy };
+    }
+
+    /// <summary>Returns null if none of the group's voters runs.</summary>
+    private static Step? StepOf(KvGroup group, IReadOnlyCollection<ulong> lost,
         IReadOnlyCollection<KvNodeStatus> survivors)
     {
         var voters = group.Replicas.Where(replica => replica.Kind == KvReplicaKind.Voter).ToList();
@@ -86,7 +126,7 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
             .Where(one => one.Replica.Group == group.Id && one.Replica.Role != "stopped"
                 && voters.Exists(voter => voter.Id == one.Replica.Id))
             .OrderByDescending(one => one.Replica.LastTerm).ThenByDescending(one => one.Replica.LastIndex).ToList();
-        if (left.Count == 0) return new Step(group.Id, 0, "is lost", null);
+        if (left.Count == 0) return null;
         var (node, newest) = left[0];
         var staying = voters.Select(voter => voter.Node).Where(each => !lost.Contains(each)).ToList();
         var keepsQuorum = staying.Count > voters.Count / 2;
@@ -95,10 +135,10 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
             var dead = string.Join(" and ", staying.Except(left.Select(one => one.NodeId)));
             return new Step(group.Id, 0, $"has no quorum without node {dead}, whose replica is damaged or gone", newest)
             {
-                IsStuck = true,
+                Remedy = GiveUpNode, Source = node,
             };
         }
-        return keepsQuorum ? new Step(group.Id, 0, "keeps its quorum", newest)
-            : new Step(group.Id, node, string.Create(CultureInfo.InvariantCulture, $"goes on with node {node}"), newest);
+        return keepsQuorum ? new Step(group.Id, 0, "keeps its quorum", newest) { Source = node }
+            : new Step(group.Id, node, $"goes on with node {node}", newest) { Source = node };
     }
 }

@@ -183,6 +183,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         {
             _lastHandOff = _machine.HandOffs.LastEnded;
             services.HandOffChanged();
+            // A node that starts without a quorum reports the ranges in its checkpoint to a recovery.
+            if (services.Options.CheckpointsEachMap) WantCheckpoint();
         }
         if (_machine.Users.State.Revision > _usersRevision)
         {

@@ -1,4 +1,5 @@
 using KvStore.Node.Consensus;
+using KvStore.Node.HandOffs;
 using KvStore.Node.Peer;
 using KvStore.Node.Reads.Snapshots;
 using KvStore.Node.Replicas;
@@ -239,8 +240,17 @@ internal sealed class GroupCalls : NodeWorker
         Action<LogIndex, CommandResult, NodeError?> completed)
     {
         if (check is null) ProposeHere(group, command!, deadline, completed);
-        else Checks!.Serve(check, (result, error) => completed(LogIndex.None, result, error));
+        else if (!check.HasCopiesOfEntry) Checks!.Serve(check, Answer);
+        else if (_view().Find(group) is not { } replica) Answer(default, NoReplica(group));
+        else
+            replica.Loop.Post(
+                LoopInput.CountCopies(replica, new CopyCounting(new LogIndex(check.CopiesOfEntry), Answer)));
+
+        void Answer(CommandResult result, NodeError? error) => completed(LogIndex.None, result, error);
     }
+
+    private static NodeError NoReplica(GroupId group) =>
+        new(NodeErrorCode.NotLeader, $"this node has no replica of group {group}");
 
     private void ProposeHere(GroupId group, GroupCommand command, MonotonicTime deadline,
         Action<LogIndex, CommandResult, NodeError?> completed)
@@ -248,9 +258,7 @@ internal sealed class GroupCalls : NodeWorker
         var replica = _view().Find(group);
         if (replica is null || replica.StoppedReason is not null || !replica.View.IsLeader)
         {
-            var error = replica?.NotLeaderError()
-                ?? new NodeError(NodeErrorCode.NotLeader, $"this node has no replica of group {group}");
-            completed(LogIndex.None, default, error);
+            completed(LogIndex.None, default, replica?.NotLeaderError() ?? NoReplica(group));
             return;
         }
         var proposal = new GroupProposal(command, deadline, completed);

@@ -1,4 +1,5 @@
 using KvStore.Node.Disk;
+using KvStore.Node.HandOffs;
 using KvStore.Node.Membership;
 using KvStore.Node.Peer;
 using KvStore.Node.Reads;
@@ -60,6 +61,10 @@ internal readonly struct LoopInput
         new(LoopInputKind.CheckReplacement, replica, check);
     public ReplacementCheck Check => (ReplacementCheck)_subject!;
 
+    public static LoopInput CountCopies(GroupReplica replica, CopyCounting counting) =>
+        new(LoopInputKind.CountCopies, replica, counting);
+    public CopyCounting Counting => (CopyCounting)_subject!;
+
     public static LoopInput Durable(WalSubmission submission) => new(LoopInputKind.Durable, null, submission);
     public WalSubmission Submission => (WalSubmission)_subject!;
 
@@ -109,5 +114,5 @@ internal enum LoopInputKind
 {
     Add, ProposeBatch, ProposeCommand, Read, Frame, Unreachable, Transfer, TakeOver, Durable, Applied, Checkpointed,
     SnapshotInstalled, SnapshotSent, SnapshotContinued, StoreDamaged, Outdated, StopReplica, ForgetReplica,
-    Drain, CheckReplacement,
+    Drain, CheckReplacement, CountCopies,
 }

@@ -1,5 +1,6 @@
 using KvStore.Node.Apply;
 using KvStore.Node.Disk;
+using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
 using KvStore.Node.Membership;
 using KvStore.Node.Peer;
@@ -113,6 +114,12 @@ internal sealed class ReplicaDriver
 
     public void CheckReplacement(ReplacementCheck check, MonotonicTime now) =>
         check.Complete(_stopped ? Replica.StoppedError() : _leaderTasks.CheckReplaceable(check.Node, now));
+
+    public void CountCopies(CopyCounting counting, MonotonicTime now)
+    {
+        if (_stopped) counting.Fail(Replica.StoppedError());
+        else counting.Run(Replica, _raft, _followers, NodeOf, now);
+    }
 
     public void Read(ReadWaiter waiter)
     {

@@ -118,6 +118,7 @@ internal sealed class ReplicaLoop : NodeWorker
             case LoopInputKind.Transfer: driver.Transfer(input.Node, _turn.Now); break;
             case LoopInputKind.TakeOver: driver.TakeOver(input.Order, _turn.Now); break;
             case LoopInputKind.CheckReplacement: driver.CheckReplacement(input.Check, _turn.Now); break;
+            case LoopInputKind.CountCopies: driver.CountCopies(input.Counting, _turn.Now); break;
             case LoopInputKind.StoreDamaged:
                 driver.Replica.ApplyWorker.Post(ApplyJob.Stop(driver.Applier, input.Damage)); break;
             case LoopInputKind.Outdated:
@@ -203,6 +204,7 @@ internal sealed class ReplicaLoop : NodeWorker
             case LoopInputKind.ProposeCommand:
                 input.Command.Completed(LogIndex.None, default, error with { OutcomeUnknown = false }); break;
             case LoopInputKind.Read: input.Waiter.Fail(error); break;
+            case LoopInputKind.CountCopies: input.Counting.Fail(error); break;
             case LoopInputKind.TakeOver: input.Order.Refuse(error.Message); break;
             case LoopInputKind.CheckReplacement: input.Check.Complete(error with { OutcomeUnknown = false }); break;
         }

@@ -15,7 +15,7 @@ namespace KvStore.Node.HandOffs;
 /// <list type="number">
 /// <item>Start stops the range's compaction, and the range is copied while it serves.</item>
 /// <item>Close stops its writes once it has no prepared part. Callers wait from now on.</item>
-/// <item>The rest is copied, and the target is sealed.</item>
+/// <item>The rest is copied, and the target is sealed on as many replicas as the source has.</item>
 /// <item>Commit, or Abort, in the meta group decides the hand-off.</item>
 /// <item>Both groups apply the outcome, and the meta group ends the hand-off.</item>
 /// </list>
@@ -120,8 +120,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
         }
         var source = AppliedSource();
         var isClosed = source.Phase == SourcePhase.Closed;
-        using var copy = _copy = new RangeCopy(
-            replica, source, _steps, _worker, services.Pace, services.Counts, services.Waits)
+        using var copy = _copy = new RangeCopy(replica, source, _steps, services)
         {
             Patience = source.Phase == SourcePhase.Copying ? CopyPatience : PausePatience,
         };

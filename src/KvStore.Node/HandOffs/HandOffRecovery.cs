@@ -29,6 +29,9 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
     /// </summary>
     public static async Task<bool> WasCommittedAsync(HandOff handOff, StepCalls steps, ClusterMap map)
     {
+        // The target may have lost its Finish, so that no group owns the range that the map gives to it.
+        if (map.Find(handOff.Moved.Id) is { } listed && listed.Epoch == handOff.Moved.Epoch
+            && listed.Group == handOff.TargetGroup) return true;
         var hasEnded = false;
         foreach (var group in map.Groups.Select(group => group.Id).OrderByDescending(TakesPart))
         {

@@ -1,8 +1,10 @@
 using KvStore.Node.Replicas;
 using KvStore.Node.Snapshots;
+using KvStore.Raft;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Node.HandOffs;
 
@@ -10,14 +12,19 @@ namespace KvStore.Node.HandOffs;
 /// Brings the target's copy of a range up to date with this leader's replica. The target keeps the position, so a new
 /// leader continues where the previous one stopped. Only the <see cref="HandOffWorker"/> uses it.
 /// </summary>
-internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, StepCalls steps, HandOffWorker worker,
-    CopyPace pace, HandOffCounts counts, HandOffWaits waits) : IDisposable
+internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, StepCalls steps,
+    HandOffServices services) : IDisposable
 {
     /// <summary>Transactions from other groups are not throttled, so the rounds need a limit.</summary>
     private const int RoundsMax = 16;
 
     private readonly ChunkReader _reader = new(source);
+    private readonly CopyGuard _guard = new(source, steps, services);
+    private readonly HandOffWorker _worker = services.Worker;
+    private readonly CopyPace _pace = services.Pace;
     private HandOffProgress _target = new();
+    /// <summary>The index of the last step in the target's log.</summary>
+    private LogIndex _targetIndex;
     private long _bytesCopied;
 
     /// <summary>The writers may add one byte per this many copied bytes. Zero while they are not throttled.</summary>
@@ -31,9 +38,14 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
 
     private HandOff HandOff => source.HandOff;
 
-    private ulong SourceTime => replica.GroupTimeAt(worker.Now);
+    private ulong SourceTime => replica.GroupTimeAt(_worker.Now);
 
-    public Task ReadPositionAsync() => SendAsync(HandOffSteps.Stage(HandOff));
+    /// <summary>Also fails early if the target could not store enough copies.</summary>
+    public async Task ReadPositionAsync()
+    {
+        await SendAsync(HandOffSteps.Stage(HandOff));
+        await _guard.AwaitCopiesAsync(_targetIndex, Patience);
+    }
 
     /// <summary>Copies in rounds until one round is so small that the next one fits into the write pause.</summary>
     public async Task CatchUpAsync()
@@ -44,6 +56,8 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
             var bytes = await CopyRoundAsync(CopySpeed.Limited);
             var hadLeases = _target.UnsettledLeases > 0;
             await SettleLeasesAsync();
+            // The target's slowest replica catches up here, so that it does not prolong the write pause.
+            await _guard.AwaitCopiesAsync(_targetIndex, Patience);
             // The first round and the first registration of leases may take long, however few bytes they had.
             if (bytes <= HandOffSteps.ChunkBytes && (round > 0 || !hadLeases)) return;
             if (bytes > previous / 4 * 3) SlowWriters();
@@ -57,19 +71,19 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
         var (through, before) = (source.Store.Revision.Value, _bytesCopied);
         while (_target.Position.Revision <= through)
         {
-            while (speed == CopySpeed.Limited && !pace.Allows(worker.Now))
-                await worker.DelayAsync(pace.Next - worker.Now);
+            while (speed == CopySpeed.Limited && !_pace.Allows(_worker.Now))
+                await _worker.DelayAsync(_pace.Next - _worker.Now);
             // Each chunk takes a consensus round, so small ones are only for a copy that no writer waits for.
-            var chunk = _reader.Read(_target.Position, SourceTime, speed == CopySpeed.Limited && _slowdown == 0
-                ? pace.ChunkBytes(HandOffSteps.ChunkBytes, worker.Now) : HandOffSteps.ChunkBytes);
+            var chunk = await ReadChunkAsync(speed == CopySpeed.Limited && _slowdown == 0
+                ? _pace.ChunkBytes(HandOffSteps.ChunkBytes, _worker.Now) : HandOffSteps.ChunkBytes);
             var bytes = chunk.Records.Sum(record => record.Length);
-            pace.Sent(bytes, worker.Now);
+            _pace.Sent(bytes, _worker.Now);
             await SendAsync(HandOffSteps.Stage(HandOff, chunk));
-            counts.CountCopy(bytes);
+            services.Counts.CountCopy(bytes);
             Volatile.Write(ref _bytesCopied, _bytesCopied + bytes);
             if (_slowdown == 0) continue;
             replica.Throttle?.Allow(bytes / _slowdown);
-            waits.Wake();
+            services.Waits.Wake();
         }
         return _bytesCopied - before;
     }
@@ -77,29 +91,47 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
     /// <summary>Sends the rest of a closed range. Afterwards the hand-off may be committed.</summary>
     public async Task SealAsync(OutgoingHandOff closed)
     {
-        var until = worker.Now + Patience;
+        var until = _worker.Now + Patience;
         while (!_target.Sealed)
         {
             var before = _target;
             await CopyRoundAsync(CopySpeed.Unlimited);
             await SettleLeasesAsync();
             await SendAsync(HandOffSteps.Seal(closed, _target.StateBytes, SourceTime));
-            if (!_target.Equals(before)) until = worker.Now + Patience;
-            else if (worker.Now >= until)
+            if (!_target.Equals(before)) until = _worker.Now + Patience;
+            else if (_worker.Now >= until)
                 throw new StepFailedException(StepFailure.Refused, "the target group did not accept the closed range");
         }
+        await _guard.AwaitCopiesAsync(_targetIndex, Patience);
     }
 
     public void StopSlowingWriters()
     {
         (_slowdown, replica.Throttle) = (0, null);
-        waits.Wake();
+        services.Waits.Wake();
     }
 
     public void Dispose()
     {
         StopSlowingWriters();
         _reader.Dispose();
+    }
+
+    private async Task<StageRecords> ReadChunkAsync(int bytesMax)
+    {
+        try
+        {
+            return _reader.Read(_target.Position, SourceTime, bytesMax);
+        }
+        catch (RecordDamagedException damage)
+        {
+            // The replica now transfers its leadership, and the next leader continues the copy. Only a replica that
+            // still leads after the delay can abort the hand-off.
+            replica.ReportDamage(damage);
+            await _worker.DelayAsync(services.Options.LeaderPatience);
+            throw new StepFailedException(StepFailure.Refused,
+                $"no replica has taken over from the corrupt one on node {services.Options.Id}: {damage.Message}");
+        }
     }
 
     private void SlowWriters()
@@ -121,6 +153,9 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
         }
     }
 
-    private async Task SendAsync(GroupCommand step) =>
+    private async Task SendAsync(GroupCommand step)
+    {
         _target = HandOffSteps.ProgressOf(await steps.RunAsync(HandOff.TargetGroup, step, Patience));
+        _targetIndex = steps.LastIndex;
+    }
 }

@@ -19,6 +19,9 @@ internal sealed class StepCalls(GroupReplica leader, HandOffWorker worker, Group
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>The index of the last answered step, in the log of the group that has applied it.</summary>
+    public LogIndex LastIndex { get; private set; }
+
     /// <summary>Repeats a step until the group has accepted it, or until the patience has run out.</summary>
     public async Task<CommandResult> RunAsync(GroupId group, GroupCommand step, TimeSpan patience)
     {
@@ -36,7 +39,7 @@ internal sealed class StepCalls(GroupReplica leader, HandOffWorker worker, Group
     /// <summary>Returns the first result, which is either Ok or a reason to propose the step again later.</summary>
     public async Task<CommandResult> TryRunAsync(GroupId group, GroupCommand step, MonotonicTime until)
     {
-        var result = await AskAsync(group, until,
+        (var result, LastIndex) = await AskAsync(group, until,
             (deadline, completed) => calls.Call(group, step, deadline, CallRetry.UntilAnswered, completed));
         return result.Status switch
         {
@@ -61,23 +64,32 @@ internal sealed class StepCalls(GroupReplica leader, HandOffWorker worker, Group
 
     public async Task<RangeList> ReadRangeListAsync(GroupId group)
     {
-        var result = await AskAsync(group, worker.Now + CallTimeout, (deadline, completed) =>
+        var (result, _) = await AskAsync(group, worker.Now + CallTimeout, (deadline, completed) =>
             calls.Check(group, new RangeCheck { RangesOfGroup = group.Value }, deadline, completed));
         return RangeList.Parser.ParseFrom(result.Response ?? []);
     }
 
-    private async Task<CommandResult> AskAsync(GroupId group, MonotonicTime until,
+    /// <summary>Returns null if the group's leader runs a release that cannot count the copies of an entry.</summary>
+    public async Task<CopyCount?> CountCopiesAsync(GroupId group, LogIndex index, MonotonicTime until)
+    {
+        var check = new RangeCheck { CopiesOfEntry = index.Value, RangesOfGroup = group.Value };
+        var (result, _) =
+            await AskAsync(group, until, (deadline, completed) => calls.Check(group, check, deadline, completed));
+        return result.Flag ? CopyCount.Parser.ParseFrom(result.Response ?? []) : null;
+    }
+
+    private async Task<(CommandResult Result, LogIndex Index)> AskAsync(GroupId group, MonotonicTime until,
         Action<MonotonicTime, Action<LogIndex, CommandResult, NodeError?>> send)
     {
         while (true)
         {
             if (!leader.View.IsLeader || leader.StoppedReason is not null)
                 throw new StepFailedException(StepFailure.Outdated, "this node no longer leads the group");
-            var answer = new TaskCompletionSource<(CommandResult, NodeError?)>();
+            var answer = new TaskCompletionSource<(CommandResult, LogIndex, NodeError?)>();
             var deadline = worker.Now + CallTimeout;
-            send(deadline, (_, result, error) => worker.Post(() => answer.SetResult((result, error))));
-            var (answered, failure) = await answer.Task;
-            if (failure is null) return answered;
+            send(deadline, (index, result, error) => worker.Post(() => answer.SetResult((result, index, error))));
+            var (answered, at, failure) = await answer.Task;
+            if (failure is null) return (answered, at);
             if (worker.Now >= until)
                 throw new StepFailedException(StepFailure.Unanswered,
                     $"group {group} did not respond: {failure.Message}");

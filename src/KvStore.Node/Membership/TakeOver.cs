@@ -3,6 +3,8 @@ using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.HandOffs;
+using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 
@@ -14,23 +16,34 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
     /// <summary>Covers the lease ids that the lost nodes may have issued: 10,000 per second for five days.</summary>
     private const ulong LeaseGap = 1UL << 32;
 
+    private static readonly TimeSpan MapChangeTimeout = TimeSpan.FromSeconds(5);
+
     private readonly TaskCompletionSource<string?> _refusal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>The reason why nothing changed, or null if the replica is campaigning among the survivors.</summary>
     public Task<string?> Refusal => _refusal.Task;
+
+    /// <summary>The replica with which a <see cref="LostGroup"/> starts again; null for any other group.</summary>
+    private ReplicaId? OnlyMember { get; init; }
 
     /// <summary>The command that the meta group must apply, whether it is recovered or has kept its quorum.</summary>
     public static GroupCommand MarkOf(RecoveryMark recovery) =>
         new() { ChangeClusterMap = new() { GiveUpNodes = ClusterMapRecords.ToRecord(recovery) } };
 
     /// <summary>Asks this node's replica to take its group over. Returns why nothing has changed, or null.</summary>
-    /// <exception cref="NodeException">The current map cannot be read yet. Nothing has changed.</exception>
-    public static async Task<string?> RequestAsync(
-        ReplicaRegistry replicas, ReadPath reads, GroupId group, RecoveryMark recovery)
+    /// <exception cref="NodeException">The current map or a new replica is not available yet.</exception>
+    public static async Task<string?> RequestAsync(KvNode node, ReplicaRegistry replicas, ReadPath reads, GroupId group,
+        RecoveryMark recovery, MonotonicTime now)
     {
         var map = group == GroupId.Meta ? null : await ReadCurrentMapAsync(replicas, reads, recovery);
+        var startsAgain = map is not null && LostGroup.CanRestart(map, group, recovery);
+        if (startsAgain
+            && await LostGroup.AddLearnerAsync(node, map!, group, recovery, now + MapChangeTimeout) is var learner
+            && replicas.View.Find(group)?.Id != learner)
+            throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
+                "this node is still creating an empty replica of the group; try again"));
         if (replicas.View.Find(group) is not { } replica) return "this node has no replica of the group";
-        var order = new TakeOver(group, recovery, map);
+        var order = new TakeOver(group, recovery, map) { OnlyMember = startsAgain ? replica.Id : null };
         replica.Loop.Post(LoopInput.TakeOver(replica, order));
         return await order.Refusal;
     }
@@ -40,6 +53,12 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
     public void Run(RaftNode raft, Func<ReplicaId, NodeId> nodeOf, ClusterMap? map, ulong groupTime, MonotonicTime now)
     {
         map = currentMap ?? map;
+        if (OnlyMember is { } only)
+        {
+            var first = FirstEntry(map, groupTime, hasLog: raft.LastIndex > LogIndex.None);
+            _refusal.SetResult(raft.TakeOver(new Configuration([only]), first, now) ? null : "the group has a leader");
+            return;
+        }
         var current = raft.Configuration;
         // A replica that has missed a membership change still lists members that have been deleted since.
         var newer = map?.Find(group) is { } copy
@@ -53,7 +72,8 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
         var survivors = current.Members().Where(Survives).ToList();
         var voters = survivors.FindAll(member => current.IsVoter(member) || WasPromoted(member));
         var isTaken = voters.Count > 0 && raft.TakeOver(
-            new Configuration(voters, learners: [.. survivors.Except(voters)]), FirstEntry(map, groupTime), now);
+            new Configuration(voters, learners: [.. survivors.Except(voters)]),
+            FirstEntry(map, groupTime, hasLog: true), now);
         _refusal.SetResult(isTaken ? null : "the group has a leader, or this replica is not a voter");
 
         bool Survives(ReplicaId member) => newer is null ? !recovery.LostNodes.Contains(nodeOf(member))
@@ -91,12 +111,18 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
     /// Ensures that no revision, fencing token, lease id or session id from a lost entry is issued again. Otherwise a
     /// watch would silently miss events, and two holders of a lock could have the same token.
     /// </summary>
-    private byte[] FirstEntry(ClusterMap? map, ulong groupTime)
+    private byte[] FirstEntry(ClusterMap? map, ulong groupTime, bool hasLog)
     {
         var entry = new EntryPayloadWriter();
         entry.Begin(groupTime);
         var microseconds = (ulong)recovery.UnixTimeMilliseconds * 1000;
-        entry.Add(new GroupCommand { StartAbove = new() { Number = microseconds, LeaseGap = LeaseGap } });
+        var above = new StartAbove { Number = microseconds, LeaseGap = LeaseGap };
+        if (OnlyMember is not null) above.LeaseNumber = LeaseNumberBound(map!);
+        entry.Add(new GroupCommand { StartAbove = above });
+        // An empty replica must not replay the hand-offs of the lost ones, which would open their ranges for a moment.
+        if (!hasLog && map!.EndedHandOffs.Where(each => each.SourceGroup == group || each.TargetGroup == group)
+            .MaxBy(each => each.Id) is { } last)
+            entry.Add(HandOffSteps.Finish(last with { Phase = HandOffPhase.Aborted }));
         if (map is { ClusterVersion: >= ClusterVersions.Reconciling })
         {
             var others = map.Groups.Where(other => other.Id != group).Select(other => other.Id.Value);
@@ -108,4 +134,9 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
         entry.Add(MarkOf(recovery));
         return entry.Finish();
     }
+
+    /// <summary>The lost counter may have been raised by a restore, and by one gap in each recovery.</summary>
+    private static ulong LeaseNumberBound(ClusterMap map) =>
+        map.Floors.LeaseNumber + ((ulong)map.Recoveries.Count + 1) * LeaseGap is var bound
+        && LeaseId.HasRoomFor(bound + LeaseGap) ? bound : map.Floors.LeaseNumber;
 }

@@ -33,6 +33,16 @@ internal sealed class RecoveryService(KvNode node, ITimeSource time) : Recovery.
         return new TakeOverResponse();
     }
 
+    public override Task<ListHeldRangesResponse> ListHeldRanges(ListHeldRangesRequest request,
+        ServerCallContext context)
+    {
+        var map = node.Map ?? throw Errors.ToRpc(
+            new NodeError(NodeErrorCode.Unavailable, "this node has no cluster map yet; retry shortly"));
+        var held = node.Status().Replicas.SelectMany(replica => replica.Owned?.All ?? []);
+        return Task.FromResult(
+            new ListHeldRangesResponse { Ranges = { held.Select(range => Errors.ToProto(range.Descriptor, map)) } });
+    }
+
     private async Task<string?> TakeOverAsync(GroupId group, RecoveryMark recovery)
     {
         try

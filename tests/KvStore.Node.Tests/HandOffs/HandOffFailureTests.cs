@@ -65,7 +65,8 @@ public sealed class HandOffFailureTests
         var (world, survivor) = (cluster.World, cluster.World.Nodes[2]);
         var (source, target) = (world.RangeOf("d").Group, cluster.OtherGroup("d"));
         foreach (var group in world.Map.Groups) cluster.Lead(group.Id, 0);
-        world.Put("d", "before");
+        // Only an empty range can move into a group without one of its replicas.
+        if (loser != "target") world.Put("d", "before");
         world.RunFor(TimeSpan.FromSeconds(1));
         var lost = loser switch { "source" => source, "target" => target, _ => GroupId.Meta };
         world.Network.Filter = (_, to, frame) =>
@@ -77,6 +78,7 @@ public sealed class HandOffFailureTests
         var handOff = cluster.Begin("d", splitKey);
         world.RunUntil(() => world.Map.EndedHandOffs.Count > 0, MovingCluster.Enough);
         world.RunFor(TimeSpan.FromMilliseconds(200));
+        if (loser == "target") world.Put("d", "lost");
 
         foreach (var node in world.Nodes.Take(2)) node.Crash();
         world.RunUntil(() => survivor.Node.Status().Replicas.All(replica => replica.Leader == NodeId.None),

@@ -9,14 +9,14 @@ using KvStore.StateMachine.Ranges;
 
 namespace KvStore.Node.Tests.HandOffs;
 
-/// <summary>Three nodes in virtual time whose ranges are split, moved and merged.</summary>
-internal sealed class MovingCluster(ulong seed, long copyBytesPerSecond = 0) : IDisposable
+/// <summary>A cluster in virtual time whose ranges are split, moved and merged.</summary>
+internal sealed class MovingCluster(ulong seed, long copyBytesPerSecond = 0, int nodes = 3) : IDisposable
 {
     public static readonly TimeSpan Enough = TimeSpan.FromSeconds(60);
 
     private ulong _lastRequest;
 
-    public VirtualCluster World { get; } = VirtualCluster.Started(seed,
+    public VirtualCluster World { get; } = VirtualCluster.Started(seed, nodes,
         configure: options => options with { DataGroups = 4, CopyBytesPerSecondMax = copyBytesPerSecond });
 
     public static RangeRoute RouteOf(RangeDescriptor range) => new(range.Id, range.Epoch);

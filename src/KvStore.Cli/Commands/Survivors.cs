@@ -1,0 +1,62 @@
+using KvStore.Client;
+
+namespace KvStore.Cli.Commands;
+
+/// <summary>What the nodes that survive a loss of quorum report about themselves.</summary>
+/// <param name="Map">The newest map among them. The map of a node that was down can be old.</param>
+/// <param name="Statuses">The status of each node that responds.</param>
+/// <param name="HeldRanges">The ranges that each node has applied. A node that cannot list them has no entry.</param>
+internal sealed record Survivors(KvClusterMap Map, IReadOnlyCollection<KvNodeStatus> Statuses,
+    IReadOnlyDictionary<ulong, IReadOnlyList<KvRangePlace>> HeldRanges)
+{
+    /// <exception cref="CommandException">A lost node responds, or another node does not.</exception>
+    public static async Task<Survivors> AskAsync(KvClient client, IReadOnlyCollection<ulong> lost,
+        CancellationToken cancellationToken)
+    {
+        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var first = await AskAsync(client, map, lost, cancellationToken).ConfigureAwait(false);
+        // A newer map may list other nodes.
+        var all = first.Map == map
+            ? first : await AskAsync(client, first.Map, lost, cancellationToken).ConfigureAwait(false);
+        foreach (var node in lost)
+            if (all.Map.Nodes.All(known => known.Id != node))
+                throw new CommandException(ExitCode.NotFound, $"there is no node {node}");
+        return all;
+    }
+
+    private static async Task<Survivors> AskAsync(KvClient client, KvClusterMap map, IReadOnlyCollection<ulong> lost,
+        CancellationToken cancellationToken)
+    {
+        var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
+        foreach (var state in states.Where(state => state.Node.State != KvNodeState.Expected)) Validate(state, lost);
+        var held = new Dictionary<ulong, IReadOnlyList<KvRangePlace>>();
+        foreach (var (node, status) in states)
+        {
+            // Only a node with a running replica of the meta group has a map.
+            if (status?.Replicas.Any(replica => replica is { Group: 0, StoppedReason: "", AppliedIndex: > 0 }) != true)
+                continue;
+            var (own, ranges) = await client.Cluster.InspectSurvivorAsync(node.ClientAddress, cancellationToken)
+                .ConfigureAwait(false);
+            if (own.Revision > map.Revision) map = own;
+            if (ranges is not null) held[node.Id] = ranges;
+        }
+        return new Survivors(map, [.. states.Select(state => state.Status).OfType<KvNodeStatus>()], held);
+    }
+
+    private static void Validate(NodeState state, IReadOnlyCollection<ulong> lost)
+    {
+        var (node, status) = state;
+        if (status is { NewestClusterVersion: < 2 })
+            throw new CommandException(ExitCode.Error,
+                $"node {node.Id} runs an earlier release that does not support recovery; upgrade it first. Nothing "
+                + "has changed");
+        // A node that was wiped may be running while it waits to be replaced.
+        if (lost.Contains(node.Id) && status is { Replicas.Count: > 0 })
+            throw new CommandException(ExitCode.Error,
+                $"node {node.Id} is alive at {node.ClientAddress}; remove it from --lost. Nothing has changed");
+        if (!lost.Contains(node.Id) && status is null)
+            throw new CommandException(ExitCode.Unavailable,
+                $"node {node.Id} does not respond at {node.ClientAddress}; start it, or add it to --lost. Nothing "
+                + "has changed");
+    }
+}

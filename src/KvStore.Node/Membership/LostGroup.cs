@@ -1,0 +1,67 @@
+using System.Text;
+using KvStore.Node.Calls;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Membership;
+
+/// <summary>
+/// Gives a group that has lost all its voters and owns no range a replica that can take the group over. The group
+/// must exist again, because lease ids and commit records name it, and the other groups wait for it when they
+/// reconcile. Only commands of cluster version 3 are used, because a cluster with lost nodes cannot be upgraded.
+/// </summary>
+internal static class LostGroup
+{
+    public static bool CanRestart(ClusterMap map, GroupId id, RecoveryMark recovery) =>
+        map.ClusterVersion >= ClusterVersions.Reconciling && id != GroupId.Meta && map.Find(id) is { } group
+        && group.Replicas.All(replica => replica.Kind == ReplicaKind.Learner || IsLost(replica, map, recovery))
+        && map.Ranges.All(range => range.Group != id);
+
+    /// <summary>
+    /// Makes the map list a learner of the group on this node, and returns its id. Every step can be repeated.
+    /// </summary>
+    /// <exception cref="NodeException">The meta group has refused a step or has not answered.</exception>
+    public static async Task<ReplicaId> AddLearnerAsync(KvNode node, ClusterMap map, GroupId id, RecoveryMark recovery,
+        MonotonicTime deadline)
+    {
+        var group = map.Find(id)!;
+        // Only the newest replica may take over. Otherwise two commands could start two groups under one id.
+        var newest = group.Replicas.Concat(group.Wanted).Where(replica => !IsLost(replica, map, recovery))
+            .MaxBy(replica => replica.Id);
+        if (newest is not null && newest.Node != node.Id)
+            throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
+                $"node {newest.Node} has the newest replica of the group and must take it over"));
+        await ChangeMapAsync(TakeOver.MarkOf(recovery).ChangeClusterMap);
+        var own = newest?.Id ?? new ReplicaId(
+            await ChangeMapAsync(new() { MoveReplica = new() { GroupId = id.Value, ToNode = node.Id.Value } }));
+        if (group.Replicas.Any(replica => replica.Id == own)) return own;
+        // The new log has lower indexes than the lost one. The map accepts a report from it only if it lists the
+        // replica as a survivor (ReplicaChanges.IsRecovered).
+        var members = new CopyReplicas
+        {
+            GroupId = id.Value, ConfigurationIndex = group.ConfigurationIndex + 1, Learners = { own.Value },
+            Voters = { group.Replicas.Where(each => each.Kind == ReplicaKind.Voter).Select(each => each.Id.Value) },
+        };
+        await ChangeMapAsync(new() { CopyReplicas = members });
+        return own;
+
+        Task<ulong> ChangeMapAsync(ChangeClusterMap change)
+        {
+            var done = new TaskCompletionSource<ulong>(TaskCreationOptions.RunContinuationsAsynchronously);
+            node.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, deadline, CallRetry.WhenRefused,
+                (_, result, error) =>
+                {
+                    if (error is null && result.Status == CommandStatus.Ok) done.SetResult((ulong)result.Number);
+                    else done.SetException(new NodeException(error is null
+                        ? new(NodeErrorCode.FailedPrecondition, Encoding.UTF8.GetString(result.Response ?? []))
+                        : new NodeError(NodeErrorCode.Unavailable, $"{error.Message}; try again")));
+                });
+            return done.Task;
+        }
+    }
+
+    private static bool IsLost(ReplicaDescriptor replica, ClusterMap map, RecoveryMark recovery) =>
+        map.IsLost(replica) || recovery.LostNodes.Contains(replica.Node);
+}
