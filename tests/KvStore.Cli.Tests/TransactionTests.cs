@@ -41,6 +41,22 @@ public sealed class TransactionTests
     }
 
     [Theory]
+    [InlineData("put k 'v'", "v")]
+    [InlineData("put 'k' 'two words'", "two words")]
+    [InlineData("put k ''", "")]
+    [InlineData("put k '--prev'", "--prev")]
+    [InlineData("""put k '{"a":"\n"}'""", """{"a":"\n"}""")]
+    [InlineData("put k it's", "it's")]
+    [InlineData("put k \"'v'\"", "'v'")]
+    public void Single_quotes_enclose_literal_text(string line, string value)
+    {
+        var arguments = new OperationArguments(line, KeyEncoding.Utf8);
+        Assert.Equal("k"u8.ToArray(), arguments.Key.Memory.ToArray());
+        Assert.Equal(value, ByteText.Of(arguments.TakeValue().Memory.ToArray()));
+    }
+
+    [Theory]
+    [InlineData("value('a 1')='x y'")]
     [InlineData("value(a/1) = x")]
     [InlineData("value(\"a 1\") != \"x y\"")]
     [InlineData("version(a/1) > 0")]
@@ -77,6 +93,9 @@ public sealed class TransactionTests
 
     [Theory]
     [InlineData("incr a/1", "an operation must start with get, put or del")]
+    [InlineData("put a/1 'x", "the closing quote is missing")]
+    [InlineData("del 'a'z", "quotes must enclose a whole argument")]
+    [InlineData("del a\"z\"", "quotes must enclose a whole argument")]
     [InlineData("get", "the key is missing")]
     [InlineData("put a/1", "the value is missing")]
     [InlineData("put a/1 two words", "unexpected argument 'words'")]

@@ -23,7 +23,7 @@ internal static class TransactionCommand
                        put KEY VALUE [--lease ID] [--ttl TIME] [--keep-ttl] [--prev]
                        del KEY [END] [--prefix] [--prev]
         Put text that contains spaces or operators in double quotes. The escapes are \\ \" \n \t and \xHH.
-        Lines that start with # are comments.
+        Text in single quotes is taken literally. Lines that start with # are comments.
         """;
 
     internal sealed record Options(string[] When, string[] Then, string[] Else, KvWriteOptions Write)

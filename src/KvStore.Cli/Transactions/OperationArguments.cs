@@ -61,7 +61,7 @@ internal sealed class OperationArguments
             throw TransactionScript.Bad(Line, $"{unknown.Text} is not an option of {Verb}");
         if (_words.Count > words)
             throw TransactionScript.Bad(Line,
-                $"unexpected argument '{_words[words].Text}'; put text with spaces in double quotes");
+                $"unexpected argument '{_words[words].Text}'; put text with spaces in quotes");
         _ = Key;
     }
 }

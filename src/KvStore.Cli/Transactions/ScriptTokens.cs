@@ -3,8 +3,9 @@ using System.Text;
 namespace KvStore.Cli.Transactions;
 
 /// <summary>
-/// One line of a transaction script in pieces: words, quoted texts (with \\, \", \n, \t and \xHH), and the signs of
-/// compares. A quoted text is never an option or a sign.
+/// Splits one line of a transaction script into words, quoted texts and the operators of comparisons. Double quotes
+/// allow the escapes \\, \", \n, \t and \xHH, and single quotes allow none. A quoted text is never an option or an
+/// operator. An apostrophe within a word is an ordinary character.
 /// </summary>
 internal sealed class ScriptTokens
 {
@@ -25,7 +26,7 @@ internal sealed class ScriptTokens
     /// <summary>Whether signs part words: in compares they do, in operations they belong to keys and values.</summary>
     internal enum SignMode { Apart, PartOfWords }
 
-    /// <exception cref="CommandException">A quote does not end, or an escape is unknown.</exception>
+    /// <exception cref="CommandException">A quote is missing or misplaced, or an escape is unknown.</exception>
     public static List<Token> Read(string line, SignMode mode)
     {
         var tokens = new List<Token>();
@@ -38,10 +39,18 @@ internal sealed class ScriptTokens
     {
         while (_at < _line.Length && char.IsWhiteSpace(_line[_at])) _at++;
         if (_at == _line.Length) return null;
-        if (_line[_at] == '"') return Quoted();
         if (IsSign(_line[_at])) return Sign();
+        var token = _line[_at] is '"' or '\'' ? Quoted() : Word();
+        // A shell would join the parts of a"z". Taking them as two arguments would turn a key into an interval.
+        return IsAtBoundary ? token : throw TransactionScript.Bad(_line, "quotes must enclose a whole argument");
+    }
+
+    private bool IsAtBoundary => _at == _line.Length || char.IsWhiteSpace(_line[_at]) || IsSign(_line[_at]);
+
+    private Token Word()
+    {
         var start = _at;
-        while (_at < _line.Length && !char.IsWhiteSpace(_line[_at]) && _line[_at] != '"' && !IsSign(_line[_at])) _at++;
+        while (!IsAtBoundary && _line[_at] != '"') _at++;
         return new Token(ByteText.Bytes(_line[start.._at]), Quoted: false);
     }
 
@@ -55,9 +64,10 @@ internal sealed class ScriptTokens
     private Token Quoted()
     {
         var bytes = new List<byte>();
-        for (_at++; _at < _line.Length && _line[_at] != '"';)
+        var quote = _line[_at++];
+        while (_at < _line.Length && _line[_at] != quote)
         {
-            if (_line[_at] == '\\') bytes.Add(Escape());
+            if (quote == '"' && _line[_at] == '\\') bytes.Add(Escape());
             else
             {
                 var length = char.IsSurrogatePair(_line, _at) ? 2 : 1;
@@ -65,8 +75,7 @@ internal sealed class ScriptTokens
                 _at += length;
             }
         }
-        if (_at >= _line.Length) throw new CommandException(ExitCode.Usage,
-            $"txn: the closing quote is missing: {_line}");
+        if (_at >= _line.Length) throw TransactionScript.Bad(_line, "the closing quote is missing");
         _at++;
         return new Token([.. bytes], Quoted: true);
     }
