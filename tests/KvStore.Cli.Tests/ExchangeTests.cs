@@ -66,7 +66,38 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
         Assert.Equal("""{"key":"d/1","value":"one"}""" + "\n", await ExportAsync("d/"));
     }
 
+    [Fact]
+    public async Task The_entries_of_a_Consul_export_may_come_as_lines()
+    {
+        var import = await ImportAsync("""
+            {"key":"app/colour","flags":0,"value":"Ymx1ZQ=="}
+            {"key":"app/empty","flags":42,"value":null}
+            """);
+        Assert.Equal((0, "2\n"), (import.ExitCode, import.Output));
+        Assert.Contains("1 of the keys had Consul flags", import.Error, StringComparison.Ordinal);
+        Assert.Equal("""{"key":"app/colour","value":"blue"}""" + "\n" + """{"key":"app/empty","value":""}""" + "\n",
+            await ExportAsync("app/"));
+    }
+
+    [Fact]
+    public async Task The_entries_of_a_scan_may_come_as_lines()
+    {
+        await ImportAsync("""{"key":"scanned","value":"1","mod_revision":7,"version":2}""");
+        Assert.Equal("""{"key":"scanned","value":"1"}""" + "\n", await ExportAsync("scanned"));
+    }
+
     [Theory]
+    [InlineData("""{"key":"b","value":"1","ttl":5}""", "line 2: unknown field 'ttl'")]
+    [InlineData("""{"key":"b","value":"1","value":"2"}""", "line 2: the field 'value' appears twice")]
+    [InlineData("""{"key":"b","value":"1","value_base64":"Mg=="}""", "line 2: the object has both value and")]
+    [InlineData("""{"key":"Yg==","create_revision":2,"value":"MQ=="}""", "'create_revision' suggests an entry")]
+    [InlineData("""{"key":"b","flags":0,"value":"MQ==","ttl_ms":5}""", "line 2: unknown field 'ttl_ms'")]
+    [InlineData("""{"key":"b","flags":"0","value":"MQ=="}""", "line 2: flags is not a non-negative integer")]
+    [InlineData("""[{"key":"b","flags":0,"value":"","x":1}]""", "item 1 of the array: unknown field 'x'")]
+    [InlineData("""{"header":{},"kvs":[{"key":"Yg==","Value":""}]}""", "key 1 of the etcd dump: unknown field 'Value'")]
+    [InlineData("""{"header":{},"events":[]}""", "unknown field 'events'")]
+    [InlineData("""{"header":{},"kvs":["Yg=="]}""", "expected a JSON object")]
+    [InlineData("""{"header":{},"kvs":{"key":"Yg=="}}""", "kvs is not an array")]
     [InlineData("""{"header":{},"kvs":[{"key":"Yg=="}],"more":true,"count":9}""", "the etcd dump is incomplete")]
     [InlineData("""[{"key":"b","value":"text"}]""", "line 2: item 1 of the array: flags is missing")]
     [InlineData("""{"key":"b","value":"1\""", "line 2: the JSON is invalid or truncated")]

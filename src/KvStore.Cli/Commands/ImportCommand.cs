@@ -56,6 +56,9 @@ internal static class ImportCommand
         if (writer.HadLease > 0)
             context.Console.Error.WriteLine(
                 $"kvctl: {writer.HadLease} of the keys had a lease; they were imported without it and will not expire");
+        if (writer.HadFlags > 0)
+            context.Console.Error.WriteLine(
+                $"kvctl: {writer.HadFlags} of the keys had Consul flags; they were imported without them");
         return ExitCode.Ok;
     }
 }

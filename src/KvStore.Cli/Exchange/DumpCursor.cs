@@ -8,6 +8,8 @@ namespace KvStore.Cli.Exchange;
 /// </summary>
 internal sealed class DumpCursor
 {
+    private static readonly KnownFields EtcdFields = new("header", "kvs", "more", "count");
+
     private JsonReaderState _state;
     private bool _isInKeys;
     private bool _isAtMore;
@@ -27,7 +29,8 @@ internal sealed class DumpCursor
     /// <param name="isLast">No more will come.</param>
     /// <param name="key">One entry; null: none in these bytes.</param>
     /// <returns>How many bytes are consumed.</returns>
-    /// <exception cref="JsonException">It is no JSON, or cut off.</exception>
+    /// <exception cref="JsonException">The JSON is invalid or truncated.</exception>
+    /// <exception cref="FormatException">The document is not a dump.</exception>
     public int Read(ReadOnlySpan<byte> bytes, bool isLast, out JsonDocument? key)
     {
         key = null;
@@ -39,12 +42,16 @@ internal sealed class DumpCursor
             {
                 case (JsonTokenType.StartArray, 0): IsConsul = true; break;
                 case (JsonTokenType.PropertyName, 1):
+                    EtcdFields.Check(reader.GetString()!);
                     (_isInKeys, _isAtMore) = (reader.ValueTextEquals("kvs"u8), reader.ValueTextEquals("more"u8));
                     break;
                 case (JsonTokenType.True, 1) when _isAtMore: IsTruncated = true; break;
                 case (JsonTokenType.EndObject or JsonTokenType.EndArray, 0): HasEnded = true; break;
-                case (not JsonTokenType.StartObject, 1) when IsConsul: throw new FormatException(
-                    "expected a JSON object");
+                case (not (JsonTokenType.StartArray or JsonTokenType.EndArray or JsonTokenType.Null), 1) when _isInKeys:
+                    throw new FormatException("kvs is not an array");
+                case (not JsonTokenType.StartObject, 1) when IsConsul:
+                case (not JsonTokenType.StartObject, 2) when _isInKeys:
+                    throw new FormatException("expected a JSON object");
                 case (JsonTokenType.StartObject, 1) when IsConsul:
                 case (JsonTokenType.StartObject, 2) when _isInKeys:
                     if (!JsonDocument.TryParseValue(ref reader, out key)) return Stop(before);

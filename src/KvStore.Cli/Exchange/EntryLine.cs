@@ -5,22 +5,37 @@ using KvStore.Client.Leases;
 namespace KvStore.Cli.Exchange;
 
 /// <summary>One key with its value, as one JSON object in one line.</summary>
-/// <param name="Line">Where it was read, from 1.</param>
-/// <param name="Keyspace">Null: the line names none.</param>
+/// <param name="Line">The line number, from 1.</param>
+/// <param name="Keyspace">The keyspace, or null if the line names none.</param>
 /// <param name="Key">The key.</param>
 /// <param name="Value">The value.</param>
-/// <param name="Lease">The lease that it was to end with, as it is printed; null: none.</param>
-/// <param name="Version">How often it was written; 0: the line does not say.</param>
+/// <param name="Lease">The printed id of the key's lease, or null if it had none.</param>
+/// <param name="Version">The key's version, or 0 if the line has none.</param>
 internal readonly record struct EntryLine(long Line, string? Keyspace, KvBytes Key, KvBytes Value, string? Lease,
     ulong Version)
 {
+    /// <summary>The fields that kvctl export and kvctl scan print.</summary>
+    private static readonly KnownFields Fields = new("key", "value", "key_base64", "value_base64", "keyspace", "ttl_ms",
+        "lease", "version", "mod_revision");
+    private static readonly KnownFields EtcdFields =
+        new("key", "value", "lease", "version", "create_revision", "mod_revision");
+
+    /// <summary>Whether the key comes from Consul with flags other than 0.</summary>
+    public bool HadFlags { get; init; }
+
     /// <summary>The key's remaining TTL when it was exported, or null if it had none.</summary>
     public TimeSpan? TimeToLive { get; init; }
 
-    /// <exception cref="FormatException">What is wrong with it.</exception>
+    /// <exception cref="FormatException">The entry is not valid.</exception>
     public static EntryLine Read(JsonElement json, long line, KeyEncoding keys)
     {
         if (json.ValueKind != JsonValueKind.Object) throw new FormatException("expected a JSON object");
+        if (json.TryGetProperty("create_revision"u8, out _))
+            throw new FormatException("the field 'create_revision' suggests an entry of an etcd dump, whose key and "
+                + "value are base64; import the whole dump, or remove the field if they are plain text");
+        Fields.Check(json);
+        RequireOneForm(json, "key", "key_base64");
+        RequireOneForm(json, "value", "value_base64");
         var key = json.TryGetProperty("key", out var written) ? keys.Read(Text(written, "key")) : Base64(json, "key");
         var value = json.TryGetProperty("value", out var text) ? Text(text, "value") : Base64(json, "value");
         var keyspace = json.TryGetProperty("keyspace", out var name) ? Text(name, "keyspace") : null;
@@ -32,19 +47,29 @@ internal readonly record struct EntryLine(long Line, string? Keyspace, KvBytes K
         };
     }
 
-    /// <summary>As etcd writes them: all bytes in base64, and no field that is empty.</summary>
-    /// <exception cref="FormatException">What is wrong with it.</exception>
-    public static EntryLine OfEtcd(JsonElement json, long line) => new(line, null, Bytes(json, "key"),
-        json.TryGetProperty("value", out _) ? Bytes(json, "value") : default,
-        json.TryGetProperty("lease", out var lease) ? lease.GetRawText() : null, 0);
+    /// <summary>Reads an entry of an etcd dump, which has all bytes in base64 and omits empty fields.</summary>
+    /// <exception cref="FormatException">The entry is not valid.</exception>
+    public static EntryLine OfEtcd(JsonElement json, long line)
+    {
+        EtcdFields.Check(json);
+        return new(line, null, Bytes(json, "key"), json.TryGetProperty("value", out _) ? Bytes(json, "value") : default,
+            json.TryGetProperty("lease", out var lease) ? lease.GetRawText() : null, 0);
+    }
+
+    /// <exception cref="FormatException">The value is not a non-negative integer.</exception>
+    public static ulong Number(JsonElement json, string name) =>
+        json.ValueKind == JsonValueKind.Number && json.TryGetUInt64(out var number)
+            ? number : throw new FormatException($"{name} is not a non-negative integer");
+
+    private static void RequireOneForm(JsonElement json, string text, string base64)
+    {
+        if (json.TryGetProperty(base64, out _) && json.TryGetProperty(text, out _))
+            throw new FormatException($"the object has both {text} and {base64}");
+    }
 
     private static string Text(JsonElement json, string name) =>
         json.ValueKind == JsonValueKind.String ? json.GetString()! : throw new FormatException(
             $"{name} is not a string");
-
-    private static ulong Number(JsonElement json, string name) =>
-        json.ValueKind == JsonValueKind.Number && json.TryGetUInt64(out var number)
-            ? number : throw new FormatException($"{name} is not a non-negative integer");
 
     private static TimeSpan Ttl(ulong milliseconds) =>
         milliseconds > 0 && milliseconds <= KvLeases.TimeToLiveMax.TotalMilliseconds

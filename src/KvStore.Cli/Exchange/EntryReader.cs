@@ -90,7 +90,8 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         return Parse("", () =>
         {
             using var json = JsonDocument.Parse(line);
-            return EntryLine.Read(json.RootElement, _line, keys);
+            return ConsulExport.IsEntry(json.RootElement)
+                ? ConsulExport.Read(json.RootElement, _line) : EntryLine.Read(json.RootElement, _line, keys);
         });
     }
 

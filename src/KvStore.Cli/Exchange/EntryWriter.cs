@@ -18,6 +18,9 @@ internal sealed class EntryWriter(Func<EntryLine, CancellationToken, Task> putOn
     /// <summary>Those of them that had a lease where they come from.</summary>
     public long HadLease { get; private set; }
 
+    /// <summary>The number of written keys that had Consul flags.</summary>
+    public long HadFlags { get; private set; }
+
     /// <exception cref="CommandException">A key could not be written; its line is named.</exception>
     public async ValueTask AddAsync(EntryLine entry, CancellationToken cancellationToken)
     {
@@ -36,6 +39,7 @@ internal sealed class EntryWriter(Func<EntryLine, CancellationToken, Task> putOn
         await Task.WhenAll(puts.Select(put => put.Done)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Written += puts.Count(put => put.Done.IsCompletedSuccessfully);
         HadLease += puts.Count(put => put.Done.IsCompletedSuccessfully && put.Entry.Lease is not null);
+        HadFlags += puts.Count(put => put.Done.IsCompletedSuccessfully && put.Entry.HadFlags);
         foreach (var put in puts) await put.Done.ConfigureAwait(false);
     }
 
