@@ -24,13 +24,15 @@ public sealed class GuardTests(UserTests.Cluster cluster) : IClassFixture<UserTe
         await cluster.DoAsync($"cluster map --cert {certificate}");
     }
 
-    [Fact]
-    public async Task A_certificate_from_a_sibling_intermediate_is_refused()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_certificate_from_a_sibling_intermediate_is_refused(bool listsRoot)
     {
         using var root = new TestAuthority();
         using var listed = new TestAuthority(root);
         using var sibling = new TestAuthority(root);
-        root.AppendTo(listed.File);
+        if (listsRoot) root.AppendTo(listed.File);
         var node = new SingleNode();
         node.Options = listed.Secure(node.Options, TlsMode.Required);
         await node.InitializeAsync();
@@ -49,6 +51,36 @@ public sealed class GuardTests(UserTests.Cluster cluster) : IClassFixture<UserTe
         async Task<int> PutAsync(string certificate, string timeout) => (await CliRun.OfAsync(
             ["put", "k", "v", "--ca", listed.File, "--cert", certificate, "--timeout", timeout],
             node.Options.ClientAddress)).ExitCode;
+    }
+
+    /// <summary>The source is another keyspace of the same node, which speaks the etcd API.</summary>
+    [Fact]
+    public async Task The_CA_file_of_an_etcd_source_may_hold_only_the_issuing_intermediate()
+    {
+        using var root = new TestAuthority();
+        using TestAuthority issuer = new(root), sibling = new(root);
+        var node = new SingleNode();
+        node.Options = issuer.Secure(node.Options, TlsMode.Required);
+        var certificate = issuer.MakeClient();
+        await node.InitializeAsync();
+        try
+        {
+            Assert.Equal(0, (await RunAsync("keyspace", "create", "copy", "--etcd")).ExitCode);
+            Assert.Contains("is unavailable", (await MigrateAsync(sibling)).Error, StringComparison.Ordinal);
+            var run = await MigrateAsync(issuer);
+            Assert.True(run.ExitCode == 0, run.Error);
+        }
+        finally
+        {
+            await node.DisposeAsync();
+        }
+
+        Task<CliRun> MigrateAsync(TestAuthority trusted) => RunAsync("etcd", "migrate", "--once", "--keyspace", "copy",
+            "--from", node.Options.ClientAddress, "--from-ca", trusted.File, "--from-cert", certificate,
+            "--from-key", TestAuthority.KeyOf(certificate));
+
+        Task<CliRun> RunAsync(params string[] arguments) => CliRun.OfAsync(
+            [.. arguments, "--ca", issuer.File, "--cert", certificate, "--timeout", "60s"], node.Options.ClientAddress);
     }
 
     [Fact]

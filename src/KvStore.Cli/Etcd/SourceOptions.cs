@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using KvStore.Protocol.Text;
+using KvStore.Protocol.Tls;
 
 namespace KvStore.Cli.Etcd;
 
@@ -77,7 +78,13 @@ internal sealed class SourceOptions
             policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
             policy.CustomTrustStore.AddRange(ReadCertificates("the CA file", authority));
         }
-        var tls = new SslClientAuthenticationOptions { CertificateChainPolicy = policy };
+        var tls = new SslClientAuthenticationOptions
+        {
+            CertificateChainPolicy = policy,
+            // As in etcdctl, every CA of the file is trusted, whether it is a root or an intermediate.
+            RemoteCertificateValidationCallback = (_, presented, chain, errors) =>
+                errors == SslPolicyErrors.None || CertificateCheck.Refusal(presented, chain, errors) is null,
+        };
         if (certificate is null) return tls;
         var chain = ReadCertificates("the certificate", certificate);
         var keyFile = key ?? certificate;

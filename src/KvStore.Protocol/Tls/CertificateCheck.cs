@@ -3,34 +3,54 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace KvStore.Protocol.Tls;
 
-/// <summary>Says in a few words why a certificate is not accepted.</summary>
+/// <summary>Decides whether a certificate is accepted, and explains a refusal in a few words.</summary>
 internal static class CertificateCheck
 {
-    /// <summary>Null when TLS found nothing wrong with the other side's certificate.</summary>
+    private const X509ChainStatusFlags NoTrustedRoot =
+        X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
+    private const string NotTimeValid = "it has expired or is not yet valid";
+
+    /// <summary>Returns the reason to refuse the other side's certificate, or null if it is accepted.</summary>
     public static string? Refusal(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
-        if (errors == SslPolicyErrors.None)
-            return RefusalByAuthorities(chain!) is { } refusal
-                ? $"its certificate ({certificate!.Subject}) is not accepted: {refusal}" : null;
-        if (certificate is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
+        if (certificate is null || chain is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable))
             return "it presented no certificate";
-        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) && chain is not null)
-            return $"its certificate ({certificate.Subject}) is not accepted: {Describe(chain)}";
-        return $"its certificate ({certificate.Subject}) is not valid for this address";
+        var refusal = errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
+            ? RefusalOfInvalid(chain) : RefusalOfValid(chain);
+        if (refusal is not null) return $"its certificate ({certificate.Subject}) is not accepted: {refusal}";
+        return errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
+            ? $"its certificate ({certificate.Subject}) is not valid for this address" : null;
     }
 
     /// <summary>Why a valid chain is not covered by the CA file that it was built with, or null if it is.</summary>
-    public static string? RefusalByAuthorities(X509Chain chain) =>
+    public static string? RefusalOfValid(X509Chain chain) =>
         new TrustedAuthorities(chain.ChainPolicy.CustomTrustStore).Refusal(ChainLink.Of(chain));
 
-    public static string Describe(X509Chain chain)
+    /// <summary>
+    /// The platform trusts only self-signed roots. This method returns null if the lack of one is the chain's only
+    /// fault, and the chain passes through an intermediate CA of the CA file. The platform has then verified all
+    /// signatures, but perhaps not the validity period of the last certificate.
+    /// </summary>
+    public static string? RefusalOfInvalid(X509Chain chain)
     {
+        var (policy, links) = (chain.ChainPolicy, ChainLink.Of(chain));
+        var trusted = new TrustedAuthorities(policy.CustomTrustStore);
         var all = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (sum, status) => sum | status.Status);
-        if (all.HasFlag(X509ChainStatusFlags.NotTimeValid)) return "it has expired or is not yet valid";
+        if (all == X509ChainStatusFlags.NoError || (all & ~NoTrustedRoot) != 0 || !links.Any(trusted.ListsIntermediate))
+            return Describe(chain, all);
+        var now = (policy.VerificationTimeIgnored ? DateTime.UtcNow : policy.VerificationTime).ToUniversalTime();
+        var last = chain.ChainElements[^1].Certificate;
+        return now < last.NotBefore.ToUniversalTime() || now > last.NotAfter.ToUniversalTime()
+            ? NotTimeValid : trusted.Refusal(links);
+    }
+
+    private static string Describe(X509Chain chain, X509ChainStatusFlags all)
+    {
+        if (all.HasFlag(X509ChainStatusFlags.NotTimeValid)) return NotTimeValid;
         if (all.HasFlag(X509ChainStatusFlags.NotValidForUsage)) return "its extended key usage does not allow this use";
         if (all.HasFlag(X509ChainStatusFlags.PartialChain))
             return "it was issued by an unknown certificate authority, or an intermediate certificate is missing";
-        // One whose name is known, but not its key.
+        // The issuer may have a known name but another key.
         if ((all & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0)
             return "it was issued by an unknown certificate authority";
         return string.Join(", ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()));

@@ -94,7 +94,7 @@ internal sealed class Credentials
         using var chain = new X509Chain { ChainPolicy = NewPolicy() };
         chain.ChainPolicy.ExtraStore.AddRange(between);
         var refusal = chain.Build(certificate)
-            ? CertificateCheck.RefusalByAuthorities(chain) : CertificateCheck.Describe(chain);
+            ? CertificateCheck.RefusalOfValid(chain) : CertificateCheck.RefusalOfInvalid(chain);
         if (refusal is not null)
             throw new CredentialException(
                 $"{files.Certificate} does not chain to a CA in {files.Authority}: {refusal}");

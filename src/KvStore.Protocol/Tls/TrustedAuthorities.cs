@@ -4,7 +4,8 @@ namespace KvStore.Protocol.Tls;
 
 /// <summary>
 /// Decides whether a valid certificate chain is covered by the CA file. Chain validation alone trusts everything below
-/// a root, but a file that lists intermediates means only those intermediates, and not their siblings.
+/// a root, but a file that lists intermediates means only those intermediates, and not their siblings. The file
+/// need not list their root.
 /// </summary>
 /// <remarks>Each root is judged separately, so that a root without intermediates can be rotated to one with.</remarks>
 internal sealed class TrustedAuthorities
@@ -29,13 +30,18 @@ internal sealed class TrustedAuthorities
     public string? Refusal(IReadOnlyList<ChainLink> chain)
     {
         if (_certificates.Count == 0) return null;
-        if (!_certificates.Contains(chain[^1].Certificate)) return "it was issued by an unknown certificate authority";
+        if (!_certificates.Contains(chain[^1].Certificate) && !chain.Any(ListsIntermediate))
+            return "it was issued by an unknown certificate authority";
         var (depth, lowest) = chain.Index().First(link => _holders.ContainsKey(link.Item.Holder));
         var role = _holders[lowest.Holder];
         return !role.HasListedIntermediates || (role.IsIntermediate && depth <= 1)
             ? null
             : $"the CA file lists intermediate CAs below {lowest.Subject}, and its chain passes through none of them";
     }
+
+    /// <summary>Whether the file lists exactly this certificate, and it is an intermediate CA.</summary>
+    public bool ListsIntermediate(ChainLink link) =>
+        _certificates.Contains(link.Certificate) && _holders[link.Holder].IsIntermediate;
 
     private static bool IsIntermediate(X509Certificate2 certificate) => !IsIssuedBy(certificate, certificate)
         && certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(basic => basic.CertificateAuthority);
