@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Cli;
 
@@ -41,26 +42,8 @@ internal static class UnknownOptions
                 of.Command.Options.Where(option => option.Recursive || of == command).Select(option => option.Name));
         return known.Select(
             option => (option,
-                distance: option.StartsWith(name, StringComparison.Ordinal) ? 1 : Distance(name, option)))
+                distance: option.StartsWith(name, StringComparison.Ordinal) ? 1 : EditDistance.Between(name, option)))
             .Where(one => one.distance <= Math.Max(2, name.Length / 4))
             .OrderBy(one => one.distance).Select(one => one.option).FirstOrDefault();
-    }
-
-    /// <summary>How many letters have to be put in, taken out or replaced (Levenshtein).</summary>
-    private static int Distance(string a, string b)
-    {
-        var row = Enumerable.Range(0, b.Length + 1).ToArray();
-        for (var i = 1; i <= a.Length; i++)
-        {
-            var diagonal = row[0];
-            row[0] = i;
-            for (var j = 1; j <= b.Length; j++)
-            {
-                var replaced = diagonal + (a[i - 1] == b[j - 1] ? 0 : 1);
-                diagonal = row[j];
-                row[j] = Math.Min(replaced, Math.Min(row[j], row[j - 1]) + 1);
-            }
-        }
-        return row[^1];
     }
 }

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using KvStore.Protocol.Wire;
 
 namespace KvStore.Etcd.Json;
 
@@ -51,14 +52,14 @@ internal static class JsonToProtobuf
         if (field.FieldType is FieldType.Message or FieldType.String or FieldType.Bytes)
         {
             var content = ContentOf(field, value);
-            WriteVarint(wire, WireFormat.MakeTag(field.FieldNumber, WireFormat.WireType.LengthDelimited));
-            WriteVarint(wire, (ulong)content.Length);
+            Varints.Write(wire, WireFormat.MakeTag(field.FieldNumber, WireFormat.WireType.LengthDelimited));
+            Varints.Write(wire, (ulong)content.Length);
             wire.Write(content);
             return;
         }
 
-        WriteVarint(wire, WireFormat.MakeTag(field.FieldNumber, WireFormat.WireType.Varint));
-        WriteVarint(wire, NumberOf(field, value));
+        Varints.Write(wire, WireFormat.MakeTag(field.FieldNumber, WireFormat.WireType.Varint));
+        Varints.Write(wire, NumberOf(field, value));
     }
 
     private static ReadOnlySpan<byte> ContentOf(FieldDescriptor field, JsonElement value) =>
@@ -109,15 +110,6 @@ internal static class JsonToProtobuf
             && number >= min && number <= max
             ? unchecked((ulong)number)
             : throw Mismatch(field, string.Create(CultureInfo.InvariantCulture, $"an integer from {min} to {max}"));
-    }
-
-    private static void WriteVarint(ArrayBufferWriter<byte> wire, ulong value)
-    {
-        var span = wire.GetSpan(10);
-        var length = 0;
-        for (; value >= 0x80; value >>= 7) span[length++] = unchecked((byte)(value | 0x80));
-        span[length] = (byte)value;
-        wire.Advance(length + 1);
     }
 
     private static JsonException Mismatch(FieldDescriptor field, string expected) =>

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using KvStore.Protocol.Wire;
 
 namespace KvStore.Etcd.Json;
 
@@ -22,7 +23,7 @@ internal static class ProtobufToJson
         FieldDescriptor? current = null;
         while (!wire.IsEmpty)
         {
-            var tag = (uint)ReadVarint(ref wire);
+            var tag = (uint)Varints.Read(ref wire);
             var field = type.FindFieldByNumber(WireFormat.GetTagFieldNumber(tag));
             if (field != current)
             {
@@ -32,7 +33,7 @@ internal static class ProtobufToJson
                 current = field;
             }
 
-            var number = ReadVarint(ref wire);
+            var number = Varints.Read(ref wire);
             if (WireFormat.GetTagWireType(tag) == WireFormat.WireType.Varint)
             {
                 WriteNumber(json, field, number);
@@ -61,7 +62,7 @@ internal static class ProtobufToJson
                 break;
             default:
                 // A packed sequence of numbers.
-                while (!content.IsEmpty) WriteNumber(json, field, ReadVarint(ref content));
+                while (!content.IsEmpty) WriteNumber(json, field, Varints.Read(ref content));
                 break;
         }
     }
@@ -89,14 +90,5 @@ internal static class ProtobufToJson
             default:
                 throw new NotSupportedException($"{field.FullName} has the unsupported type {field.FieldType}.");
         }
-    }
-
-    private static ulong ReadVarint(ref ReadOnlySpan<byte> wire)
-    {
-        var (value, length) = (0UL, 0);
-        do value |= (ulong)(wire[length] & 0x7F) << (7 * length);
-        while (wire[length++] >= 0x80);
-        wire = wire[length..];
-        return value;
     }
 }

@@ -48,7 +48,7 @@ internal ref struct WireWriter(Span<byte> buffer)
         Varint((ulong)length);
     }
 
-    private void Varint(ulong value)
+    public void Varint(ulong value)
     {
         while (value >= 0x80)
         {

@@ -1,5 +1,6 @@
 using System.Buffers;
 using KvStore.Protocol.V1;
+using KvStore.Protocol.Wire;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Transactions;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
@@ -67,16 +68,10 @@ internal static class ImplicitCrossing
                 continue;
             }
             var content = rewrite(reader.ReadBytes());
-            WriteVarint(copy, tag);
-            WriteVarint(copy, (uint)content.Length);
+            Varints.Write(copy, tag);
+            Varints.Write(copy, (uint)content.Length);
             copy.Write(content);
         }
         return reader.Malformed ? message.ToArray() : copy.WrittenSpan.ToArray();
-    }
-
-    private static void WriteVarint(ArrayBufferWriter<byte> output, uint value)
-    {
-        for (; value >= 0x80; value >>= 7) output.Write([(byte)(value | 0x80)]);
-        output.Write([(byte)value]);
     }
 }
