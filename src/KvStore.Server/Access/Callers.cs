@@ -5,6 +5,7 @@ using KvStore.Protocol.Tls;
 using KvStore.Server.Accounts;
 using KvStore.Server.Hosting;
 using KvStore.Server.Routes;
+using KvStore.Server.Tls;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Access;
@@ -34,8 +35,7 @@ internal sealed class Callers(AccessGate gate, Tokens tokens)
                 IsForwarded = true,
             };
         var authorization = headers.Authorization.ToString();
-        if (!http.Request.IsHttps || !authorization.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase))
-            return shown;
+        if (!authorization.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) || !http.HasTls()) return shown;
         // The key of tokens comes with the first user, of whom another node may have heard earlier.
         if (gate.LastUsers.IsEmpty) await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
         if (gate.LastUsers.IsEmpty) return shown;

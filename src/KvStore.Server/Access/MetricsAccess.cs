@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Text;
 using KvStore.Node;
 using KvStore.Server.Accounts;
+using KvStore.Server.Tls;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Access;
@@ -24,7 +25,7 @@ internal sealed class MetricsAccess(AccessGate gate, Callers callers, SignIns si
             NodeErrorCode.Unauthenticated or NodeErrorCode.TokenExpired => StatusCodes.Status401Unauthorized,
             _ => StatusCodes.Status503ServiceUnavailable,
         };
-        if (http.Request.IsHttps) http.Response.Headers.WWWAuthenticate = "Basic realm=\"kvstore\"";
+        if (http.HasTls()) http.Response.Headers.WWWAuthenticate = "Basic realm=\"kvstore\"";
         http.Response.ContentType = "text/plain; charset=utf-8";
         await http.Response.WriteAsync(refusal.Message + "\n").ConfigureAwait(false);
     };

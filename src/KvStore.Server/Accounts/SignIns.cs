@@ -1,6 +1,7 @@
 using KvStore.Node;
 using KvStore.Node.Users;
 using KvStore.Server.Access;
+using KvStore.Server.Tls;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Accounts;
@@ -20,7 +21,7 @@ internal sealed class SignIns(AccessGate gate, KnownUsers users, Passwords passw
     /// <exception cref="NodeException">Nobody.</exception>
     public async Task<Caller> CheckAsync(HttpContext http, Caller caller, string name, string password)
     {
-        if (!http.Request.IsHttps) throw new NodeException(Plain);
+        if (!http.HasTls()) throw new NodeException(Plain);
         var user = users.Last.FindUser(name);
         var matches = await MatchesAsync().ConfigureAwait(false);
         if (!matches)

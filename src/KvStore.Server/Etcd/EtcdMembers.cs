@@ -3,6 +3,7 @@ using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Server.Configuration;
 using KvStore.Server.Routes;
+using KvStore.Server.Tls;
 using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Etcd;
@@ -12,8 +13,11 @@ internal sealed class EtcdMembers(KvNode node, RangeResolver ranges, EtcdPortLis
 {
     public IEnumerable<Member> Of(EtcdKeyspace keyspace, ServerCallContext context)
     {
-        // Clients replace their endpoints with these URLs, so the URLs have the scheme that the client has used.
-        var scheme = context.GetHttpContext().Request.Scheme;
+        // Clients replace their endpoints with these URLs. Behind a proxy that terminates TLS, only the proxy's own
+        // address accepts https.
+        var http = context.GetHttpContext();
+        var scheme = http.HasTls() ? "https" : "http";
+        var proxy = http.Request.IsHttps ? ClientAddresses.AuthorityOf(context) : null;
         foreach (var described in ranges.Map.Nodes)
         {
             var member = new Member
@@ -25,7 +29,7 @@ internal sealed class EtcdMembers(KvNode node, RangeResolver ranges, EtcdPortLis
             {
                 member.Name = $"node-{described.Id}";
                 if (ClientAddressOf(described, keyspace, context) is { Length: > 0 } address)
-                    member.ClientURLs.Add($"{scheme}://{address}");
+                    member.ClientURLs.Add($"{(address == proxy ? "https" : scheme)}://{address}");
             }
 
             yield return member;

@@ -2,6 +2,7 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Threading.Channels;
 using Grpc.Core;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Grpc;
@@ -12,6 +13,7 @@ internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> han
 {
     private readonly X509Certificate2? _certificate = origin.Connection.ClientCertificate;
     private readonly IPAddress? _address = origin.Connection.RemoteIpAddress;
+    private readonly ITlsHandshakeFeature? _tls = origin.Features.Get<ITlsHandshakeFeature>();
     private readonly string _scheme = origin.Request.Scheme;
     private readonly HostString _host = origin.Request.Host;
     private readonly CancellationToken _aborted = origin.RequestAborted;
@@ -85,6 +87,7 @@ internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> han
         var http = new DefaultHttpContext { RequestAborted = cancellation.Token };
         (http.Connection.ClientCertificate, http.Connection.RemoteIpAddress) = (_certificate, _address);
         (http.Request.Scheme, http.Request.Host) = (_scheme, _host);
+        http.Features.Set(_tls);
         if (token is not null) http.Request.Headers.Authorization = $"Bearer {token}";
         foreach (var header in options.Headers ?? []) http.Request.Headers[header.Key] = header.Value;
         try
@@ -132,31 +135,9 @@ internal sealed class LocalCallInvoker(IReadOnlyDictionary<string, Delegate> han
         }
     }
 
-    private sealed class Call : ServerCallContext
+    private sealed class Call(IMethod method, CallOptions options, HttpContext http)
+        : InProcessCall(http, method.FullName, options.Deadline ?? DateTime.MaxValue, http.RequestAborted)
     {
-        public Call(IMethod method, CallOptions options, HttpContext http)
-        {
-            UserState[EndableCall.HttpContextKey] = http;
-            (MethodCore, HostCore, PeerCore) =
-                (method.FullName, http.Request.Host.ToString(), http.Connection.RemoteIpAddress?.ToString() ?? "");
-            (DeadlineCore, RequestHeadersCore) = (options.Deadline ?? DateTime.MaxValue, options.Headers ?? []);
-            CancellationTokenCore = http.RequestAborted;
-        }
-
-        protected override string MethodCore { get; }
-        protected override string HostCore { get; }
-        protected override string PeerCore { get; }
-        protected override DateTime DeadlineCore { get; }
-        protected override Metadata RequestHeadersCore { get; }
-        protected override CancellationToken CancellationTokenCore { get; }
-        protected override Metadata ResponseTrailersCore { get; } = [];
-        protected override AuthContext AuthContextCore => new(null, []);
-        protected override Status StatusCore { get; set; }
-        protected override WriteOptions? WriteOptionsCore { get; set; }
-
-        protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => Task.CompletedTask;
-
-        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
-            throw new NotSupportedException("Local calls do not propagate their context.");
+        protected override Metadata RequestHeadersCore { get; } = options.Headers ?? [];
     }
 }

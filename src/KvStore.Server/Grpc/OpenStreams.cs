@@ -3,8 +3,8 @@ using Grpc.Core;
 namespace KvStore.Server.Grpc;
 
 /// <summary>
-/// Knows when the last stream has ended. A web server that is stopped a moment earlier says good-bye to a connection
-/// with open streams, and then waits for its caller to hang up. Thread-safe.
+/// The outermost layer of every stream. It knows when the last stream has closed, because a web server that is stopped
+/// earlier waits for the clients of open streams to disconnect. Thread-safe.
 /// </summary>
 internal sealed class OpenStreams
 {
@@ -20,7 +20,7 @@ internal sealed class OpenStreams
     }
 
     /// <summary>
-    /// Completes when no stream is open, or after <paramref name="max"/>. Whoever calls it has told the streams to end.
+    /// Completes when no stream is open, or after <paramref name="max"/>. The streams must have been told to close.
     /// </summary>
     public async Task EndedAsync(TimeSpan max)
     {
@@ -29,11 +29,23 @@ internal sealed class OpenStreams
         await Task.WhenAny(_none.Task, Task.Delay(max)).ConfigureAwait(false);
     }
 
-    private void Enter(ServerCallContext context)
+    private async Task RunAsync(ServerCallContext context, Func<Task> handler)
     {
+        var http = context.GetHttpContext();
+        ConnectionStreams.Admit(http);
         Interlocked.Increment(ref _open);
-        // Not when the handler returns: its last bytes are still to be written.
-        context.GetHttpContext().Response.OnCompleted(static streams => ((OpenStreams)streams).Leave(), this);
+        // When the handler returns, its last bytes have not been written yet.
+        http.Response.OnCompleted(static streams => ((OpenStreams)streams).Leave(), this);
+        try
+        {
+            await handler().ConfigureAwait(false);
+        }
+        catch (InvalidOperationException e) when (http.RequestAborted.IsCancellationRequested
+            || context.Status.StatusCode == StatusCode.DeadlineExceeded)
+        {
+            // The stream was closed while the handler was using it, which must not be logged as a failure.
+            throw new OperationCanceledException("The call was cancelled, or its deadline has passed.", e);
+        }
     }
 
     private Task Leave()
@@ -48,19 +60,13 @@ internal sealed class OpenStreams
             ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
             Builder.AddMethod(method,
                 (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
-            {
-                streams.Enter(context);
-                return handler!(request, responses, context);
-            });
+                    streams.RunAsync(context, () => handler!(request, responses, context)));
 
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
             DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
             Builder.AddMethod(method,
                 (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
                     ServerCallContext context) =>
-            {
-                streams.Enter(context);
-                return handler!(requests, responses, context);
-            });
+                    streams.RunAsync(context, () => handler!(requests, responses, context)));
     }
 }

@@ -48,11 +48,19 @@ internal sealed class AttentionLoggers(ILoggerFactory loggers) : ILoggerFactory
         }
 
         /// <summary>
-        /// A caller that gives its call up is no fault of the node, wherever it was noticed. The web server has no type
-        /// of its own for a stream that was reset.
+        /// A call that its caller has cancelled, or whose deadline has passed, is not a failure of the node. Kestrel
+        /// and gRPC have no exception types for a stream that was closed while its handler still used it.
         /// </summary>
-        private static bool IsOfCallerGone(Exception? exception) =>
-            exception is ConnectionResetException or ConnectionAbortedException or OperationCanceledException
-                or IOException { Message: "The client reset the request stream." };
+        private static bool IsOfCallerGone(Exception? exception) => exception switch
+        {
+            ConnectionResetException or ConnectionAbortedException or OperationCanceledException => true,
+            IOException => exception.Message == "The client reset the request stream.",
+            // gRPC tries to reset the stream of a cancelled call, but Kestrel has already finished the request.
+            ObjectDisposedException =>
+                exception.StackTrace?.Contains("ServerCallContext.CancelRequest", StringComparison.Ordinal) == true,
+            // A cancellation token collects the exceptions of its callbacks.
+            AggregateException callbacks => callbacks.InnerExceptions.All(IsOfCallerGone),
+            _ => false,
+        };
     }
 }

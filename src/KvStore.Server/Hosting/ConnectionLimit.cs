@@ -1,5 +1,6 @@
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.Server.Tls;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 
@@ -11,6 +12,7 @@ namespace KvStore.Server.Hosting;
 /// </summary>
 internal sealed class ConnectionLimit(string port, int max, ITimeSource time, ILogger logger)
 {
+    private const int IdleHandshakesMax = 2048;
     private static readonly TimeSpan PauseBetweenMessages = TimeSpan.FromMinutes(1);
     private readonly Lock _lock = new();
     private int _open;
@@ -21,6 +23,10 @@ internal sealed class ConnectionLimit(string port, int max, ITimeSource time, IL
     public int Open => Volatile.Read(ref _open);
 
     public int Max => max;
+
+    /// <summary>The TLS handshakes of a web port get half of the cores, and at most half of its connections.</summary>
+    public HandshakeLimit Handshakes { get; } =
+        new(port, Math.Max(1, Environment.ProcessorCount / 2), Math.Clamp(max / 2, 1, IdleHandshakesMax), logger);
 
     /// <summary>Stands before whatever serves the connection.</summary>
     public ConnectionDelegate Guard(ConnectionDelegate next) => async connection =>

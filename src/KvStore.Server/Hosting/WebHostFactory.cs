@@ -18,6 +18,8 @@ namespace KvStore.Server.Hosting;
 internal sealed class WebHostFactory(
     KvStoreServerOptions options, ConnectionLimits limits, NodeTls? tls, PlainConnections plain)
 {
+    public int StreamsPerConnectionMax { get; init; } = ConnectionStreams.DefaultMax;
+
     public WebApplication BuildForClients(KvNode node, BoundPorts ports, ILoggerFactory loggers,
         TimeSpan shutdownTimeout)
     {
@@ -51,6 +53,7 @@ internal sealed class WebHostFactory(
                 Configure(listen, tls is null ? HttpProtocols.Http1 : HttpProtocols.Http1AndHttp2, limit,
                     PlainConnections.Clients,
                     () => node.Users.MayExist ? CallerCertificate.Optional : CallerCertificate.Needed);
+                listen.Use(ConnectionStreams.Limit(StreamsPerConnectionMax));
                 listen.Use(versions.Select);
             });
         }
@@ -69,6 +72,6 @@ internal sealed class WebHostFactory(
     {
         listen.Protocols = protocols;
         listen.Use(limit.Guard);
-        if (tls is not null) new TlsPort(tls, name, callers, plain).Guard(listen);
+        if (tls is not null) new TlsPort(tls, name, callers, plain, limit.Handshakes).Guard(listen);
     }
 }

@@ -30,6 +30,7 @@ internal static class ClientAddresses
     public static string? AuthorityOf(ServerCallContext context)
     {
         if (context.Host is not { Length: > 0 } host) return null;
-        return host.LastIndexOf(':') > host.LastIndexOf(']') ? host : $"{host}:80";
+        if (host.LastIndexOf(':') > host.LastIndexOf(']')) return host;
+        return context.GetHttpContext().Request.IsHttps ? $"{host}:443" : $"{host}:80";
     }
 }

@@ -3,23 +3,26 @@ using KvStore.Protocol.Tls;
 using KvStore.Server.Hosting;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace KvStore.Server.Tls;
 
 /// <summary>
-/// TLS on a port of the web host; where it is not required, beside plain text: the first byte tells them apart.
+/// Serves TLS on a port of the web host. Where TLS is optional, the first byte distinguishes it from plain text.
 /// </summary>
-/// <param name="tls">The node's.</param>
-/// <param name="name">The port's, in metrics.</param>
-/// <param name="callers">Whether callers have to show a certificate.</param>
-/// <param name="plain">Told of connections without TLS.</param>
-internal sealed class TlsPort(NodeTls tls, string name, Func<CallerCertificate> callers, PlainConnections plain)
+/// <param name="tls">The node's certificate.</param>
+/// <param name="name">The port's name in metrics.</param>
+/// <param name="callers">Returns whether callers must present a certificate.</param>
+/// <param name="plain">Counts the connections without TLS.</param>
+/// <param name="handshakes">Limits the concurrent handshakes.</param>
+internal sealed class TlsPort(NodeTls tls, string name, Func<CallerCertificate> callers, PlainConnections plain,
+    HandshakeLimit handshakes)
 {
-    /// <summary>How each connection with TLS begins: a record of its handshake (RFC 8446, 5.1).</summary>
+    /// <summary>Every TLS connection begins with a handshake record (RFC 8446, 5.1).</summary>
     public const byte FirstByte = 22;
-    /// <summary>For a connection to say anything.</summary>
+    /// <summary>The time within which a connection must send its first byte.</summary>
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(30);
 
     public void Guard(ListenOptions listen)
@@ -30,7 +33,11 @@ internal sealed class TlsPort(NodeTls tls, string name, Func<CallerCertificate> 
         {
             OnConnection = context => new(OptionsFor(context.Connection)), HandshakeTimeout = ClientTls.HandshakeMax,
         });
-        listen.Use(next => behind = next);
+        listen.Use(next => behind = connection =>
+        {
+            connection.Features.GetRequiredFeature<Handshake>().End();
+            return next(connection);
+        });
     }
 
     private SslServerAuthenticationOptions OptionsFor(ConnectionContext connection)
@@ -45,9 +52,10 @@ internal sealed class TlsPort(NodeTls tls, string name, Func<CallerCertificate> 
     {
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed);
         silence.CancelAfter(SilenceMax);
+        var handshake = handshakes.Begin(connection.Transport, connection.Abort);
         try
         {
-            var first = await connection.Transport.Input.ReadAsync(silence.Token).ConfigureAwait(false);
+            var first = await handshake.ReadFirstAsync(silence.Token).ConfigureAwait(false);
             if (first.Buffer.IsEmpty) return;
             var isTls = first.Buffer.FirstSpan[0] == FirstByte;
             var isHttp = OtherPort.IsHttp(first.Buffer.FirstSpan);
@@ -58,7 +66,9 @@ internal sealed class TlsPort(NodeTls tls, string name, Func<CallerCertificate> 
                 return;
             }
 
-            if (!isTls) plain.Count(name);
+            if (isTls) connection.Transport = handshake;
+            else plain.Count(name);
+            connection.Features.Set(handshake);
             silence.CancelAfter(Timeout.InfiniteTimeSpan);
             using var trusted = tls.Connections.Open(connection.Abort);
             connection.Features.Set(trusted);
@@ -67,6 +77,10 @@ internal sealed class TlsPort(NodeTls tls, string name, Func<CallerCertificate> 
         catch (Exception e) when (e is OperationCanceledException or ConnectionResetException)
         {
             connection.Abort();
+        }
+        finally
+        {
+            handshake.End();
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using KvStore.Server.Configuration;
+using KvStore.Server.Tls;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.WebConsole;
@@ -23,7 +24,7 @@ internal sealed class ConsolePolicy(KvStoreServerOptions options, Func<bool> has
     public void CheckHost(HttpRequest request)
     {
         var host = request.Host.Host;
-        if (!request.IsHttps && !IPAddress.TryParse(host, out _) && !_hosts.Contains(host))
+        if (!request.HttpContext.HasTls() && !IPAddress.TryParse(host, out _) && !_hosts.Contains(host))
             throw Forbidden($"The console does not answer to the name '{host}'. Add it to the setting ConsoleHosts.");
     }
 
