@@ -49,6 +49,28 @@ internal sealed class AccessGate(KnownUsers users, TlsMode tls, FairShares? shar
         return Conclude(caller, demand, refusal);
     }
 
+    /// <summary>
+    /// Refuses a caller who is not a user, before the request is read or relayed. The request itself is decided later,
+    /// so a caller who passes is neither audited nor charged here.
+    /// </summary>
+    /// <exception cref="NodeException">The caller is refused.</exception>
+    public async ValueTask RequireUserAsync(Caller caller, string method, WhenCutOff whenCutOff,
+        CancellationToken cancellationToken)
+    {
+        var demand = new AccessRequest(method, Scope.User) { WhenCutOff = whenCutOff };
+        if (Check(caller, demand) is null) return;
+        await RefreshAsync(cancellationToken).ConfigureAwait(false);
+        if (Check(caller, demand) is { } refusal) throw new NodeException(Conclude(caller, demand, refusal)!);
+    }
+
+    /// <summary>
+    /// Whether a caller may learn a keyspace's revision and size. That takes a permission on one of its keys, or an
+    /// admin permission, with which the metrics show the same.
+    /// </summary>
+    public bool MayInspect(Caller caller, string keyspace) => users.Last.IsEmpty || caller.Kind == CallerKind.Node
+        || (caller.Kind is CallerKind.Certificate or CallerKind.Token && users.Last.RightsOf(caller.Name) is { } rights
+            && (rights.Admin != AdminRights.None || rights.HasKeysIn(keyspace)));
+
     /// <summary>Why it would be refused by what this node knows, or null. Leaves no trace.</summary>
     public NodeError? Check(Caller caller, AccessRequest demand)
     {

@@ -59,7 +59,7 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
     private NodeError? Check(ReadOnlyMemory<byte> batch, in BatchHeader header)
     {
         _demand.Keys.Clear();
-        (_demand.Scope, _demand.SessionUser) = (Scope.Keys, null);
+        (_demand.Scope, _demand.SessionUser, _demand.Keyspace) = (Scope.Keys, null, null);
         (_demand.Operations, _demand.Bytes) = (header.Count, batch.Length);
         try
         {

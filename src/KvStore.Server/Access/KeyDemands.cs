@@ -42,6 +42,8 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
     /// <summary>Both branches, however deep.</summary>
     public void Transaction(TransactionRequest transaction)
     {
+        // Even a transaction without keys returns the keyspace's revision.
+        demand.Keyspace = keyspace;
         foreach (var compare in transaction.Compares)
             Add("compare", KeyRights.Read, compare.Key, compare.HasEnd ? compare.End : null);
         foreach (var operation in transaction.Success.Concat(transaction.Failure))

@@ -25,7 +25,7 @@ internal sealed class EtcdApi
         var ports = EtcdPortList.Parse(options.EtcdPorts)!;
         var keyspaces = new EtcdKeyspaces(ranges, ports, access.Gate);
         var revisions = new EtcdRevisions(node);
-        var headers = new EtcdHeaders(node, revisions);
+        var headers = new EtcdHeaders(node, revisions, access.Gate);
         var relay = new EtcdRelay(node, router, keyspaces, access.Gate, stopping);
         var alarms = new EtcdAlarms(node, ranges, router, revisions, disk);
         var status = new EtcdStatus(node, keyspaces, revisions, headers, relay, alarms);
@@ -53,7 +53,8 @@ internal sealed class EtcdApi
             .. services.Select(service =>
                 EtcdCalls.Wrap(StreamsEndWithServer.Wrap(UnservableCalls.Wrap(service), stopping), access)),
         ];
-        Gateway = new JsonGateway(new GatewayMethods(Services), new EtcdProbes(node, keyspaces, alarms));
+        var methods = new GatewayMethods(Services, new GatewayAdmission(access.Gate, access.Callers));
+        Gateway = new JsonGateway(methods, new EtcdProbes(node, keyspaces, alarms));
     }
 
     /// <summary>The same services as JSON over HTTP.</summary>

@@ -28,7 +28,8 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, NodeAcc
         {
             try
             {
-                if (access.Gate.IsOn) await IdentifyAsync(context.GetHttpContext()).ConfigureAwait(false);
+                if (access.Gate.IsOn)
+                    await IdentifyAsync(access.Callers, context.GetHttpContext()).ConfigureAwait(false);
                 return await handler!(request, context).ConfigureAwait(false);
             }
             catch (Exception e) when (Translate(e, context) is { } translated)
@@ -53,7 +54,7 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, NodeAcc
     {
         try
         {
-            if (access.Gate.IsOn) await IdentifyAsync(context.GetHttpContext()).ConfigureAwait(false);
+            if (access.Gate.IsOn) await IdentifyAsync(access.Callers, context.GetHttpContext()).ConfigureAwait(false);
             await run().ConfigureAwait(false);
         }
         catch (Exception e) when (Translate(e, context) is { } translated)
@@ -70,13 +71,13 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, NodeAcc
     };
 
     /// <summary>etcd clients send a bare token. The native handlers expect a bearer token.</summary>
-    private async ValueTask IdentifyAsync(HttpContext http)
+    public static async ValueTask IdentifyAsync(Callers callers, HttpContext http)
     {
         var headers = http.Request.Headers;
         var token = headers[TokenHeader].ToString() is { Length: > 0 } given ? given : headers.Authorization.ToString();
         if (token.Length > 0)
             headers.Authorization =
                 token.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) ? token : Bearer + token;
-        http.Features.Set(await access.Callers.IdentifyAsync(http).ConfigureAwait(false));
+        http.Features.Set(await callers.IdentifyAsync(http).ConfigureAwait(false));
     }
 }

@@ -1,11 +1,12 @@
 using System.Buffers.Binary;
 using KvStore.Etcd.V3;
 using KvStore.Node;
+using KvStore.Server.Access;
 
 namespace KvStore.Server.Etcd;
 
 /// <summary>Creates the headers of etcd responses.</summary>
-internal sealed class EtcdHeaders(KvNode node, EtcdRevisions revisions)
+internal sealed class EtcdHeaders(KvNode node, EtcdRevisions revisions, AccessGate gate)
 {
     private readonly ulong _cluster = BinaryPrimitives.ReadUInt64BigEndian(node.ClusterId.Span);
 
@@ -18,7 +19,13 @@ internal sealed class EtcdHeaders(KvNode node, EtcdRevisions revisions)
         RaftTerm = node.TermOf(keyspace.Group).Value,
     };
 
-    /// <summary>Returns a header with the newest revision that this node has applied, or 0 without a replica.</summary>
+    /// <summary>
+    /// Returns a header with the newest revision that this node has applied. The revision is 0 if the node has no
+    /// replica, or if the caller may not learn it.
+    /// </summary>
     public ResponseHeader Of(EtcdKeyspace keyspace) =>
-        Of(keyspace, node.Hears(keyspace.Group) ? revisions.Applied(keyspace) : 0);
+        Of(keyspace, node.Hears(keyspace.Group) && MayInspect(keyspace) ? revisions.Applied(keyspace) : 0);
+
+    /// <inheritdoc cref="AccessGate.MayInspect"/>
+    public bool MayInspect(EtcdKeyspace keyspace) => gate.MayInspect(keyspace.Caller, keyspace.Name);
 }

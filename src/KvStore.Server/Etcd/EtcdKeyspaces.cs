@@ -29,18 +29,19 @@ internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, Ac
             throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
                 $"the cluster version is {version}, but the etcd API requires version {ClusterVersionMin}: "
                 + "run kvctl cluster upgrade"));
-        var name = NameOf(context);
+        var caller = Caller.Of(context);
+        var name = NameOf(context, caller);
         var range = ranges.Resolve(name, default, null);
-        return range.IsEtcd ? new EtcdKeyspace(name, range)
+        return range.IsEtcd ? new EtcdKeyspace(name, range, caller)
             : throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
                 $"the keyspace '{name}' cannot be served through the etcd API, because it was not created with --etcd"));
     }
 
-    private string NameOf(ServerCallContext context)
+    private string NameOf(ServerCallContext context, Caller caller)
     {
         var http = context.GetHttpContext();
         return Router.IsForwarded(http) && http.Request.Headers[RelayHeader].ToString() is { Length: > 0 } relayed
-            ? relayed : ports.KeyspaceOn(http.Connection.LocalPort) ?? NameOfUser(Caller.Of(context)) ?? Default;
+            ? relayed : ports.KeyspaceOn(http.Connection.LocalPort) ?? NameOfUser(caller) ?? Default;
     }
 
     /// <summary>Several keyspaces are an error, so that a new permission never redirects a running client.</summary>

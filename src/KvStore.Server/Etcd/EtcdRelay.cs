@@ -55,14 +55,10 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
     /// In a cluster without users, the serving node accepts a forwarded anonymous caller, because the first node may
     /// still allow plain text. Only this node can therefore enforce its requirement of a client certificate.
     /// </summary>
-    private async ValueTask RefuseAnonymousAsync(ServerCallContext context)
-    {
-        if (Caller.Of(context) is not { Kind: CallerKind.Nobody } caller) return;
-        var demand = new AccessRequest(context.Method, Scope.User);
-        if (gate.Check(caller, demand) is not null
-            && await gate.DecideAsync(caller, demand, context.CancellationToken).ConfigureAwait(false) is { } refusal)
-            throw new NodeException(refusal);
-    }
+    private ValueTask RefuseAnonymousAsync(ServerCallContext context) =>
+        Caller.Of(context) is { Kind: CallerKind.Nobody } caller
+            ? gate.RequireUserAsync(caller, context.Method, WhenCutOff.Unavailable, context.CancellationToken)
+            : ValueTask.CompletedTask;
 
     private async Task ServeAsync<TRequest, TResponse>(Method<TRequest, TResponse> method,
         IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses, ServerCallContext context,
@@ -79,11 +75,9 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
         using var call = channel.CreateCallInvoker().AsyncDuplexStreamingCall(method, null,
             With(Router.Options(context), keyspace).WithCancellationToken(ended.Token));
-        var sending = SendAsync(requests, call.RequestStream, ended.Token);
         try
         {
-            while (await call.ResponseStream.MoveNext(ended.Token).ConfigureAwait(false))
-                await responses.WriteAsync(call.ResponseStream.Current).ConfigureAwait(false);
+            await StreamPump.RunAsync(call, requests, responses, ended).ConfigureAwait(false);
         }
         catch (Exception e) when (stopping.IsCancellationRequested && e is RpcException or OperationCanceledException)
         {
@@ -95,20 +89,6 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
             // The connection to the replica has failed. The client's next stream is relayed to another replica.
             throw EtcdError.LeaderChanged.ToException();
         }
-        finally
-        {
-            await ended.CancelAsync().ConfigureAwait(false);
-            // When either direction breaks, the receiving side reports the cause.
-            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    private static async Task SendAsync<TRequest>(IAsyncStreamReader<TRequest> requests,
-        IClientStreamWriter<TRequest> target, CancellationToken cancellationToken)
-    {
-        while (await requests.MoveNext(cancellationToken).ConfigureAwait(false))
-            await target.WriteAsync(requests.Current, cancellationToken).ConfigureAwait(false);
-        await target.CompleteAsync().ConfigureAwait(false);
     }
 
     private static CallOptions With(CallOptions options, EtcdKeyspace keyspace)

@@ -20,6 +20,13 @@ internal sealed class EtcdStatus(KvNode node, EtcdKeyspaces keyspaces, EtcdRevis
             .ConfigureAwait(false);
         // Clients find the leader's endpoint by comparing this id with the leader's.
         status.Header.MemberId = node.Id.Value;
+        // Clients check the version and the leader of any endpoint, so the call is not refused.
+        if (!headers.MayInspect(keyspaces.Of(context)))
+        {
+            status.Header.Revision = status.DbSize = status.DbSizeInUse = status.DbSizeQuota = 0;
+            status.RaftIndex = status.RaftAppliedIndex = 0;
+        }
+
         return status;
     }
 

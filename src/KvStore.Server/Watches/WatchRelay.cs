@@ -32,38 +32,13 @@ internal static class WatchRelay
     {
         using var call =
             new V1.Watch.WatchClient(target).Watch(Router.Options(context).WithCancellationToken(ended.Token));
-        var sending = SendAsync(requests, call.RequestStream, ended.Token);
-        try
-        {
-            while (await call.ResponseStream.MoveNext(ended.Token).ConfigureAwait(false))
-            {
-                var response = call.ResponseStream.Current;
-                await responses.WriteAsync(response).ConfigureAwait(false);
-                // The client's next stream is relayed to another replica.
-                if (response.Updates.Any(
-                    update => update.Ended?.Error?.Code is ErrorCode.Unavailable or ErrorCode.NotLeader))
-                    throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, "the replica cannot serve watches"));
-            }
-        }
-        finally
-        {
-            await ended.CancelAsync().ConfigureAwait(false);
-            // When either direction breaks, the receiving side reports the cause.
-            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        await StreamPump.RunAsync(call, requests, responses, ended, RequireServing).ConfigureAwait(false);
     }
 
-    private static async Task SendAsync(IAsyncStreamReader<WatchRequest> requests,
-        IClientStreamWriter<WatchRequest> target, CancellationToken cancellationToken)
+    /// <summary>Closes the stream, so that the client's next one is relayed to another replica.</summary>
+    private static void RequireServing(WatchResponse response)
     {
-        try
-        {
-            while (await requests.MoveNext(cancellationToken).ConfigureAwait(false))
-                await target.WriteAsync(requests.Current, cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            await target.CompleteAsync().ConfigureAwait(false);
-        }
+        if (response.Updates.Any(update => update.Ended?.Error?.Code is ErrorCode.Unavailable or ErrorCode.NotLeader))
+            throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, "the replica cannot serve watches"));
     }
 }

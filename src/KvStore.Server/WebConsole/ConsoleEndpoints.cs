@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Grpc.Core;
 using KvStore.Server.Grpc;
 using Microsoft.AspNetCore.Http;
@@ -13,11 +12,37 @@ namespace KvStore.Server.WebConsole;
 internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions sessions, LocalServices services)
 {
     private const string ApiPath = "/console/api/";
-    private const int RequestBytesMax = 8 << 20;
+    /// <summary>Calls that only read hold at most two keys or a password, and are parsed before any sign-in.</summary>
+    private const int ReadBytesMax = 64 << 10;
+    private const int WriteBytesMax = 8 << 20;
 
     private const string ContentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; "
         + "img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
         + "require-trusted-types-for 'script'";
+
+    /// <summary>Each call of the API, with what the policy must allow for it. The authorizer applies as well.</summary>
+    private static readonly Dictionary<string, (Needs Needs, Func<ConsoleRequest, Task> Serve)> Api = new()
+    {
+        ["session"] = (Needs.Nothing, r => r.SendAsync(r.Sessions.DescribeAsync(r.Http, r.Calls), Json.SessionView)),
+        ["sign-in"] = (Needs.Nothing, r => r.Sessions.SignInAsync(r.Http, r.Calls, r.Query.Name, r.Query.Password)),
+        ["sign-out"] = (Needs.Nothing, r => r.Sessions.SignOutAsync(r.Http)),
+        ["overview"] = (Needs.Nothing, r => r.SendAsync(ClusterOverview.ReadAsync(r.Calls), Json.OverviewView)),
+        ["charts"] = (Needs.Nothing, r => r.SendAsync(LoadCharts.DrawAsync(r.Calls), Json.ChartViewArray)),
+        ["users"] = (Needs.Nothing, r => r.SendAsync(UserListing.ReadAsync(r.Calls), Json.UsersView)),
+        ["ranges"] = (Needs.Keys, r => r.SendAsync(RangeListing.ReadAsync(r.Calls), Json.RangeViewArray)),
+        ["locks"] = (Needs.Keys, r => r.SendAsync(LockListing.ReadAsync(r.Calls), Json.LocksView)),
+        ["keys"] = (Needs.Keys, r => r.SendAsync(ListKeysAsync(r), Json.KeyPage)),
+        ["key"] = (Needs.Keys, r => r.SendAsync(r.Keys.HistoryAsync(r.Query.Key), Json.KeyHistory)),
+        ["count"] = (Needs.Keys, r => r.SendAsync(r.Keys.CountAsync(r.Query.Key), Json.Int64)),
+        ["follow"] = (Needs.Keys, FollowAsync),
+        ["write"] = (Needs.Writes,
+            r => r.SendAsync(r.Keys.WriteAsync(r.Query.Key, r.Query.Value, r.Query.Revision), Json.Boolean)),
+        ["delete-prefix"] = (Needs.Writes, r => r.SendAsync(r.Keys.DeletePrefixAsync(r.Query.Key), Json.Int64)),
+    };
+
+    private enum Needs { Nothing, Keys, Writes }
+
+    private static ConsoleJson Json => ConsoleJson.Default;
 
     public static bool Serves(string path) =>
         path.StartsWith(ApiPath, StringComparison.Ordinal) || ConsoleAssets.Find(path) is not null;
@@ -47,49 +72,36 @@ internal sealed class ConsoleEndpoints(ConsolePolicy policy, ConsoleSessions ses
     private async Task ServeApiAsync(HttpContext http, string name)
     {
         ConsolePolicy.CheckOrigin(http.Request);
-        http.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = RequestBytesMax;
-        var json = ConsoleJson.Default;
-        var query = await http.Request.ReadFromJsonAsync(json.ConsoleQuery, http.RequestAborted).ConfigureAwait(false)
-            ?? throw new JsonException("Expected an object.");
-        var calls = new ConsoleCalls(services.For(http, sessions.TokenOf(http)));
-        var keys = new KeyBrowser(calls, query.Keyspace);
-        if ((name is "write" or "delete-prefix" ? policy.WhyReadOnly(http)
-            : name is "session" or "sign-in" or "sign-out" or "overview" or "charts" or "users" ? null
-            : policy.WhyKeysAreHidden(http)) is { } refusal)
-            throw ConsolePolicy.Forbidden(refusal);
-
-        await (name switch
+        if (!Api.TryGetValue(name, out var call))
+            throw new ConsoleRefusedException(StatusCodes.Status404NotFound, "The console has no such call.");
+        var refusal = call.Needs switch
         {
-            "session" => SendAsync(sessions.DescribeAsync(http, calls), json.SessionView),
-            "sign-in" => sessions.SignInAsync(http, calls, query.Name, query.Password),
-            "sign-out" => sessions.SignOutAsync(http),
-            "overview" => SendAsync(ClusterOverview.ReadAsync(calls), json.OverviewView),
-            "charts" => SendAsync(LoadCharts.DrawAsync(calls), json.ChartViewArray),
-            "ranges" => SendAsync(RangeListing.ReadAsync(calls), json.RangeViewArray),
-            "keys" => SendAsync(ListKeysAsync(), json.KeyPage),
-            "key" => SendAsync(keys.HistoryAsync(query.Key), json.KeyHistory),
-            "count" => SendAsync(keys.CountAsync(query.Key), json.Int64),
-            "write" => SendAsync(keys.WriteAsync(query.Key, query.Value, query.Revision), json.Boolean),
-            "delete-prefix" => SendAsync(keys.DeletePrefixAsync(query.Key), json.Int64),
-            "follow" => FollowAsync(),
-            "locks" => SendAsync(LockListing.ReadAsync(calls), json.LocksView),
-            "users" => SendAsync(UserListing.ReadAsync(calls), json.UsersView),
-            _ => throw new ConsoleRefusedException(StatusCodes.Status404NotFound, "The console has no such call."),
-        }).ConfigureAwait(false);
-
-        async Task SendAsync<T>(Task<T> result, JsonTypeInfo<T> type) =>
-            await http.Response.WriteAsJsonAsync(await result.ConfigureAwait(false), type).ConfigureAwait(false);
-
-        async Task<KeyPage> ListKeysAsync() => await keys.ListAsync(query.Key, query.From,
-            await sessions.ReadableAsync(calls, query.Keyspace).ConfigureAwait(false)).ConfigureAwait(false);
-
-        async Task FollowAsync() => await PrefixFollower.RunAsync(http, calls, query.Keyspace, query.Key,
-            await sessions.ReadableAsync(calls, query.Keyspace).ConfigureAwait(false)).ConfigureAwait(false);
+            Needs.Nothing => null,
+            Needs.Keys => policy.WhyKeysAreHidden(http),
+            _ => policy.WhyReadOnly(http),
+        };
+        if (refusal is not null) throw ConsolePolicy.Forbidden(refusal);
+        var calls = new ConsoleCalls(services.For(http, sessions.TokenOf(http)));
+        if (call.Needs == Needs.Writes) await sessions.RequireUserAsync(calls).ConfigureAwait(false);
+        http.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize =
+            call.Needs == Needs.Writes ? WriteBytesMax : ReadBytesMax;
+        var query = await http.Request.ReadFromJsonAsync(Json.ConsoleQuery, http.RequestAborted).ConfigureAwait(false)
+            ?? throw new JsonException("Expected an object.");
+        await call.Serve(new ConsoleRequest(http, query, calls, sessions)).ConfigureAwait(false);
     }
+
+    private static async Task<KeyPage> ListKeysAsync(ConsoleRequest request) => await request.Keys.ListAsync(
+        request.Query.Key, request.Query.From, await request.ReadableAsync().ConfigureAwait(false))
+        .ConfigureAwait(false);
+
+    private static async Task FollowAsync(ConsoleRequest request) => await PrefixFollower.RunAsync(request.Http,
+        request.Calls, request.Query.Keyspace, request.Query.Key, await request.ReadableAsync().ConfigureAwait(false))
+        .ConfigureAwait(false);
 
     private static (int Status, string Message)? RefusalOf(Exception e) => e switch
     {
         ConsoleRefusedException refused => (refused.Status, refused.Message),
+        BadHttpRequestException bad => (bad.StatusCode, bad.Message),
         JsonException => (StatusCodes.Status400BadRequest, $"The request is not valid: {e.Message}"),
         RpcException { Status: var status } => (status.StatusCode switch
         {

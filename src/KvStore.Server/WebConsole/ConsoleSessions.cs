@@ -32,6 +32,12 @@ internal sealed class ConsoleSessions(KvNode node, AccessGate gate, ConsolePolic
         return Task.CompletedTask;
     }
 
+    /// <exception cref="RpcException">The cluster has users, and the caller is not signed in.</exception>
+    public async Task RequireUserAsync(ConsoleCalls calls)
+    {
+        if (!gate.LastUsers.IsEmpty) await calls.Users.WhoAmIAsync(new(), ConsoleCalls.Options);
+    }
+
     public async Task<SessionView> DescribeAsync(HttpContext http, ConsoleCalls calls)
     {
         // Unlike WhoAmI, this call works while the node is cut off, when the overview is needed most.

@@ -86,6 +86,24 @@ public sealed class EtcdAuthTests(UserCluster cluster) : IClassFixture<UserClust
         }
     }
 
+    [Theory]
+    [InlineData("kv/txn", null, 1, "user name is empty")]
+    [InlineData("kv/put", "wrong", 1, "invalid auth token")]
+    [InlineData("election/observe", null, 1, "user name is empty")]
+    [InlineData("lease/keepalive", null, 1, "user name is empty")]
+    [InlineData("auth/authenticate", null, 100_000, "request is too large")]
+    [InlineData("cluster/member/list", null, 100_000, "request is too large")]
+    public async Task The_gateway_refuses_a_stranger_before_it_parses_the_body(string path, string? token, int bytes,
+        string error)
+    {
+        var http = cluster.Http(null);
+        if (token is not null) http.DefaultRequestHeaders.Add("token", token);
+        using var notJson = new StringContent(new string('?', bytes));
+        using var response =
+            await http.PostAsync(new Uri($"https://{cluster.Homes[0].Options.ClientAddress}/v3/{path}"), notJson);
+        Assert.Contains(error, await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_node_that_requires_TLS_serves_no_JSON_in_plain_text()
     {

@@ -48,6 +48,17 @@ public sealed class ConsoleAccessTests(ConsoleAccessTests.ConsoleNode fixture)
         Assert.NotEmpty((await response.Content.ReadAsStringAsync()).Trim());
     }
 
+    [Theory]
+    [InlineData("sign-in", HttpStatusCode.RequestEntityTooLarge)]
+    [InlineData("write", HttpStatusCode.Forbidden)]
+    public async Task A_large_body_is_not_parsed_unless_the_caller_may_write(string call, HttpStatusCode expected)
+    {
+        using var request = fixture.Call(call, new string('?', 100_000));
+        request.Headers.ExpectContinue = true;
+        using var response = await fixture.Http.SendAsync(request);
+        Assert.Equal(expected, response.StatusCode);
+    }
+
     [Fact]
     public async Task The_page_has_a_strict_policy_and_still_names_the_client_port()
     {

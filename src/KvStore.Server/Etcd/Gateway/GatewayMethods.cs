@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
 using KvStore.Etcd.Json;
+using KvStore.Server.Grpc;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
@@ -12,9 +13,11 @@ namespace KvStore.Server.Etcd.Gateway;
 internal sealed class GatewayMethods : ServiceBinderBase
 {
     private readonly Dictionary<string, RequestDelegate> _handlers = [];
+    private readonly GatewayAdmission _admission;
 
-    public GatewayMethods(IEnumerable<ServerServiceDefinition> services)
+    public GatewayMethods(IEnumerable<ServerServiceDefinition> services, GatewayAdmission admission)
     {
+        _admission = admission;
         foreach (var service in services) service.BindService(this);
     }
 
@@ -25,9 +28,9 @@ internal sealed class GatewayMethods : ServiceBinderBase
     {
         try
         {
-            var request = await RequestsOf(method, http).ReadSingleAsync().ConfigureAwait(false);
-            var response =
-                (IMessage)await handler!(request, new GatewayCall(method.FullName, http)).ConfigureAwait(false);
+            var call = new GatewayCall(method.FullName, http);
+            var request = await ReadSingleAsync(method, call).ConfigureAwait(false);
+            var response = (IMessage)await handler!(request, call).ConfigureAwait(false);
             await JsonResponses.WriteAsync(http, json => ProtobufToJson.Write(json, response)).ConfigureAwait(false);
         }
         catch (RpcException e)
@@ -40,8 +43,9 @@ internal sealed class GatewayMethods : ServiceBinderBase
         ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
         _handlers[method.FullName] = http => StreamAsync<TResponse>(http, async responses =>
         {
-            var request = await RequestsOf(method, http).ReadSingleAsync().ConfigureAwait(false);
-            await handler!(request, responses, new GatewayCall(method.FullName, http)).ConfigureAwait(false);
+            var call = new GatewayCall(method.FullName, http);
+            var request = await ReadSingleAsync(method, call).ConfigureAwait(false);
+            await handler!(request, responses, call).ConfigureAwait(false);
         });
 
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
@@ -56,10 +60,12 @@ internal sealed class GatewayMethods : ServiceBinderBase
 
         return StreamAsync<TResponse>(http, async responses =>
         {
+            var call = new GatewayCall(method.FullName, http);
+            await _admission.AdmitAsync(method, call).ConfigureAwait(false);
             var requests = RequestsOf(method, http);
             try
             {
-                await handler!(requests, responses, new GatewayCall(method.FullName, http)).ConfigureAwait(false);
+                await handler!(requests, responses, call).ConfigureAwait(false);
             }
             finally
             {
@@ -68,12 +74,21 @@ internal sealed class GatewayMethods : ServiceBinderBase
         });
     };
 
+    private async Task<TRequest> ReadSingleAsync<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        GatewayCall call)
+        where TRequest : class
+    {
+        var bytesMax = await _admission.AdmitAsync(method, call).ConfigureAwait(false);
+        return await RequestsOf(method, call.GetHttpContext()).ReadSingleAsync(bytesMax).ConfigureAwait(false);
+    }
+
     private static async Task StreamAsync<TResponse>(HttpContext http, Func<IServerStreamWriter<TResponse>, Task> run)
     {
         var responses = new Results<TResponse>(http);
         Status? error = null;
         try
         {
+            ConnectionStreams.Admit(http);
             await run(responses).ConfigureAwait(false);
         }
         catch (RpcException e)

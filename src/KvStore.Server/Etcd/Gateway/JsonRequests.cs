@@ -13,8 +13,6 @@ namespace KvStore.Server.Etcd.Gateway;
 internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type) : IAsyncStreamReader<T>
     where T : class
 {
-    /// <summary>Leaves room for gRPC's limit of 4 MiB in base64.</summary>
-    private const int BodyBytesMax = 6 << 20;
     /// <summary>A streamed request holds at most two keys. An incomplete one is parsed again as it grows.</summary>
     private const int StreamedBytesMax = 64 << 10;
 
@@ -26,16 +24,16 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type) 
 
     /// <summary>Reads the whole body. An empty body is an empty message.</summary>
     /// <exception cref="RpcException">The body is too large, or is not a valid request.</exception>
-    public async Task<T> ReadSingleAsync()
+    public async Task<T> ReadSingleAsync(int bytesMax)
     {
-        if (http.Request.ContentLength > BodyBytesMax) throw EtcdError.RequestTooLarge.ToException();
+        if (http.Request.ContentLength > bytesMax) throw EtcdError.RequestTooLarge.ToException();
         var (reader, body) = (http.Request.BodyReader, new ArrayBufferWriter<byte>());
         for (var isComplete = false; !isComplete;)
         {
             var read = await reader.ReadAsync(http.RequestAborted).ConfigureAwait(false);
             foreach (var segment in read.Buffer) body.Write(segment.Span);
             reader.AdvanceTo(read.Buffer.End);
-            if (body.WrittenCount > BodyBytesMax) throw EtcdError.RequestTooLarge.ToException();
+            if (body.WrittenCount > bytesMax) throw EtcdError.RequestTooLarge.ToException();
             isComplete = read.IsCompleted;
         }
         var rest = new ReadOnlySequence<byte>(body.WrittenMemory);

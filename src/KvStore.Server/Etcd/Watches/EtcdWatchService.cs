@@ -20,7 +20,7 @@ internal sealed class EtcdWatchService(KvNode node, EtcdKeyspaces keyspaces, Etc
         IServerStreamWriter<WatchResponse> responseStream, ServerCallContext context)
     {
         var (keyspace, access) = (keyspaces.Of(context), accessOf(context));
-        var requests = new WatchRequests(node, keyspace, revisions, access, context);
+        var requests = new WatchRequests(node, keyspace, revisions, headers, access, context);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
         try
         {

@@ -14,8 +14,8 @@ namespace KvStore.Server.Etcd.Watches;
 
 /// <summary>Does the part of a watch request that waits: authorization, the read index and opening the watch.</summary>
 /// <param name="access">Null if authorization is off.</param>
-internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevisions revisions, WatchAccess? access,
-    ServerCallContext context)
+internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevisions revisions, EtcdHeaders headers,
+    WatchAccess? access, ServerCallContext context)
 {
     private static readonly ByteString FirstKey = ByteString.CopyFrom(0);
 
@@ -27,7 +27,8 @@ internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevi
         WatchRequest.RequestUnionOneofCase.CreateRequest =>
             await OpenAsync(new EtcdWatch(request.CreateRequest, hasNews), cancellationToken).ConfigureAwait(false),
         WatchRequest.RequestUnionOneofCase.CancelRequest => new WatchStep.Cancel(request.CancelRequest.WatchId),
-        WatchRequest.RequestUnionOneofCase.ProgressRequest =>
+        // A caller without a permission in the keyspace has no watch whose progress could be reported.
+        WatchRequest.RequestUnionOneofCase.ProgressRequest when headers.MayInspect(keyspace) =>
             new WatchStep.Progress(await revisions.ReadAsync(keyspace, cancellationToken).ConfigureAwait(false)),
         _ => null,
     };

@@ -98,6 +98,32 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
 
     [Theory]
     [MemberData(nameof(Nodes))]
+    public async Task A_user_of_another_keyspace_sees_neither_the_revision_nor_the_size(int node)
+    {
+        var tenant = await AddAsync("tenant", node, On("tenant/"));
+        var neighbour = await AddAsync("neighbour", node, UserCluster.On("n/"));
+        await tenant.PutAsync("tenant/a", "1");
+        var own = await tenant.Maintenance.StatusAsync(new(), Patient);
+        Assert.True(own is { Header.Revision: > 0, DbSize: > 0, RaftIndex: > 0 }, own.ToString());
+
+        // Health checks and version checks use these two calls, so they succeed.
+        var status = await neighbour.Maintenance.StatusAsync(new(), Patient);
+        Assert.Equal(own.Version, status.Version);
+        Assert.True(status is { Header.Revision: 0, DbSize: 0, DbSizeInUse: 0, RaftIndex: 0, RaftAppliedIndex: 0 },
+            status.ToString());
+        Assert.Equal(0, (await neighbour.Maintenance.AlarmAsync(new(), Patient)).Header.Revision);
+        Assert.Equal(0, (await neighbour.Leases.LeaseLeasesAsync(new(), Patient)).Header.Revision);
+
+        using var watch = neighbour.Watch();
+        await watch.RequestProgressAsync();
+        Assert.Equal(0, (await watch.CreateAsync(EtcdWatchCall.Of(Key("a")))).Header.Revision);
+        await DeniedAsync(neighbour.TxnAsync());
+        await DeniedAsync(neighbour.RangeAsync(new() { Key = Bytes("b"), RangeEnd = Bytes("a") }));
+        await DeniedAsync(neighbour.KeepAliveAsync(4711));
+    }
+
+    [Theory]
+    [MemberData(nameof(Nodes))]
     public async Task A_caller_without_a_user_is_refused(int node)
     {
         var etcd = new EtcdCaller(cluster.Dial(null, node));

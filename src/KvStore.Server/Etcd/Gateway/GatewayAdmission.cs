@@ -1,0 +1,37 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Server.Access;
+
+namespace KvStore.Server.Etcd.Gateway;
+
+/// <summary>
+/// Authenticates a gateway request before its body is read, because parsing JSON costs far more than sending it.
+/// </summary>
+internal sealed class GatewayAdmission(AccessGate gate, Callers callers)
+{
+    /// <summary>Leaves room for gRPC's limit of 4 MiB in base64.</summary>
+    private const int BodyBytesMax = 6 << 20;
+    /// <summary>The limit of the calls that need no sign-in. The largest holds a name and a password.</summary>
+    private const int OpenBodyBytesMax = 64 << 10;
+
+    /// <summary>Returns the maximum size of the request's body.</summary>
+    /// <exception cref="RpcException">The call needs a user, and the caller is none.</exception>
+    public async ValueTask<int> AdmitAsync(IMethod method, ServerCallContext call)
+    {
+        var rule = EtcdRules.Of(method.ServiceName, method.Name);
+        if (rule.Scope == Scope.Anybody || method.ServiceName is "etcdserverpb.Auth" or "etcdserverpb.Cluster")
+            return OpenBodyBytesMax;
+        if (!gate.IsOn) return BodyBytesMax;
+        try
+        {
+            await EtcdCalls.IdentifyAsync(callers, call.GetHttpContext()).ConfigureAwait(false);
+            await gate.RequireUserAsync(Caller.Of(call), call.Method, rule.WhenCutOff, call.CancellationToken)
+                .ConfigureAwait(false);
+            return BodyBytesMax;
+        }
+        catch (NodeException e)
+        {
+            throw EtcdErrors.Translate(e.Error, call);
+        }
+    }
+}
