@@ -5,6 +5,7 @@ using KvStore.Server.Access;
 using KvStore.Server.Backups;
 using KvStore.Server.Configuration;
 using KvStore.Server.Etcd;
+using KvStore.Server.Etcd.Gateway;
 using KvStore.Server.Grpc;
 using KvStore.Server.Keys;
 using KvStore.Server.Keyspaces;
@@ -34,23 +35,32 @@ internal sealed class ClientApi(
     private readonly WatchService _watches =
         new(node, ranges, options.ToNodeOptions().WatchBookmarkInterval, access.ForWatches, router);
 
-    /// <summary>The same services for callers within the process. It is filled by <see cref="MapTo"/>.</summary>
+    /// <summary>The same services for callers within the process. It is filled by <see cref="Create"/>.</summary>
     public LocalServices Local { get; } = new();
 
     public void MapTo(WebApplication web, MonitoringService monitoring, DiskSpace disk)
     {
+        var (services, gateway) = Create(monitoring, disk, web.Lifetime.ApplicationStopping);
+        foreach (var service in services) web.MapGrpcService(_streams.Count(service));
+        gateway.MapTo(web);
+        web.MapGrpcHealthChecksService();
+    }
+
+    /// <summary>Creates the native and the etcd services, which need no web host. It is called once.</summary>
+    public (List<ServerServiceDefinition> Services, JsonGateway Gateway) Create(
+        Protocol.V1.Monitoring.MonitoringBase monitoring, DiskSpace disk, CancellationToken stopping)
+    {
         var counted = new LocalServices();
+        List<ServerServiceDefinition> services = [];
         foreach (var service in Services(monitoring))
         {
             var traced = counted.Add(TracedCalls.Wrap(Local.Add(Guarded(service)), _keyspaces, operations));
-            web.MapGrpcService(_streams.Count(StreamsEndWithServer.Wrap(traced, web.Lifetime.ApplicationStopping)));
+            services.Add(StreamsEndWithServer.Wrap(traced, stopping));
         }
         // The watch service and the health service close their streams themselves.
-        web.MapGrpcService(_streams.Count(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches)))));
-        var etcd = new EtcdApi(options, node, ranges, router, access, counted, disk, web.Lifetime.ApplicationStopping);
-        foreach (var service in etcd.Services) web.MapGrpcService(_streams.Count(service));
-        etcd.Gateway.MapTo(web);
-        web.MapGrpcHealthChecksService();
+        services.Add(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches))));
+        var etcd = new EtcdApi(options, node, ranges, router, access, counted, disk, stopping);
+        return ([.. services, .. etcd.Services], etcd.Gateway);
     }
 
     public void CloseWatches() => _watches.Close();
@@ -58,7 +68,7 @@ internal sealed class ClientApi(
     /// <summary>Completes when all streams have closed, or after the timeout.</summary>
     public Task StreamsEndedAsync(TimeSpan timeout) => _streams.EndedAsync(timeout);
 
-    private IEnumerable<ServerServiceDefinition> Services(MonitoringService monitoring)
+    private IEnumerable<ServerServiceDefinition> Services(Protocol.V1.Monitoring.MonitoringBase monitoring)
     {
         var limits = new RequestLimits(new CommandLimits { ValueBytesMax = options.ValueBytesMax },
             TimeSpan.FromSeconds(options.SessionTimeToLiveSeconds), (long)options.LeaseMebibytesMax << 20);

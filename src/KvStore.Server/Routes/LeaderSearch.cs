@@ -27,6 +27,9 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
     private int? _firstGuess;
     private (GroupId Group, int Guess) _asked;
 
+    /// <inheritdoc cref="Router.Timers"/>
+    public TimeProvider Timers { get; init; } = TimeProvider.System;
+
     /// <summary>Returns the node to try next. The local node's id means that the request is served locally.</summary>
     /// <exception cref="NodeException">No node is known that could serve the request.</exception>
     public NodeId Next(GroupId group, ReplicaWanted wanted = ReplicaWanted.Leader)
@@ -54,7 +57,7 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
         _hint = error.LeaderNode != node.Id ? error.LeaderNode : NodeId.None;
         if (_refusals++ == 0 && isNews) return;
         var pause = PauseMin * (1 << Math.Min(_refusals, 5));
-        await Task.Delay(pause < PauseMax ? pause : PauseMax, context.CancellationToken).ConfigureAwait(false);
+        await Task.Delay(pause < PauseMax ? pause : PauseMax, Timers, context.CancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Prepares the next attempt of a request without a route, whose range has been replaced.</summary>
@@ -64,7 +67,7 @@ internal sealed class LeaderSearch(KvNode node, ITimeSource time, ServerCallCont
         if (time.Now >= _until) throw Errors.ToRpc(new NodeError(NodeErrorCode.Unavailable, error.Message));
         (_hint, _firstGuess, _refusals) = (NodeId.None, null, 0);
         // This node's map normally has the new range by the time of the refusal.
-        if (_hasMoved) await Task.Delay(PauseMin, context.CancellationToken).ConfigureAwait(false);
+        if (_hasMoved) await Task.Delay(PauseMin, Timers, context.CancellationToken).ConfigureAwait(false);
         _hasMoved = true;
     }
 

@@ -34,6 +34,9 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     private readonly ConcurrentDictionary<GroupId, int> _turns = [];
     private readonly string _clusterId = Convert.ToHexStringLower(node.ClusterId.Span);
 
+    /// <summary>Schedules the pauses between attempts. Tests replace it with virtual time.</summary>
+    public TimeProvider Timers { get; init; } = TimeProvider.System;
+
     /// <summary>
     /// Reads the header directly, because this runs for every call and gRPC metadata would copy all headers.
     /// </summary>
@@ -51,7 +54,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
         Func<TTarget> find, Func<TTarget, GroupId> groupOf,
         Func<TTarget, Task<TResponse>> here, Func<GrpcChannel, CallOptions, Task<TResponse>> there)
     {
-        var search = new LeaderSearch(node, time, context, _guesses, routing.Forwarding);
+        var search = new LeaderSearch(node, time, context, _guesses, routing.Forwarding) { Timers = Timers };
         while (true)
         {
             if (routing.AtDeadline is { } text) DeadlineTrailer.Set(context, text);
