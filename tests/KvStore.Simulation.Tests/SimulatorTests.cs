@@ -30,6 +30,15 @@ public class SimulatorTests
     }
 
     [Fact]
+    public void Keyspaces_are_created_compacted_and_dropped_under_faults_and_moves()
+    {
+        var outcome = Simulator.Run(1, Short with { Workload = "keyspaces", Clients = 4, MovesRanges = true });
+        Assert.True(outcome.Verdict == SimulationVerdict.Passed, outcome.ToString());
+        foreach (var count in (string[])["keyspaces created", "requested compactions", "keyspaces dropped"])
+            Assert.True(outcome.Counts.GetValueOrDefault(count) > 0, count);
+    }
+
+    [Fact]
     public void Watches_tell_what_was_committed_under_faults()
     {
         var outcome = Simulator.Run(3, Short with { Workload = "watch" });

@@ -21,6 +21,7 @@ tools/simulate --move-ranges --workload cross --clients 28 --seconds 15 --from 2
 tools/simulate --move-ranges --workload watch --clients 6 --seconds 20 --from 41 --runs 3 >"$log/9" 2>&1 || failed=1
 tools/simulate --move-ranges --workload late-requests --seconds 20 --from 61 --runs 5 >"$log/10" 2>&1 || failed=1
 tools/simulate --workload watch-progress --clients 4 --seconds 15 --runs 5 >"$log/11" 2>&1 || failed=1
+tools/simulate --move-ranges --workload keyspaces --clients 4 --seconds 15 --runs 5 >"$log/12" 2>&1 || failed=1
 wait $one || failed=1
 cat "$log"/*
 cat "$log/1" "$log/2" | awk -v hours=$hours '/simulated hours/ { sum += $1 } END { if (sum < hours) { print sum " simulated hours, fewer than " hours; exit 1 } }' || failed=1

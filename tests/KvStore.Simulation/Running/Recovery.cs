@@ -129,6 +129,13 @@ internal sealed class Recovery(SimulationRun run)
             while (!done && !run.IsHalted)
             {
                 if (run.Options.MovesRanges && range.Keyspace == KeyspaceId.Default) range = run.RangeOf(key)!;
+                // A workload may have dropped the keyspace or moved its only range meanwhile.
+                if (range.Keyspace != KeyspaceId.Default && run.NewestMap() is { } map)
+                {
+                    done = map.Find(range.Keyspace) is not { Drop: null };
+                    if (done) return;
+                    range = map.Resolve(range.Keyspace, range.Start.Span)!;
+                }
                 if (run.Cluster.LeaderOf(range.Group) is { } leader)
                 {
                     var batch =
