@@ -153,11 +153,13 @@ build_jepsen() {
 simulation_dll=$root/tests/KvStore.Simulation/bin/$configuration/net10.0/KvStore.Simulation.dll
 planted=$root/artifacts/planted
 planted_simulation=$planted/tests/KvStore.Simulation/bin/Release/net10.0/KvStore.Simulation.dll
+metamorphic_dll=$root/tests/KvStore.Metamorphic/bin/$configuration/net10.0/KvStore.Metamorphic.dll
+planted_metamorphic=$planted/tests/KvStore.Metamorphic/bin/Release/net10.0/KvStore.Metamorphic.dll
 
 # build_planted OUTPUT PROJECT: from a copy of the sources that has the planted bugs.
 build_planted() {
   local tool=$root/tests/KvStore.Planting/bin/Release/net10.0/KvStore.Planting.dll
-  stale "$1" "$root/src" "$root/jepsen/KvStore.Linearizability" "$root/tests/KvStore.Simulation" "$root/tests/KvStore.Planting" || return 0
+  stale "$1" "$root/src" "$root/jepsen/KvStore.Linearizability" "$root"/tests/KvStore.{Simulation,Metamorphic,Planting} || return 0
   echo "Building $2 with planted bugs …" >&2
   build tests/KvStore.Planting
   dotnet "$tool" "$root" "$planted" || exit 1

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace KvStore.Planting;
 
 /// <summary>
-/// A copy of what the simulator and a server are built from, with all planted bugs in it. Only files that differ are
-/// written, so that the next build has little to do.
+/// A copy of the sources of the simulator, the metamorphic test and the server, with all planted bugs in it. Only files
+/// that differ are written, so that the next build has little to do.
 /// </summary>
 public sealed class PlantedCopy(string root)
 {
@@ -13,7 +13,11 @@ public sealed class PlantedCopy(string root)
     private const string BugRecord = "tests/KvStore.Simulation/Planting/PlantedBug.cs";
     private const string NoBugs = "All { get; } = [];";
 
-    private static readonly string[] Folders = ["src", "tests/KvStore.Simulation", "jepsen/KvStore.Linearizability"];
+    private static readonly string[] Folders =
+    [
+        "src", "tests/KvStore.Simulation", "tests/KvStore.Metamorphic", "tests/KvStore.Cli.Tests/SimulatedBackups",
+        "jepsen/KvStore.Linearizability",
+    ];
     private static readonly string[] Files =
     [
         "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "tests/Directory.Build.props",

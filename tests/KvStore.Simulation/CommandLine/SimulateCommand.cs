@@ -19,6 +19,7 @@ internal static class SimulateCommand
         usage: simulate [--seed N [--trace | --shrink]] [--runs N] [--hours H] [--minutes M] [--from SEED]
                         [--workload NAME[,NAME]] [--seconds S] [--clients C] [--without FAULTS] [--one-machine]
                         [--spare-nodes] [--commits N] [--move-ranges]
+               simulate metamorphic [--help]
           --seed N        runs one seed; --trace prints a readable log of every event
           --shrink        minimizes a failing seed: less time, fewer faults and fewer clients
           --runs N        runs N seeds (default: 10)
@@ -112,7 +113,7 @@ internal static class SimulateCommand
     {
         if (names == "pinned") return PlantPins.Verify(output);
         TimeSpan? limit = arguments.Number("seconds", 1, 10_000) is { } seconds ? TimeSpan.FromSeconds(seconds) : null;
-        var bugs = names == "all" ? Plants.All : PlantCommand.Parse(names);
+        var bugs = names == "all" ? PlantCommand.Simulated : PlantCommand.Parse(names);
         return PlantCommand.Search(bugs, limit, arguments.Text("world"), output);
     }
 

@@ -20,7 +20,8 @@ internal static class PlantPins
         var start = Environment.CpuUsage.TotalTime;
         var found = 0;
         List<string> unfound = [];
-        foreach (var bug in Plants.All)
+        var bugs = PlantCommand.Simulated;
+        foreach (var bug in bugs)
         {
             if (!pins.TryGetValue(bug, out var pin)) output.WriteLine($"{bug.Name}: NO LINE in pins.txt");
             else if (pin.World == Nowhere) unfound.Add(bug.Name);
@@ -39,8 +40,8 @@ internal static class PlantPins
         output.WriteLine($"not found by any search yet: {(unfound.Count == 0 ? "none" : string.Join(", ", unfound))}");
         output.WriteLine(
             string.Create(CultureInfo.InvariantCulture,
-                $"{found} of {Plants.All.Count - unfound.Count} pinned bugs found where they are pinned, {failing} pins that fail without a bug, {unfound.Count} bugs without a pin, {(Environment.CpuUsage.TotalTime - start).TotalSeconds:F0} s of processor time"));
-        return found + unfound.Count == Plants.All.Count && failing == 0
+                $"{found} of {bugs.Count - unfound.Count} pinned bugs found where they are pinned, {failing} pins that fail without a bug, {unfound.Count} bugs without a pin, {(Environment.CpuUsage.TotalTime - start).TotalSeconds:F0} s of processor time"));
+        return found + unfound.Count == bugs.Count && failing == 0
             ? SimulationVerdict.Passed : SimulationVerdict.Wrong;
     }
 

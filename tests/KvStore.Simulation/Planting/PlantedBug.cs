@@ -7,4 +7,8 @@ namespace KvStore.Simulation.Planting;
 /// <param name="Workload">
 /// The workload whose simulation shows it, when not the ones that always run; a search looks there alone.
 /// </param>
-public sealed record PlantedBug(int Number, string Name, int Row, string? Workload, string What);
+public sealed record PlantedBug(int Number, string Name, int Row, string? Workload, string What)
+{
+    /// <summary>Whether the metamorphic test finds this bug. The simulator then does not look for it.</summary>
+    public bool IsMetamorphic => Workload == "metamorphic";
+}

@@ -1,0 +1,15 @@
+namespace KvStore.Metamorphic.Clients;
+
+/// <summary>The keyspaces and keys that the steps use. Ranges are cut only between units.</summary>
+internal static class Keys
+{
+    public const string Default = "default", Etcd = "etcd", Anywhere = "anywhere", ByPrefix = "prefix", Never = "never";
+
+    public static readonly string[] Droppable = [Anywhere, ByPrefix, Never];
+    public static readonly string[] Keyspaces = [Default, Etcd, .. Droppable];
+
+    /// <summary>The keyspace "default" starts with two ranges that have two of these units each.</summary>
+    public static readonly string[] Units = ["a/", "d/", "h/", "k/", "p/"];
+
+    public static string UnitOf(string key) => key[..(key.IndexOf('/') + 1)];
+}

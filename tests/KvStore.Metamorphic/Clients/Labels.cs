@@ -1,0 +1,31 @@
+namespace KvStore.Metamorphic.Clients;
+
+/// <summary>
+/// Replaces numbers that differ between the runs, such as revisions and lease ids, with the step that first saw them.
+/// A number that changes or is reused in only one run then gets different labels.
+/// </summary>
+internal sealed class Labels
+{
+    private readonly Dictionary<(string Scope, ulong Number), string> _labels = [];
+    private readonly Dictionary<string, ulong> _highest = [];
+    private readonly Dictionary<(string Scope, int Step), int> _counts = [];
+
+    public string Learn(string scope, ulong number, int step)
+    {
+        if (_labels.TryGetValue((scope, number), out var known)) return known;
+        var count = _counts[(scope, step)] = _counts.GetValueOrDefault((scope, step)) + 1;
+        return _labels[(scope, number)] = count == 1 ? $"@{step}" : $"@{step}.{count}";
+    }
+
+    public string? Find(string scope, ulong number) => _labels.GetValueOrDefault((scope, number));
+
+    /// <summary>A restore renumbers everything. The numbers must still grow, so the highest ones stay.</summary>
+    public void Forget() => _labels.Clear();
+
+    public void RequireGrowth(string scope, ulong number)
+    {
+        if (_highest.GetValueOrDefault(scope) is var highest && number <= highest)
+            throw new ViolationException($"{scope} went from {highest} to {number}, but it must grow");
+        _highest[scope] = number;
+    }
+}

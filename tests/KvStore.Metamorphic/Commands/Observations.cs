@@ -1,0 +1,71 @@
+using KvStore.Client;
+using KvStore.Metamorphic.Clients;
+
+namespace KvStore.Metamorphic.Commands;
+
+/// <summary>
+/// Turns results into text. This is where results are normalized: revisions, lease ids and fencing tokens become
+/// labels, a TTL becomes the round in which it ends, and watch events are grouped by key.
+/// </summary>
+internal sealed class Observations(TestClient client, int step)
+{
+    public static string List(IEnumerable<string> items) => $"[{string.Join("; ", items)}]";
+
+    /// <summary>The revision of an acknowledged write, which must exceed all earlier ones of its unit.</summary>
+    public string Written(string keyspace, string key, ulong revision)
+    {
+        client.Labels.RequireGrowth($"the revision of {keyspace} {Keys.UnitOf(key)}", revision);
+        return client.Labels.Learn($"mod {keyspace} {key}", revision, step);
+    }
+
+    public string Token(string name, ulong token) => client.Labels.Learn($"token {name}", token, step);
+
+    public string Lease(string keyspace, KvLeaseId lease) =>
+        client.Labels.Learn(LeaseScope(keyspace), lease.Value, step);
+
+    /// <summary>Lists the leases that the client knows. A restore omits those that have no keys.</summary>
+    public string KnownLeases(string keyspace, IEnumerable<KvLeaseId> leases) => List(leases
+        .Select(lease => client.Labels.Find(LeaseScope(keyspace), lease.Value)).OfType<string>()
+        .Order(StringComparer.Ordinal));
+
+    public string Expiry(TimeSpan remaining) => Schedule.DescribeExpiry(client.Time.Elapsed + remaining);
+
+    /// <summary>An entry of the current state.</summary>
+    public string Current(string keyspace, KvEntry? entry) => entry is { } found
+        ? Describe(keyspace, found, Learn) + (found.TimeToLive is { } remaining ? $" {Expiry(remaining)}" : "")
+        : "none";
+
+    public string Current(string keyspace, IEnumerable<KvEntry> entries) =>
+        List(entries.Select(entry => Current(keyspace, entry)));
+
+    /// <summary>An earlier entry. It gets no new labels, because the other run may lack that history.</summary>
+    public string Past(string keyspace, KvEntry? entry) => entry is { } found
+        ? Describe(keyspace, found, Find) + (found.TimeToLive is null ? "" : " with TTL") : "none";
+
+    public string Past(string keyspace, IEnumerable<KvEntry> entries) =>
+        List(entries.Select(entry => Past(keyspace, entry)));
+
+    /// <summary>
+    /// Events are ordered only within a unit, and keys that expire in the same round may do so in any order.
+    /// </summary>
+    public string Events(string keyspace, List<KvWatchEvent> events)
+    {
+        foreach (var unit in events.GroupBy(each => Keys.UnitOf(each.KeyText), each => each.Revision))
+            if (!unit.SequenceEqual(unit.Order()))
+                throw new ViolationException($"the events of {unit.Key} are out of order: {string.Join(' ', unit)}");
+        return List(events.OrderBy(each => each.KeyText, StringComparer.Ordinal).Select(each =>
+            $"{each.Kind} {Past(keyspace, each.Entry)} after {Past(keyspace, each.Previous)}"));
+    }
+
+    private static string LeaseScope(string keyspace) => keyspace == Keys.Etcd ? "etcd lease" : "lease";
+
+    private static string Describe(string keyspace, KvEntry entry, Func<string, ulong, string> label) =>
+        $"{entry.KeyText}={entry.ValueText} v{entry.Version}"
+        + $" create{label($"create {keyspace} {entry.KeyText}", entry.CreateRevision)}"
+        + $" mod{label($"mod {keyspace} {entry.KeyText}", entry.ModRevision)}"
+        + (entry.Lease.IsNone ? "" : $" lease{label(LeaseScope(keyspace), entry.Lease.Value)}");
+
+    private string Learn(string scope, ulong number) => client.Labels.Learn(scope, number, step);
+
+    private string Find(string scope, ulong number) => client.Labels.Find(scope, number) ?? "@?";
+}

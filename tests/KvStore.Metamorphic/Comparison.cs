@@ -1,0 +1,87 @@
+using KvStore.Metamorphic.Clients;
+using KvStore.Metamorphic.Commands;
+using KvStore.Metamorphic.Disturbances;
+using KvStore.Metamorphic.Stack;
+using KvStore.Simulation.World;
+
+namespace KvStore.Metamorphic;
+
+/// <summary>Runs the steps of one seed twice, and stops at the first difference.</summary>
+internal sealed class Comparison(ulong seed, Coverage coverage, TextWriter? trace)
+{
+    private readonly List<Outcome> _expected = [];
+    private string _position = "";
+
+    /// <summary>Returns the failure, or null if the runs agree.</summary>
+    public static async Task<string?> RunAsync(ulong seed, Coverage coverage, TextWriter? trace)
+    {
+        var comparison = new Comparison(seed, coverage, trace);
+        try
+        {
+            await comparison.RunAsync(RunKind.Undisturbed);
+            await comparison.RunAsync(RunKind.Disturbed);
+            return null;
+        }
+        catch (Exception e)
+        {
+            return $"{comparison._position}: {(e is ViolationException ? e.Message : e.ToString())}";
+        }
+    }
+
+    private async Task RunAsync(RunKind kind)
+    {
+        using var cluster = new TestCluster(seed);
+        _position = $"start of the {kind} run";
+        await cluster.DriveAsync(RunStepsAsync(cluster, kind));
+    }
+
+    private async Task RunStepsAsync(TestCluster cluster, RunKind kind)
+    {
+        await cluster.StartAsync();
+        using var client = new TestClient(cluster);
+        // The seed also decides at which step the application changes over to a restored cluster, if at all.
+        var changeover = VirtualRandom.Stream(seed, "changeover").Next(Schedule.Steps * 3 / 2);
+        var disturber = kind == RunKind.Disturbed ? new Disturber(seed, client, changeover, coverage, Log) : null;
+        var compared = 0;
+        for (var number = 0; number < Schedule.Steps; number++)
+        {
+            _position = $"before step {number} of the {kind} run";
+            if (disturber is not null) await disturber.BeforeStepAsync(number);
+            if (number == changeover) await (disturber?.RestoreAsync() ?? client.ChangeOverInPlaceAsync());
+            await RunStepAsync(number, random => CommandList.Choose(number, random));
+            if ((number + 1) % Schedule.StepsPerRound != 0) continue;
+            if (disturber is not null) await disturber.FinishHandOffAsync();
+            await cluster.Time.FinishRoundAsync();
+            await RunStepAsync(number, _ => KeyspaceCommands.ReadEverythingAsync);
+        }
+
+        async Task RunStepAsync(int number, Func<VirtualRandom, Command> choose)
+        {
+            _position = $"step {number} of the {kind} run";
+            var random = VirtualRandom.Stream(seed, $"step {number}");
+            var outcome = await new Step(number, client, random).RunAsync(choose(random));
+            Log($"{number} {outcome}");
+            cluster.ThrowIfFailed();
+            if (kind == RunKind.Undisturbed) _expected.Add(outcome);
+            else Compare(_expected[compared++], outcome);
+        }
+
+        void Log(string line) => trace?.WriteLine($"{kind} {cluster.Time.Elapsed.TotalSeconds,10:F6} {line}");
+    }
+
+    private void Compare(Outcome expected, Outcome actual)
+    {
+        coverage.Count(actual);
+        if (actual.IsExcused || actual == expected) return;
+        // Long results are shown from the item in which they begin to differ.
+        var equal = expected.Result.AsSpan().CommonPrefixLength(actual.Result);
+        var start = expected.Result.AsSpan(0, equal).LastIndexOf("; ") + 1;
+        throw new ViolationException(
+            $"the results differ\n  undisturbed: {Show(expected)}\n  disturbed:   {Show(actual)}");
+
+        Outcome Show(Outcome outcome) =>
+            start == 0 ? outcome : outcome with { Result = $"...{outcome.Result[start..]}" };
+    }
+
+    private enum RunKind { Undisturbed, Disturbed }
+}

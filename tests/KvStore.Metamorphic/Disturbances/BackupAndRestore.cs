@@ -1,0 +1,77 @@
+using KvStore.Backup;
+using KvStore.Backup.Clusters;
+using KvStore.Backup.Continuous;
+using KvStore.Backup.Full;
+using KvStore.Backup.Progress;
+using KvStore.Backup.Restores;
+using KvStore.Cli.Tests.SimulatedBackups;
+using KvStore.Metamorphic.Stack;
+
+namespace KvStore.Metamorphic.Disturbances;
+
+/// <summary>Runs the backup library against the cluster, with its files in memory.</summary>
+internal sealed class BackupAndRestore(TestCluster cluster)
+{
+    private static readonly KvBackupOptions FullBackup = new() { Parallelism = 2 };
+
+    private readonly MemoryStorage _storage = new(new KvctlLife(), cluster.Time);
+    private readonly List<string> _warnings = [];
+    private Task? _log;
+    private bool _isStopping;
+
+    private Notices Notices => new(static _ => { }, _warnings.Add);
+
+    /// <summary>Starts a continuous backup, and waits for its first recovery point.</summary>
+    public async Task StartLogAsync()
+    {
+        var isRestorable = false;
+        _log = RunLogAsync(new KvContinuousBackupOptions
+        {
+            Interval = TimeSpan.FromSeconds(2), FullBackup = FullBackup, OnRestorable = _ => isRestorable = true,
+        });
+        while (!isRestorable && !_log.IsCompleted) await cluster.Time.SettleAsync();
+    }
+
+    /// <summary>Saves the current state and restores it into a new cluster. Returns the kind of backup.</summary>
+    public async Task<string> RestoreIntoNewClusterAsync()
+    {
+        if (_log is null)
+        {
+            using var old = cluster.Connect();
+            await new FullBackupWriter(new ConnectedCluster(old), _storage, null, FullBackup, cluster.Time, Notices)
+                .CreateAsync(default);
+        }
+        else
+        {
+            await cluster.Time.PassAsync(6);
+            _isStopping = true;
+            await _log;
+        }
+        await cluster.ReplaceAsync();
+        using var client = cluster.Connect();
+        var target = RestoreTarget.WholeCluster;
+        var source = await RestoreSourceSelector.SelectAsync(_storage, target, at: null, null, cluster.Time.GetUtcNow(),
+            Notices, default);
+        await new Restorer(new ConnectedCluster(client), target, cluster.Time, Notices)
+        {
+            Keyspaces = new KeyspaceRestorer(client, target, cluster.Time, Notices),
+        }.RunAsync(source, null, default);
+        // A restart makes the backup retry, and an early backup may be empty. Any other warning reports a loss.
+        if (_warnings.Find(warning => !warning.Contains("trying again") && !warning.Contains("no keys")) is { } loss)
+            throw new ViolationException($"the backup warned: {loss}");
+        return _log is null ? "FullBackup" : "ContinuousBackup";
+    }
+
+    private async Task RunLogAsync(KvContinuousBackupOptions options)
+    {
+        using var client = cluster.Connect();
+        using var stop = new CancellationTokenSource();
+        await using var backup =
+            new ContinuousBackup(new ConnectedCluster(client), _storage, null, options, cluster.Time, Notices);
+        var running = backup.RunAsync(stop.Token);
+        while (!_isStopping && !running.IsCompleted) await cluster.Time.PassAsync(1);
+        await stop.CancelAsync();
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (running.IsFaulted) await running;
+    }
+}

@@ -1,0 +1,88 @@
+using KvStore.Metamorphic.Clients;
+using KvStore.Simulation.World;
+
+namespace KvStore.Metamorphic.Disturbances;
+
+/// <summary>Decides what happens between the steps of the disturbed run.</summary>
+internal sealed class Disturber
+{
+    private readonly TestClient _client;
+    private readonly VirtualRandom _random;
+    private readonly Coverage _coverage;
+    private readonly Action<string> _log;
+    private readonly RangeChanges _ranges;
+    private readonly BackupAndRestore _backup;
+    private readonly int _changeover;
+    /// <summary>The step before which a continuous backup starts, or null for a restore from a full backup.</summary>
+    private readonly int? _logStart;
+    private readonly int[] _restarts;
+    private Task _handOff = Task.CompletedTask;
+
+    public Disturber(ulong seed, TestClient client, int changeover, Coverage coverage, Action<string> log)
+    {
+        (_client, _changeover, _coverage, _log) = (client, changeover, coverage, log);
+        _random = VirtualRandom.Stream(seed, "disturbances");
+        _ranges = new RangeChanges(client.Cluster, _random, Report);
+        _backup = new BackupAndRestore(client.Cluster);
+        if (changeover < Schedule.Steps && _random.Chance(50)) _logStart = Math.Max(0, changeover - _random.Next(50));
+        _restarts = [.. Enumerable.Range(0, Schedule.RestartsMax).Select(_ => _random.Next(Schedule.Steps))];
+    }
+
+    public async Task BeforeStepAsync(int step)
+    {
+        if (step == _logStart)
+        {
+            await FinishHandOffAsync();
+            await _backup.StartLogAsync();
+            Report("StartContinuousBackup", "", true);
+        }
+        if (_restarts.Contains(step)) await RestartAsync();
+        if (!_random.Chance(15)) return;
+        await FinishHandOffAsync();
+        if (_random.Chance(20))
+        {
+            // Only a watch that has received every event survives a merge.
+            await _client.Time.SettleAsync();
+            if (await _ranges.MergeAsync() is { } merged) _client.DropHistory(merged.Keyspace, merged.Keys, step);
+            return;
+        }
+        BeginHandOff();
+        // The other hand-offs overlap the next steps.
+        if (_random.Chance(60)) await FinishHandOffAsync();
+    }
+
+    public Task FinishHandOffAsync() => _handOff;
+
+    public async Task RestoreAsync()
+    {
+        await FinishHandOffAsync();
+        var source = await _backup.RestoreIntoNewClusterAsync();
+        _client.ChangeOverToNewCluster(_changeover);
+        Report($"RestoreFrom{source}", "", true);
+    }
+
+    private void BeginHandOff() => _handOff = _random.Chance(50) ? _ranges.SplitAsync() : _ranges.MoveAsync();
+
+    private async Task RestartAsync()
+    {
+        await FinishHandOffAsync();
+        await _client.Time.SettleAsync();
+        if (_random.Chance(40))
+        {
+            // A hand-off takes about a millisecond, so the crash hits it at a random stage.
+            BeginHandOff();
+            await _client.Time.PassAsync(_random.Next(1500) / 1e6);
+        }
+        var usesCheckpoints = _random.Chance(50);
+        await (usesCheckpoints ? _client.Cluster.RestartFromCheckpointsAsync() : _client.Cluster.RestartAsync());
+        // The watches reconnect meanwhile.
+        await _client.Time.SettleAsync();
+        Report(usesCheckpoints ? "RestartFromCheckpoints" : "RestartFromLog", "", true);
+    }
+
+    private void Report(string name, string details, bool succeeded)
+    {
+        _coverage.Count(name, succeeded);
+        _log($"*** {name} {details}");
+    }
+}

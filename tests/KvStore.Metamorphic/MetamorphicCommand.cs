@@ -1,0 +1,98 @@
+using KvStore.Simulation.CommandLine;
+using KvStore.Simulation.Planting;
+
+namespace KvStore.Metamorphic;
+
+/// <summary>The command line of <c>tools/simulate metamorphic</c>.</summary>
+internal static class MetamorphicCommand
+{
+    private const int Passed = 0, Failed = 1, UsageError = 64;
+    private const ulong PlantSeedsMax = 200;
+
+    private const string Usage = """
+        Usage: tools/simulate metamorphic [OPTION...]
+        Runs one seeded sequence of client commands twice, undisturbed and with splits, moves, merges, restarts and a
+        backup with restore, and compares the results.
+
+          --runs N      runs N seeds (default 10)
+          --from SEED   starts at this seed (default 1)
+          --seed SEED   runs only this seed
+          --trace       prints every step and disturbance
+          --plant NAME  enables a planted bug
+          --plants all  requires that each planted omission of range state is found
+        """;
+
+    public static async Task<int> RunAsync(string[] words, TextWriter output, TextWriter errors)
+    {
+        try
+        {
+            var arguments = new Arguments(words, ["runs", "from", "seed", "plant", "plants"], ["trace", "help"]);
+            if (arguments.Has("help"))
+            {
+                output.WriteLine(Usage);
+                return Passed;
+            }
+            if (Plants.All.Count == 0 && (arguments.Has("plant") || arguments.Has("plants")))
+                throw new UsageException("--plant: this build has no planted bugs; tools/simulate builds one that has");
+            if (arguments.Text("plants") is { } which)
+                return which == "all" ? await FindPlantsAsync(output)
+                    : throw new UsageException($"--plants {which}: expected 'all'");
+            if (arguments.Text("plant") is { } name) Plants.Set(PlantCommand.Parse(name));
+            return await RunSeedsAsync(arguments, output);
+        }
+        catch (UsageException e)
+        {
+            errors.WriteLine(e.Message);
+            return UsageError;
+        }
+    }
+
+    private static async Task<int> RunSeedsAsync(Arguments arguments, TextWriter output)
+    {
+        var only = arguments.Number("seed", 0, uint.MaxValue);
+        var first = only ?? arguments.Number("from", 0, uint.MaxValue) ?? 1;
+        var runs = only is null ? arguments.Number("runs", 1, uint.MaxValue) ?? 10 : 1;
+        var plant = arguments.Text("plant") is { } name ? $" --plant {name}" : "";
+        var (coverage, failures) = (new Coverage(), 0UL);
+        for (var seed = first; seed < first + runs; seed++)
+        {
+            if (await Comparison.RunAsync(seed, coverage, arguments.Has("trace") ? output : null) is not { } failure)
+                continue;
+            failures++;
+            output.WriteLine($"seed {seed}, {failure}");
+            output.WriteLine($"  repeat with: tools/simulate metamorphic --seed {seed} --trace{plant}");
+        }
+        coverage.WriteTo(output);
+        var seconds = Environment.CpuUsage.TotalTime.TotalSeconds;
+        output.WriteLine($"{runs - failures} of {runs} seeds passed in {seconds:F1} s of CPU time");
+        return failures == 0 ? Passed : Failed;
+    }
+
+    /// <summary>The search starts at seed 1 each time, so a new command does not invalidate a list of seeds.</summary>
+    private static async Task<int> FindPlantsAsync(TextWriter output)
+    {
+        var (bugs, found) = (Plants.All.Where(bug => bug.IsMetamorphic).ToList(), 0);
+        foreach (var bug in bugs)
+        {
+            var finding = await FindAsync(bug);
+            if (finding is not null) found++;
+            output.WriteLine($"{bug.Name}: {finding ?? $"NOT FOUND in {PlantSeedsMax} seeds"}");
+        }
+        output.WriteLine($"{found} of {bugs.Count} planted omissions found");
+        return found > 0 && found == bugs.Count ? Passed : Failed;
+    }
+
+    private static async Task<string?> FindAsync(PlantedBug bug)
+    {
+        for (var seed = 1UL; seed <= PlantSeedsMax; seed++)
+        {
+            Plants.Set(bug);
+            var failure = await Comparison.RunAsync(seed, new Coverage(), trace: null);
+            Plants.Set();
+            // A seed that also fails without the bug shows nothing about it.
+            if (failure is not null && await Comparison.RunAsync(seed, new Coverage(), trace: null) is null)
+                return $"found at seed {seed}, {failure}";
+        }
+        return null;
+    }
+}

@@ -1,0 +1,3 @@
+using KvStore.Metamorphic;
+
+return await Task.Run(() => MetamorphicCommand.RunAsync(args, Console.Out, Console.Error));

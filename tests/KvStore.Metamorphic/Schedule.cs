@@ -1,0 +1,31 @@
+namespace KvStore.Metamorphic;
+
+/// <summary>
+/// Divides a run into rounds that start at the same virtual time in both runs. Disturbances take time and delay
+/// expiry, so the steps run early in a round and every TTL ends in the idle rest of one.
+/// </summary>
+internal static class Schedule
+{
+    public const int Rounds = 3, StepsPerRound = 70, Steps = Rounds * StepsPerRound;
+
+    /// <summary>Each restart delays expiry by up to 10 s, which the idle time of a round must absorb.</summary>
+    public const int RestartsMax = 3;
+
+    public static readonly TimeSpan RoundLength = TimeSpan.FromSeconds(170);
+
+    /// <summary>The steps of a round must be finished by this time.</summary>
+    public static readonly TimeSpan BusyMax = TimeSpan.FromSeconds(58);
+
+    public static readonly TimeSpan ThisRound = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan NextRound = ThisRound + RoundLength;
+    public static readonly TimeSpan AfterTheRun = ThisRound + (100 * RoundLength);
+
+    /// <summary>Names the round in which a deadline falls. The deadline counts from the start of the run.</summary>
+    public static string DescribeExpiry(TimeSpan deadline)
+    {
+        var round = (int)(deadline / RoundLength);
+        if (round > 2 * Rounds) return "expires after the run";
+        return deadline - (round * RoundLength) > BusyMax ? $"expires in round {round}"
+            : throw new ViolationException($"a TTL ends at {deadline}, which is outside the idle time of a round");
+    }
+}

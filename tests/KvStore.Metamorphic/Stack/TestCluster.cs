@@ -1,0 +1,135 @@
+using KvStore.Client;
+using KvStore.Node;
+using KvStore.Simulation.World;
+
+namespace KvStore.Metamorphic.Stack;
+
+/// <summary>
+/// A simulated cluster with three data groups, and the server's services in front of it. It has one node, so no request
+/// is forwarded and no socket is opened.
+/// </summary>
+internal sealed class TestCluster : IDisposable
+{
+    public const int DataGroups = 3;
+
+    private static readonly TimeSpan RunMax = (Schedule.Rounds + 1) * Schedule.RoundLength;
+
+    private readonly VirtualCluster _world;
+    private readonly VirtualNode _machine;
+    private NodeServer? _server;
+    /// <summary>Counts the clusters that this machine has hosted. Each has its own directory and id.</summary>
+    private int _generation;
+
+    public TestCluster(ulong seed)
+    {
+        _world = new VirtualCluster(seed, nodes: 1) { Configure = Configure };
+        // All continuations go to the thread pool, as they do in a real process.
+        SynchronizationContext.SetSynchronizationContext(null);
+        _machine = _world.Nodes[0];
+        Time = new VirtualTime(_world);
+    }
+
+    public VirtualTime Time { get; }
+
+    /// <summary>
+    /// Runs the simulator until the task is complete. The thread pool has one worker, and the simulator takes a step
+    /// only when the pool has no other work, so the seed decides the order of everything.
+    /// </summary>
+    public async Task DriveAsync(Task task)
+    {
+        ThreadPool.GetMaxThreads(out var workers, out _);
+        if (workers != 1) throw new InvalidOperationException($"The thread pool has {workers} workers instead of one.");
+        while (!task.IsCompleted)
+        {
+            _world.RunUntil(() => task.IsCompleted || ThreadPool.PendingWorkItemCount > 0, RunMax);
+            if (Time.Elapsed > RunMax) throw new ViolationException("the step does not finish");
+            await Task.Yield();
+        }
+        await task;
+    }
+
+    public async Task StartAsync()
+    {
+        _machine.Start();
+        await WaitUntilReadyAsync();
+        _server = new NodeServer(_machine.Node, _machine.Life, Time);
+    }
+
+    /// <summary>Cuts the power. The node then replays its log from the last checkpoint.</summary>
+    public async Task RestartAsync()
+    {
+        await CrashAsync();
+        await StartAsync();
+    }
+
+    /// <summary>Restarts twice. The first start writes checkpoints, and the second loads its state from them.</summary>
+    public async Task RestartFromCheckpointsAsync()
+    {
+        await CrashAsync();
+        _machine.Configure = options => options with { CheckpointLogBytes = 1 };
+        _machine.Start();
+        await WaitUntilReadyAsync();
+        await Time.SettleAsync();
+        _machine.Configure = null;
+        await RestartAsync();
+    }
+
+    /// <summary>Replaces the cluster with an empty one. Existing channels do not reach the new cluster.</summary>
+    public Task ReplaceAsync()
+    {
+        _generation++;
+        return RestartAsync();
+    }
+
+    public MemoryChannel OpenChannel()
+    {
+        var generation = _generation;
+        return new MemoryChannel(() => generation == _generation ? _server : null);
+    }
+
+    public KvClient Connect()
+    {
+        var options = new KvClientOptions
+        {
+            TimeProvider = Time, BackoffMin = VirtualTime.Tick, BackoffMax = VirtualTime.Tick,
+        };
+        return new KvClient([_world.OptionsOf(_machine.Id).Founders[0].ClientAddress], options, _ => OpenChannel());
+    }
+
+    public void ThrowIfFailed()
+    {
+        if (_machine.IsUp && _machine.Node.Failure is { } failure)
+            throw new ViolationException($"the node has stopped: {failure}");
+    }
+
+    public void Dispose()
+    {
+        _server?.Dispose();
+        _world.Dispose();
+    }
+
+    private NodeOptions Configure(NodeOptions options) => options with
+    {
+        DataGroups = DataGroups, ReplicasPerGroup = 1, Token = $"cluster-{_generation}",
+        DataDirectory = $"/data/{_generation}", WatchBookmarkInterval = TimeSpan.FromSeconds(2),
+    };
+
+    private async Task CrashAsync()
+    {
+        _server?.Dispose();
+        _server = null;
+        // The cancelled handlers finish first, because the code of a crashed node must not run.
+        await Time.PassAsync(0);
+        ThrowIfFailed();
+        _machine.Crash();
+    }
+
+    private async Task WaitUntilReadyAsync()
+    {
+        while (_machine.Node.NotReadyReason is not null)
+        {
+            ThrowIfFailed();
+            await Time.PassAsync(0.05);
+        }
+    }
+}

@@ -1,0 +1,79 @@
+using KvStore.Simulation.World;
+
+namespace KvStore.Metamorphic.Stack;
+
+/// <summary>
+/// The simulator's clock for the SDK, the backup library and the server's services. Timers and timestamps advance in
+/// whole ticks, which removes the random jitter of the SDK's pauses.
+/// </summary>
+internal sealed class VirtualTime(VirtualCluster world) : TimeProvider
+{
+    public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(10);
+
+    private static readonly TimeSpan ExpiryTime = TimeSpan.FromSeconds(3);
+
+    private readonly DateTimeOffset _start = world.WallClock;
+    private readonly VirtualNode _machine = world.Nodes[0];
+
+    /// <summary>The time since the start of the run, including the idle time that was skipped.</summary>
+    public TimeSpan Elapsed => GetUtcNow() - _start;
+
+    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+    public override DateTimeOffset GetUtcNow() => world.WallClock + _machine.WallClockError;
+
+    public override long GetTimestamp() => world.WallClock.Ticks / Tick.Ticks * Tick.Ticks;
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        var timer = new VirtualTimer(world.Clock, () => callback(state));
+        timer.Change(dueTime, period);
+        return timer;
+    }
+
+    public Task PassAsync(double seconds) => world.DelayAsync(TimeSpan.FromSeconds(seconds));
+
+    /// <summary>Waits for the effects that follow an acknowledgement, such as the events of a watch.</summary>
+    public Task SettleAsync() => PassAsync(0.2);
+
+    /// <summary>The node's clocks jump over most of the idle time, because its timers would cost CPU time.</summary>
+    public async Task FinishRoundAsync()
+    {
+        // The TTLs of a transaction across groups start when its parts are applied, which must precede the jump.
+        await SettleAsync();
+        var used = TimeSpan.FromTicks(Elapsed.Ticks % Schedule.RoundLength.Ticks);
+        if (used > Schedule.BusyMax)
+            throw new ViolationException($"the steps of a round took {used}; the limit is {Schedule.BusyMax}");
+        var skipped = Schedule.RoundLength - used - ExpiryTime;
+        _machine.Clock.Jump(skipped);
+        _machine.WallClockError += skipped;
+        await world.DelayAsync(ExpiryTime);
+    }
+
+    private sealed class VirtualTimer(VirtualClock clock, Action fire) : ITimer
+    {
+        private int _generation;
+
+        public bool Change(TimeSpan dueTime, TimeSpan period)
+        {
+            var generation = ++_generation;
+            if (dueTime == Timeout.InfiniteTimeSpan) return true;
+            // Task.Delay rounds down to milliseconds, so a pause of up to two ticks may arrive as exactly one.
+            clock.After(Tick * (Math.Floor(dueTime / Tick) + 1), () =>
+            {
+                if (generation != _generation) return;
+                if (period > TimeSpan.Zero) Change(period, period);
+                fire();
+            });
+            return true;
+        }
+
+        public void Dispose() => _generation++;
+
+        public ValueTask DisposeAsync()
+        {
+            Dispose();
+            return ValueTask.CompletedTask;
+        }
+    }
+}
