@@ -31,6 +31,8 @@ public sealed class RepeatedCommandTests : IAsyncLifetime
         await _nodes[1].CrashAsync();
         Directory.Delete(_nodes[1].Options.DataDirectory, recursive: true);
 
+        var unknown = await CliRun.OfAsync(["cluster", "recover", "--lost", "9"], _nodes[0].Endpoint);
+        Assert.Equal((int)ExitCode.NotFound, unknown.ExitCode);
         Assert.Contains("kvctl: ranges 1, 2, 3, 4, 5, 6 lose any writes that the replica of group 1 on node 1",
             (await RunAsync("cluster recover --lost 2")).Error, StringComparison.Ordinal);
         var recovery = await RunAsync("cluster recover --lost 2 --yes");

@@ -14,21 +14,21 @@ internal sealed record Survivors(KvClusterMap Map, IReadOnlyCollection<KvNodeSta
         CancellationToken cancellationToken)
     {
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        var first = await AskAsync(client, map, lost, cancellationToken).ConfigureAwait(false);
+        var (survivors, states) = await AskAsync(client, map, cancellationToken).ConfigureAwait(false);
         // A newer map may list other nodes.
-        var all = first.Map == map
-            ? first : await AskAsync(client, first.Map, lost, cancellationToken).ConfigureAwait(false);
+        if (survivors.Map.Revision > map.Revision)
+            (survivors, states) = await AskAsync(client, survivors.Map, cancellationToken).ConfigureAwait(false);
         foreach (var node in lost)
-            if (all.Map.Nodes.All(known => known.Id != node))
+            if (survivors.Map.Nodes.All(known => known.Id != node))
                 throw new CommandException(ExitCode.NotFound, $"there is no node {node}");
-        return all;
+        foreach (var state in states.Where(state => state.Node.State != KvNodeState.Expected)) Validate(state, lost);
+        return survivors;
     }
 
-    private static async Task<Survivors> AskAsync(KvClient client, KvClusterMap map, IReadOnlyCollection<ulong> lost,
+    private static async Task<(Survivors Survivors, NodeState[] States)> AskAsync(KvClient client, KvClusterMap map,
         CancellationToken cancellationToken)
     {
         var states = await NodeStates.AskAsync(client, map, cancellationToken).ConfigureAwait(false);
-        foreach (var state in states.Where(state => state.Node.State != KvNodeState.Expected)) Validate(state, lost);
         var held = new Dictionary<ulong, IReadOnlyList<KvRangePlace>>();
         foreach (var (node, status) in states)
         {
@@ -40,7 +40,7 @@ internal sealed record Survivors(KvClusterMap Map, IReadOnlyCollection<KvNodeSta
             if (own.Revision > map.Revision) map = own;
             if (ranges is not null) held[node.Id] = ranges;
         }
-        return new Survivors(map, [.. states.Select(state => state.Status).OfType<KvNodeStatus>()], held);
+        return (new Survivors(map, [.. states.Select(state => state.Status).OfType<KvNodeStatus>()], held), states);
     }
 
     private static void Validate(NodeState state, IReadOnlyCollection<ulong> lost)
