@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using KvStore.Server.Configuration;
+using KvStore.Server.Tests.Access;
 using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Server.Tests.WebConsole;
@@ -57,6 +58,37 @@ public sealed class ConsoleAccessTests(ConsoleAccessTests.ConsoleNode fixture)
         request.Headers.ExpectContinue = true;
         using var response = await fixture.Http.SendAsync(request);
         Assert.Equal(expected, response.StatusCode);
+    }
+
+    [Fact]
+    public async Task With_users_a_write_is_parsed_only_after_a_sign_in()
+    {
+        var cluster = new UserCluster();
+        var home = cluster.Homes[0];
+        home.Options = home.Options with { ConsoleEnabled = true };
+        try
+        {
+            await cluster.InitializeAsync();
+            await cluster.Root.Users.SetPasswordAsync("root", UserCluster.Password);
+            var browser = cluster.Http(certificate: null);
+            Assert.Equal(HttpStatusCode.Unauthorized, await PostAsync("write", "not JSON"));
+            Assert.Equal(HttpStatusCode.NoContent,
+                await PostAsync("sign-in", $$"""{"name":"root","password":"{{UserCluster.Password}}"}"""));
+            Assert.Equal(HttpStatusCode.OK,
+                await PostAsync("write", $$"""{"key":"YQ==","value":"{{new string('A', 100_000)}}"}"""));
+
+            async Task<HttpStatusCode> PostAsync(string call, string body)
+            {
+                using var json = new StringContent(body, Encoding.UTF8, "application/json");
+                using var response =
+                    await browser.PostAsync(new Uri($"https://{home.Options.HttpAddress}/console/api/{call}"), json);
+                return response.StatusCode;
+            }
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
     }
 
     [Fact]
