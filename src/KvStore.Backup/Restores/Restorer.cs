@@ -13,7 +13,10 @@ namespace KvStore.Backup.Restores;
 /// </summary>
 internal sealed class Restorer
 {
-    /// <summary>For a lease that existed at the recovery point but expired before the backup could query it.</summary>
+    /// <summary>
+    /// For a lease that ended before the backup could query it. Its keys are restored, because they may have moved to
+    /// another lease in the meantime.
+    /// </summary>
     private static readonly TimeSpan UnknownLeaseTtl = TimeSpan.FromMinutes(1);
 
     private readonly IBackupCluster _cluster;
@@ -105,21 +108,11 @@ internal sealed class Restorer
             var restoredTime = _recoveryPoint ?? source.Full.Ranges.Single(range => range.Range == file.Range).At;
             var content = await source.Folder.ReadFileAsync(file, cancellationToken).ConfigureAwait(false);
             var entries = content.ReadLines(source.Key, json => BackupEntry.Read(json, keyspace).AsOf(restoredTime))
-                .Where(entry => !_decided.Contains((keyspace, entry.Key)))
-                // A log records the deletions of expired keys itself, and one snapshot of all ranges is restored whole.
-                .Where(entry =>
-                    _recoveryPoint is not null || source.Full.Snapshot is not null || !ExpiredDuringBackup(entry));
+                .Where(entry => !_decided.Contains((keyspace, entry.Key)));
             await WriteAsync(entries, source.Folder.PathOf(file.Name), cancellationToken).ConfigureAwait(false);
             await meter.AddAsync(file.Bytes, cancellationToken).ConfigureAwait(false);
         }
     }
-
-    /// <summary>
-    /// A lease that is not in the backup expired while the backup ran, and so did its keys. The exception is a lease
-    /// that ends with its keys, which is also missing if the key was rewritten. Such a key has its own expiry time.
-    /// </summary>
-    private bool ExpiredDuringBackup(BackupEntry entry) =>
-        entry is { Lease: { } lease, Expires: null } && !_leases.ContainsKey(NameOf(entry.Keyspace, lease));
 
     /// <summary>A key names its lease by the id alone, even if the lease belongs to the key's keyspace.</summary>
     private string NameOf(string keyspace, string lease) =>

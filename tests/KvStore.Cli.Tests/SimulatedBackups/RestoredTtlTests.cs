@@ -48,6 +48,39 @@ public sealed class RestoredTtlTests
         AssertRestoredWithLease(scene, at: null, "first");
     }
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_full_backup_keeps_a_key_that_moved_to_another_lease_before_the_old_one_was_revoked(int version)
+    {
+        using var scene = new BackupScene(1);
+        scene.Cluster.ClusterVersion = version;
+        var old = PutWithNewLease("first");
+        scene.Cluster.BeforeListingLeases = () =>
+        {
+            PutWithNewLease("second");
+            scene.World.Nodes[0].Node.Propose(new StateMachine.Leases.LeaseId(old.Value).Owner,
+                new GroupCommand { RevokeLease = new() { Lease = old.Value } }, scene.World.SoonEnough,
+                Node.Calls.CallRetry.UntilAnswered, static (_, _, _) => { });
+            scene.Pass(1);
+            Assert.Null(Done(scene.Cluster.FindLeaseAsync(old, default)));
+        };
+        Done(scene.CreateAsync(scene.Cluster));
+
+        using var world = scene.NewCluster();
+        var target = new SimulatedCluster(world, scene.Life);
+        Done(scene.RestoreAsync(target, at: null));
+        var restored = Assert.Single(target.Entries("default"), entry => entry.KeyText == "leased");
+        Assert.Equal(("first", false), (restored.ValueText, restored.Lease.IsNone));
+
+        KvLeaseId PutWithNewLease(string value)
+        {
+            var lease = Done(scene.Cluster.GrantAsync(TimeSpan.FromHours(1), "default", "leased", default));
+            Done(scene.Cluster.PutAsync("default", "leased", value, new KvWriteOptions { Lease = lease }, default));
+            return lease;
+        }
+    }
+
     [Fact]
     public void A_point_in_time_restore_keeps_the_ttl_of_a_lease_that_ended_before_the_log_could_query_it()
     {
