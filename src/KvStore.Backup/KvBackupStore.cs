@@ -43,7 +43,7 @@ public sealed class KvBackupStore : IDisposable
         BackupLocation.Validate(location);
         _key = options.EncryptionKey?.ToArray();
         _notices = BackupLog.ToNotices(options.Logger ?? NullLogger.Instance);
-        _storage = BackupStorage.At(location, options.S3Settings);
+        _storage = BackupStorage.At(location, options.S3Settings, _notices.Warn);
     }
 
     /// <summary>

@@ -22,16 +22,23 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
     private static readonly TimeSpan ThrottledPause = TimeSpan.FromSeconds(1.1);
     private const int ThrottledRetriesMax = 3;
 
+    private const int VersionsPerPage = 50;
+
     private readonly AmazonS3Client _client = settings.NewClient();
 
-    /// <summary>Whether the store has reported that it does not implement conditional writes.</summary>
+    /// <summary>Whether the store has refused or ignored a conditional write.</summary>
     private volatile bool _lacksConditions;
+
+    private volatile bool _isVersioned;
 
     /// <summary>Ceph RGW and DigitalOcean Spaces match an ETag in If-Match only without its quotes.</summary>
     private volatile bool _unquotesTags;
 
     /// <summary>The address of the store, or null for AWS.</summary>
     public Uri? Endpoint => settings.Endpoint;
+
+    /// <summary>Whether a response has shown that the bucket keeps the old versions of its objects.</summary>
+    public bool IsVersioned => _isVersioned;
 
     public string PathOf(string name) => $"{S3Settings.Scheme}{settings.Bucket}/{KeyOf(name)}".TrimEnd('/');
 
@@ -43,6 +50,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
             {
                 using var response =
                     await _client.GetObjectAsync(settings.Bucket, KeyOf(name), token).ConfigureAwait(false);
+                NoteVersion(response.VersionId);
                 using var content = new MemoryStream((int)Math.Clamp(response.ContentLength, 0, Array.MaxLength));
                 await response.ResponseStream.CopyToAsync(content, token).ConfigureAwait(false);
                 return (content.Length == content.Capacity ? content.GetBuffer() : content.ToArray(), response.ETag);
@@ -107,18 +115,36 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
             tag?.Trim('"') is not { } bare ? null : withoutQuotes ? bare : $"\"{bare}\"", content, cancellationToken);
     }
 
-    public Task DeleteAsync(string name, CancellationToken cancellationToken) =>
-        CallAsync(name, RequestTimeMax, async token =>
-        {
-            try
-            {
-                return await _client.DeleteObjectAsync(settings.Bucket, KeyOf(name), token).ConfigureAwait(false);
-            }
-            catch (AmazonS3Exception e) when (e.ErrorCode == "NoSuchKey")
-            {
-                return null;
-            }
-        }, cancellationToken);
+    /// <summary>
+    /// Tests whether the store enforces both conditions, by rewriting an existing object under conditions that do not
+    /// hold. Some stores ignore them and report success. <see cref="PutIfAsync"/> then reads before it writes.
+    /// </summary>
+    public async Task<bool> EnforcesConditionsAsync(string name, ReadOnlyMemory<byte> content,
+        CancellationToken cancellationToken)
+    {
+        foreach (var tag in (string?[])[null, $"\"{Guid.Empty:N}\""])
+            if (!_lacksConditions
+                && await TryConditionAsync(name, tag, content, cancellationToken).ConfigureAwait(false))
+                _lacksConditions = true;
+        return !_lacksConditions;
+    }
+
+    /// <summary>In a bucket with versioning, this only adds a delete marker (see <see cref="S3Versions"/>).</summary>
+    public async Task DeleteAsync(string name, CancellationToken cancellationToken) =>
+        NoteVersion((await SendDeleteAsync(name, version: null, cancellationToken).ConfigureAwait(false))?.VersionId);
+
+    public Task DeleteVersionAsync(string name, string version, CancellationToken cancellationToken) =>
+        SendDeleteAsync(name, version, cancellationToken);
+
+    /// <summary>Returns the newest versions and delete markers of one object.</summary>
+    public async Task<List<S3ObjectVersion>> ListVersionsAsync(string name, CancellationToken cancellationToken)
+    {
+        var request =
+            new ListVersionsRequest { BucketName = settings.Bucket, Prefix = KeyOf(name), MaxKeys = VersionsPerPage };
+        var page = await CallAsync(name, RequestTimeMax, token => _client.ListVersionsAsync(request, token),
+            cancellationToken).ConfigureAwait(false);
+        return (page.Versions ?? []).FindAll(version => version.Key == request.Prefix);
+    }
 
     public async Task<FolderListing> ListAsync(string folder, CancellationToken cancellationToken)
     {
@@ -144,6 +170,27 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
 
     private string KeyOf(string name) => settings.Folder == "" ? name : $"{settings.Folder}/{name}";
 
+    private void NoteVersion(string? version)
+    {
+        if (version is not (null or "" or "null")) _isVersioned = true;
+    }
+
+    private Task<DeleteObjectResponse?> SendDeleteAsync(string name, string? version,
+        CancellationToken cancellationToken) =>
+        CallAsync<DeleteObjectResponse?>(name, RequestTimeMax, async token =>
+        {
+            var request =
+                new DeleteObjectRequest { BucketName = settings.Bucket, Key = KeyOf(name), VersionId = version };
+            try
+            {
+                return await _client.DeleteObjectAsync(request, token).ConfigureAwait(false);
+            }
+            catch (AmazonS3Exception e) when (e.ErrorCode is "NoSuchKey" or "NoSuchVersion")
+            {
+                return null;
+            }
+        }, cancellationToken);
+
     private static StoredFile Describe(string key, long? bytes, DateTime? written) =>
         new(Path.GetFileName(key), bytes ?? 0, written?.ToUniversalTime() ?? DateTime.UnixEpoch);
 
@@ -159,7 +206,7 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
                 await _client.PutObjectAsync(request, token).ConfigureAwait(false);
                 return true;
             }
-            catch (AmazonS3Exception e) when (e.ErrorCode is "NoSuchKey" or "ConditionalRequestConflict"
+            catch (AmazonS3Exception e) when (e.ErrorCode == "NoSuchKey"
                 || e.StatusCode is HttpStatusCode.PreconditionFailed or HttpStatusCode.NotImplemented)
             {
                 if (e.StatusCode == HttpStatusCode.NotImplemented) _lacksConditions = true;
@@ -218,7 +265,10 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
         }
     }
 
-    /// <summary>Repeats a request once with reloaded credentials, and a few times if it is throttled.</summary>
+    /// <summary>
+    /// Repeats a request once with reloaded credentials, and a few times if it is throttled or has met a concurrent
+    /// request. Such a conflict says nothing about the condition of a write.
+    /// </summary>
     private async Task<T> RetryAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken)
     {
         var (throttled, renewed) = (0, false);
@@ -237,7 +287,8 @@ internal sealed class S3Bucket(S3Settings settings) : IDisposable
                 if (!await settings.Keys!.TryRenewAsync(keys, cancellationToken).ConfigureAwait(false)) throw;
             }
             catch (AmazonServiceException e) when (throttled < ThrottledRetriesMax
-                && (e.StatusCode == HttpStatusCode.TooManyRequests || e.ErrorCode == "SlowDown"))
+                && (e.StatusCode == HttpStatusCode.TooManyRequests
+                    || e.ErrorCode is "SlowDown" or "ConditionalRequestConflict"))
             {
                 throttled++;
                 await Task.Delay(ThrottledPause, cancellationToken).ConfigureAwait(false);

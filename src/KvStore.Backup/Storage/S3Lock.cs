@@ -15,7 +15,11 @@ internal sealed class S3Lock : IAsyncDisposable
     /// <summary>After a longer pause, the holder renews the lock before it writes.</summary>
     private static readonly TimeSpan TrustedFor = 2 * RenewalInterval;
 
+    /// <summary>Stores limit the versions of an object, so the old ones are deleted about once per minute.</summary>
+    private const int RenewalsPerCleanup = 12;
+
     private readonly S3Bucket _bucket;
+    private readonly S3Versions _versions;
     private readonly string _folder;
     private readonly TimeProvider _time;
     private readonly string _holder = $"{Environment.MachineName} {Environment.ProcessId} {Guid.NewGuid():N}";
@@ -27,18 +31,20 @@ internal sealed class S3Lock : IAsyncDisposable
     /// <summary>When the last successful write of the lock began, or null if the last renewal failed.</summary>
     private long? _renewed;
 
-    private S3Lock(S3Bucket bucket, string folder, TimeProvider time) =>
-        (_bucket, _folder, _time) = (bucket, folder, time);
+    private S3Lock(S3Bucket bucket, S3Versions versions, string folder, TimeProvider time) =>
+        (_bucket, _versions, _folder, _time) = (bucket, versions, folder, time);
 
     public bool IsReleased => _released.IsCancellationRequested;
 
     private string Name => _folder == "" ? "lock" : $"{_folder}/lock";
 
+    private byte[] Content => Encoding.UTF8.GetBytes($"{_holder} {_writes}\n");
+
     /// <exception cref="KvBackupException">Another process holds and renews the lock.</exception>
-    public static async Task<S3Lock> TakeAsync(S3Bucket bucket, string folder, TimeProvider time,
+    public static async Task<S3Lock> TakeAsync(S3Bucket bucket, S3Versions versions, string folder, TimeProvider time,
         CancellationToken cancellationToken)
     {
-        var taken = new S3Lock(bucket, folder, time);
+        var taken = new S3Lock(bucket, versions, folder, time);
         var tag = (await bucket.GetAsync(taken.Name, cancellationToken).ConfigureAwait(false))?.Tag;
         for (var waited = TimeSpan.Zero; tag is not null && waited < StaleAfter; waited += RenewalInterval)
         {
@@ -46,7 +52,16 @@ internal sealed class S3Lock : IAsyncDisposable
             var later = (await bucket.GetAsync(taken.Name, cancellationToken).ConfigureAwait(false))?.Tag;
             tag = later is null || later == tag ? later : throw taken.HeldByAnother();
         }
+        // An earlier release may have left as many versions as the store permits.
+        await versions.DeleteSomeOldAsync(taken.Name, cancellationToken).ConfigureAwait(false);
         await taken.WriteAsync(tag, cancellationToken).ConfigureAwait(false);
+        if (!await bucket.EnforcesConditionsAsync(taken.Name, taken.Content, cancellationToken).ConfigureAwait(false))
+        {
+            // Another process may have written the lock at the same time. The last write wins, and after this delay
+            // the loser notices that before it writes a file.
+            await Task.Delay(TrustedFor, time, cancellationToken).ConfigureAwait(false);
+            await taken.RenewAsync(TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
+        }
         taken._renewals = taken.KeepAsync();
         return taken;
     }
@@ -65,11 +80,20 @@ internal sealed class S3Lock : IAsyncDisposable
     /// <summary>After a failed renewal, the next write renews the lock and reports any failure.</summary>
     private async Task KeepAsync()
     {
-        while (!IsReleased)
+        for (var renewal = 1L; !IsReleased; renewal++)
         {
             await Task.Delay(RenewalInterval, _time, _released.Token).ConfigureAwait(false);
             await RenewAsync(TimeSpan.Zero, _released.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (renewal % RenewalsPerCleanup == 0)
+                await DeleteOldVersionsAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    /// <summary>The time limit keeps a slow store from delaying the next renewal until the lock is stale.</summary>
+    private async Task DeleteOldVersionsAsync()
+    {
+        using var limit = new CancellationTokenSource(RenewalInterval / 2, _time);
+        await _versions.DeleteSomeOldAsync(Name, limit.Token).ConfigureAwait(false);
     }
 
     private async Task RenewAsync(TimeSpan unlessWithin, CancellationToken cancellationToken)
@@ -91,8 +115,8 @@ internal sealed class S3Lock : IAsyncDisposable
     private async Task WriteAsync(string? tag, CancellationToken cancellationToken)
     {
         var begun = _time.GetTimestamp();
-        var content = Encoding.UTF8.GetBytes($"{_holder} {++_writes}\n");
-        if (!await _bucket.PutIfAsync(Name, tag, content, cancellationToken).ConfigureAwait(false))
+        _writes++;
+        if (!await _bucket.PutIfAsync(Name, tag, Content, cancellationToken).ConfigureAwait(false))
             throw HeldByAnother();
         _renewed = begun;
     }
@@ -101,7 +125,7 @@ internal sealed class S3Lock : IAsyncDisposable
     {
         using var limit = new CancellationTokenSource(RenewalInterval, _time);
         if (await OwnTagAsync(limit.Token).ConfigureAwait(false) is not null)
-            await _bucket.DeleteAsync(Name, limit.Token).ConfigureAwait(false);
+            await _versions.DeleteAsync(Name, limit.Token).ConfigureAwait(false);
     }
 
     private async Task<string?> OwnTagAsync(CancellationToken cancellationToken) =>

@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 namespace KvStore.Backup.Storage;
 
 /// <summary>Stores each file as one object in a bucket. After a lock is lost, every write is refused.</summary>
-internal sealed class S3Storage(S3Bucket bucket, TimeProvider time) : IBackupStorage
+internal sealed class S3Storage(S3Bucket bucket, TimeProvider time, Action<string> warn) : IBackupStorage
 {
+    private readonly S3Versions _versions = new(bucket, warn);
     private ImmutableList<S3Lock> _locks = [];
 
     /// <inheritdoc cref="S3Bucket.Endpoint"/>
@@ -42,12 +43,12 @@ internal sealed class S3Storage(S3Bucket bucket, TimeProvider time) : IBackupSto
     public async Task DeleteAsync(string name, CancellationToken cancellationToken)
     {
         await RequireLocksAsync(cancellationToken).ConfigureAwait(false);
-        await bucket.DeleteAsync(name, cancellationToken).ConfigureAwait(false);
+        await _versions.DeleteAsync(name, cancellationToken).ConfigureAwait(false);
     }
 
     public async Task<IAsyncDisposable> LockAsync(string folder, CancellationToken cancellationToken)
     {
-        var held = await S3Lock.TakeAsync(bucket, folder, time, cancellationToken).ConfigureAwait(false);
+        var held = await S3Lock.TakeAsync(bucket, _versions, folder, time, cancellationToken).ConfigureAwait(false);
         ImmutableInterlocked.Update(ref _locks, locks => locks.RemoveAll(old => old.IsReleased).Add(held));
         return held;
     }

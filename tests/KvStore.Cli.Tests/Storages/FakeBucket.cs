@@ -18,7 +18,10 @@ namespace KvStore.Cli.Tests.Storages;
 internal sealed class FakeBucket : IAsyncDisposable
 {
     private readonly SortedDictionary<string, byte[]> _objects = new(StringComparer.Ordinal);
+    /// <summary>The version ids of each key, oldest first. The id of a delete marker begins with "marker".</summary>
+    private readonly SortedDictionary<string, List<string>> _versions = new(StringComparer.Ordinal);
     private readonly WebApplication _app;
+    private int _lastVersion;
 
     public FakeBucket()
     {
@@ -29,6 +32,21 @@ internal sealed class FakeBucket : IAsyncDisposable
     }
 
     public bool LacksConditions { get; set; }
+
+    /// <summary>The store then answers 200 to a write whose condition does not hold.</summary>
+    public bool IgnoresConditions { get; set; }
+
+    /// <summary>The number of following writes that are answered with 409 ConditionalRequestConflict.</summary>
+    public int WritesToConflict { get; set; }
+
+    /// <summary>Turns versioning on. Like MinIO, the store refuses a write beyond this many versions.</summary>
+    public int? VersionsMax { get; set; }
+
+    /// <summary>The store then denies the deletion of versions.</summary>
+    public bool ProtectsVersions { get; set; }
+
+    /// <summary>The warnings of the storages that <see cref="Open"/> has returned.</summary>
+    public ConcurrentQueue<string> Warnings { get; } = new();
 
     /// <summary>The next write takes effect and is answered with an error.</summary>
     public bool FailsAfterWrite { get; set; }
@@ -62,7 +80,12 @@ internal sealed class FakeBucket : IAsyncDisposable
         "AWS_ENDPOINT_URL" => Endpoint,
         "AWS_ACCESS_KEY_ID" or "AWS_SECRET_ACCESS_KEY" => "example",
         _ => null,
-    })), time);
+    })), time, Warnings.Enqueue);
+
+    public List<string> VersionsOf(string key)
+    {
+        lock (_objects) return [.. _versions.GetValueOrDefault(key) ?? []];
+    }
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 
@@ -82,13 +105,16 @@ internal sealed class FakeBucket : IAsyncDisposable
         if (ValidToken is not null && call.Request.Headers["x-amz-security-token"] != ValidToken)
             return Error(400, "ExpiredToken");
         var (key, headers) = (call.Request.Path.Value!["/bucket".Length..].TrimStart('/'), call.Request.Headers);
-        if (key == "") return (200, List(call.Request.Query));
+        var query = call.Request.Query;
+        if (key == "") return (200, query.ContainsKey("versions") ? ListVersions(query) : List(query));
+        if (call.Request.Method == "DELETE" && VersionsMax is not null) return DeleteVersioned(call, key);
         var there = _objects.GetValueOrDefault(key);
         if (call.Request.Method != "PUT")
         {
             if (there is null) return Error(404, "NoSuchKey");
             if (call.Request.Method == "DELETE" && _objects.Remove(key)) return (200, []);
             call.Response.Headers.ETag = TagOf(there);
+            if (VersionsMax is not null) call.Response.Headers["x-amz-version-id"] = _versions[key][^1];
             return (200, there);
         }
         if (headers.ContainsKey("x-amz-trailer")
@@ -100,15 +126,58 @@ internal sealed class FakeBucket : IAsyncDisposable
             WritesToThrottle--;
             return Error(429, "TooManyRequests");
         }
+        if (WritesToConflict > 0)
+        {
+            WritesToConflict--;
+            return Error(409, "ConditionalRequestConflict");
+        }
         var expected = there is null ? null : ExpectsUnquotedTags ? TagOf(there).Trim('"') : TagOf(there);
-        if ((headers.IfNoneMatch == "*" && there is not null)
-            || (headers.IfMatch.Count > 0 && headers.IfMatch != expected))
+        if (!IgnoresConditions && ((headers.IfNoneMatch == "*" && there is not null)
+            || (headers.IfMatch.Count > 0 && headers.IfMatch != expected)))
             return Error(412, "PreconditionFailed");
+        if (VersionsOf(key).Count >= VersionsMax) return Error(400, "MaxVersionsExceeded");
+        if (VersionsMax is not null) AddVersion(call, key, "version");
         call.Response.Headers.ETag = TagOf(_objects[key] = sent);
         Writes.Enqueue(key);
         if (!FailsAfterWrite) return (200, []);
         FailsAfterWrite = false;
         return Error(500, "InternalError");
+    }
+
+    private void AddVersion(HttpContext call, string key, string kind)
+    {
+        var id = $"{kind}-{++_lastVersion}";
+        _versions[key] = [.. VersionsOf(key), id];
+        call.Response.Headers["x-amz-version-id"] = id;
+    }
+
+    private (int, byte[]) DeleteVersioned(HttpContext call, string key)
+    {
+        if (call.Request.Query["versionId"] is not [{ } id])
+        {
+            _objects.Remove(key);
+            AddVersion(call, key, "marker");
+            return (200, []);
+        }
+        if (ProtectsVersions) return Error(403, "AccessDenied");
+        // A real store would lose the current content, or bring a deleted one back.
+        if (_versions[key] is [.., var newest] all && id == newest && (all.Count > 1 || _objects.ContainsKey(key)))
+            return Error(400, "TheCurrentVersionWouldChange");
+        _versions[key].Remove(id);
+        return (200, []);
+    }
+
+    /// <summary>Lists two versions a page, by key and then newest first.</summary>
+    private byte[] ListVersions(IQueryCollection query)
+    {
+        var listed = _versions.Where(key => key.Key.StartsWith(query["prefix"].ToString(), StringComparison.Ordinal))
+            .SelectMany(key => Enumerable.Reverse(key.Value).Select((id, age) =>
+            {
+                var kind = id.StartsWith("marker", StringComparison.Ordinal) ? "DeleteMarker" : "Version";
+                return $"<{kind}><Key>{key.Key}</Key><VersionId>{id}</VersionId>"
+                    + $"<IsLatest>{(age == 0 ? "true" : "false")}</IsLatest></{kind}>";
+            }));
+        return Encoding.UTF8.GetBytes($"<ListVersionsResult>{string.Concat(listed.Take(2))}</ListVersionsResult>");
     }
 
     private (int, byte[]) AssumeRole(string form) =>

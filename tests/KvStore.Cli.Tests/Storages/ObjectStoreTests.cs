@@ -209,5 +209,6 @@ public sealed class ObjectStoreTests : IAsyncLifetime
 
     private S3Storage Open(Dictionary<string, string> environment) =>
         new(new S3Bucket(S3Settings.Read("s3://bucket/in",
-            name => name == "AWS_ENDPOINT_URL" ? _bucket.Endpoint : environment.GetValueOrDefault(name))), _time);
+            name => name == "AWS_ENDPOINT_URL" ? _bucket.Endpoint : environment.GetValueOrDefault(name))), _time,
+        Assert.Fail);
 }

@@ -32,7 +32,7 @@ public sealed class StorageTests : IAsyncLifetime
         foreach (var name in names.Append("ab/1")) await storage.CreateAsync(name, One, default);
         await Assert.ThrowsAsync<IOException>(() => storage.CreateAsync("a/1", Two, default));
         await storage.ReplaceAsync("a/2", Two, default);
-        await (await storage.LockAsync("a", default)).DisposeAsync();
+        if (!_bucket.LacksConditions) await (await storage.LockAsync("a", default)).DisposeAsync();
         Assert.Equal(One, await storage.ReadAsync("a/1", default));
         Assert.Equal(2, (await storage.FindAsync("a/2", default))!.Bytes);
         var listing = (await storage.ListAsync("a", default))!;
