@@ -15,6 +15,9 @@ internal sealed record GroupSurvey(GroupId Id, long Bytes, long Share, double Lo
     /// <summary>Why the group cannot take part in a new hand-off now, or null if it can.</summary>
     public string? Obstacle { get; init; }
 
+    /// <summary>What keeps the group's ranges from moving until an operator acts, or null.</summary>
+    public string? Blocker { get; init; }
+
     /// <summary>The fraction by which the group may exceed its share.</summary>
     public double Tolerance { get; init; }
 

@@ -57,19 +57,19 @@ internal sealed class HandOffHistory
         _entries.Count(entry => entry.HandOff.Phase == HandOffPhase.Aborted && entry.HandOff.Source.Id == range);
 
     /// <summary>
-    /// Returns the number of the group's aborted moves since its last complete one, and the time until which it should
-    /// be left alone. Aborted merges do not count, because they have copied nothing.
+    /// Returns the number of the group's aborted moves since its last complete one, the time until which it should be
+    /// left alone, and the cause of the last abort. Aborted merges do not count, because they have copied nothing.
     /// </summary>
-    public (int Aborts, MonotonicTime? Until) BackoffOf(GroupId group, TimeSpan first)
+    public (int Aborts, MonotonicTime? Until, string Cause) BackoffOf(GroupId group, TimeSpan first)
     {
-        var (aborts, last) = (0, default(MonotonicTime));
+        var (aborts, last, cause) = (0, default(MonotonicTime), "");
         for (var i = _entries.Length - 1; i >= 0; i--)
         {
             var (handOff, endedAt) = _entries[i];
             if (handOff.IsMerge || (handOff.SourceGroup != group && handOff.TargetGroup != group)) continue;
             if (handOff.Phase == HandOffPhase.Committed) break;
-            if (aborts++ == 0) last = endedAt;
+            if (aborts++ == 0) (last, cause) = (endedAt, handOff.AbortReason);
         }
-        return (aborts, aborts == 0 ? null : last + first * (1 << Math.Min(aborts - 1, DoublingsMax)));
+        return (aborts, aborts == 0 ? null : last + first * (1 << Math.Min(aborts - 1, DoublingsMax)), cause);
     }
 }

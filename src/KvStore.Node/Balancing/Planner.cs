@@ -40,10 +40,15 @@ internal static class Planner
         var left = survey.Groups
             .SelectMany(group => new[] { policy.LoadDelay - group.BusyFor, policy.SizeDelay - group.UnevenFor })
             .Where(time => time > TimeSpan.Zero).Min();
+        var blocker = survey.Groups.Select(group => group.Blocker).FirstOrDefault(each => each is not null);
+        // The backoff after an abort is an obstacle as well, but waiting for its end would not help.
+        var isOnlyBlocked = survey.Obstacle is null && left is null
+            && survey.Groups.All(group => group.Obstacle is null || group.Aborts > 0);
         return survey.Map.Balancing switch
         {
             BalancingMode.Off => (BalanceState.Waiting, $"{problem}; run kvctl cluster balance --enable"),
             BalancingMode.Paused => (BalanceState.Waiting, $"{problem}; run kvctl cluster balance --resume"),
+            _ when blocker is not null && isOnlyBlocked => (BalanceState.Stuck, $"{problem}; {blocker}"),
             _ when obstacle is not null => (BalanceState.Waiting, $"{problem}; {obstacle}"),
             _ when left is { } time =>
                 (BalanceState.Waiting, $"{problem}; the planner acts if this lasts another {BalanceText.Time(time)}"),

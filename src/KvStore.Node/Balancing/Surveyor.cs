@@ -14,6 +14,9 @@ internal sealed class Surveyor(BalancingPolicy policy)
     /// <summary>A range with fewer operations per second is idle.</summary>
     private const double IdleLoad = 1;
 
+    /// <summary>After this many aborted moves in a row, their cause is unlikely to go away by itself.</summary>
+    private const int AbortsTolerated = 3;
+
     private readonly Dictionary<GroupId, Trend> _groups = [];
     private Dictionary<RangeId, (ulong Revision, MonotonicTime Since)> _idle = [];
     private List<GroupDescriptor> _placement = [];
@@ -30,6 +33,7 @@ internal sealed class Surveyor(BalancingPolicy policy)
         public TimeSpan BusyFor { get; set; }
         public List<RangeSurvey> Ranges { get; set; } = [];
         public string? Obstacle { get; set; }
+        public string? BlockingBackup { get; set; }
     }
 
     /// <param name="map">The map from before the leaders were asked.</param>
@@ -71,13 +75,18 @@ internal sealed class Surveyor(BalancingPolicy policy)
             if (trend.Obstacle is null)
                 trend.BusyFor = TimeSpan.FromTicks(Math.Clamp(
                     (trend.BusyFor + elapsed * (isBusy ? 1 : -2)).Ticks, 0, (policy.LoadDelay * 1.5).Ticks));
-            var (aborts, until) = history.BackoffOf(group.Id, policy.Backoff);
+            var (aborts, until, cause) = history.BackoffOf(group.Id, policy.Backoff);
             return new GroupSurvey(group.Id, bytes, share, trend.Load)
             {
                 Ranges = trend.Ranges, Aborts = aborts, UnevenFor = now - trend.UnevenSince,
                 BusyFor = isBusy ? trend.BusyFor : null, Tolerance = _tolerances[index],
                 Obstacle = trend.Obstacle ?? (until is { } end && now < end
-                    ? $"group {group.Id} waits {BalanceText.Time(end - now)} after an aborted hand-off" : null),
+                    ? $"group {group.Id} waits {BalanceText.Time(end - now)} after an aborted hand-off: {cause}" : null),
+                Blocker = trend.BlockingBackup is { } backup
+                    ? $"the continuous backup '{backup}' cannot follow ranges that move; continue it with the kvctl "
+                        + "of this release, or release its retention hold"
+                    : aborts >= AbortsTolerated && now < until
+                        ? $"the last {aborts} moves of group {group.Id} were aborted: {cause}" : null,
             };
         }
     }
@@ -139,6 +148,8 @@ internal sealed class Surveyor(BalancingPolicy policy)
             .. ranges.Where(range => !HandOffRules.IsPinned(map, range)).Select(range => new RangeSurvey(range,
                 reports[range.Id], _idle.TryGetValue(range.Id, out var idle) ? now - idle.Since : TimeSpan.Zero)),
         ];
+        trend.BlockingBackup = trend.Ranges.Select(range => range.Report.BlockingBackup).Max();
+        trend.Ranges.RemoveAll(range => range.Report.BlockingBackup is not null);
         trend.Obstacle = running is not null ? $"group {group.Id} is busy with hand-off {running.Id}"
             : ReplicaObstacle(map, group, live) is { } obstacle ? obstacle
             : !isComplete ? $"the leader of group {group.Id} has not reported its ranges"

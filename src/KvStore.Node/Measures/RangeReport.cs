@@ -22,5 +22,8 @@ public sealed record RangeReport(long Keys, long Bytes, double? OperationsPerSec
     /// <summary>Whether the leader has yet to sample the range's keys or enough of its requests.</summary>
     internal bool IsSampling { get; init; }
 
+    /// <summary>The name of a continuous backup that cannot follow the range to another group, or null.</summary>
+    internal string? BlockingBackup { get; init; }
+
     internal RangeProfile Profile { get; init; } = RangeProfile.Empty;
 }

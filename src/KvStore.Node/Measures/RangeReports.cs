@@ -93,6 +93,8 @@ public sealed class RangeReports
                 RangeId = id.Value, Epoch = owned.Descriptor.Epoch, Keys = owned.Store.Keys, Bytes = owned.Store.Bytes,
                 Revision = owned.Store.Revision.Value, HasHistory = owned.Store.CompactRevision < owned.Store.Revision,
                 Sampling = !profiles.TryGetValue(id, out var profile) || replica.Load.IsSampling(id),
+                BlockingBackup =
+                    owned.Held.Holds.FirstOrDefault(hold => !hold.IsLost && !hold.FollowsMoves)?.Name ?? "",
             };
             if (profile is not null) RangeStatisticsRecords.Add(range, profile);
             if (role.IsLeader && replica.Load.RateOf(id) is { } rate) range.OperationsPerSecond = rate;

@@ -30,7 +30,7 @@ internal static class RangeStatisticsRecords
             range.Copy is { } copy ? new CopyProgress(copy.BytesCopied, copy.BytesTotal, copy.Closed) : null)
         {
             IsFromLeader = group.FromLeader, Revision = range.Revision, HasHistory = range.HasHistory,
-            IsSampling = range.Sampling,
+            IsSampling = range.Sampling, BlockingBackup = range.BlockingBackup is "" ? null : range.BlockingBackup,
             Profile = new RangeProfile(
                 [.. range.Cuts.Select(ToCut)],
                 [.. range.LargePrefixes.Select(unit => (unit.Prefix.Memory, (double)unit.Fraction))])

@@ -62,6 +62,27 @@ public sealed class BalancerTests
     }
 
     [Fact]
+    public void A_backup_that_cannot_follow_moves_is_named_and_balancing_continues_when_its_hold_is_released()
+    {
+        using var world = Started(4, nodes: 3, Quick with { MoveBytes = 16 << 10 });
+        var (range, backups) = (world.RangeOf("a"), new Backups.NodeBackups(world.Nodes[0].Node));
+        var hold = new HoldHistory
+        {
+            Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, Name = "nightly", Begin = true,
+        };
+        world.Run(backups.HoldAsync(range.Group, hold, world.SoonEnough));
+        foreach (var chunk in Enumerable.Range(0, 5000).Chunk(500)) Write(world, chunk.Select(i => $"a{i:0000}"));
+
+        world.RunUntil(() => Latest(world)?.Plan.State == BalanceState.Stuck, Limit, () => Summary(world));
+        Assert.Contains("the continuous backup 'nightly'", Summary(world), StringComparison.Ordinal);
+        Assert.Empty(world.Map.EndedHandOffs);
+
+        world.Run(backups.ReleaseAsync("nightly", world.SoonEnough));
+        world.RunUntil(() => world.Map.EndedHandOffs.Count > 0, Limit, () => Summary(world));
+        Assert.Equal(HandOffPhase.Committed, world.Map.EndedHandOffs[0].Phase);
+    }
+
+    [Fact]
     public void A_large_prefix_is_named_and_is_split_only_after_it_has_been_spread()
     {
         using var world = Started(3, nodes: 3, Quick with { MoveBytes = 16 << 10 });

@@ -116,7 +116,8 @@ public sealed class PlannerTests
         cluster.RunFor(TimeSpan.FromMinutes(20));
 
         Assert.InRange(cluster.Ended.Count, 5, 8);
-        Assert.Contains("after an aborted hand-off", cluster.Plan!.Summary, StringComparison.Ordinal);
+        Assert.Equal(BalanceState.Stuck, cluster.Plan!.State);
+        Assert.Contains("were aborted", cluster.Plan.Summary, StringComparison.Ordinal);
         cluster.Aborts = _ => false;
         cluster.RunFor(TimeSpan.FromMinutes(20));
         Assert.InRange(cluster.NodeImbalance, 1, 1.15);
