@@ -50,7 +50,8 @@ internal sealed class NodeRuntime
         Budgets = new NodeBudgets(options);
         _background = new BackgroundWorker(time, failure);
         var maintenance = new MaintenanceQueue(_background,
-            () => View.Replicas.Select(replica => View.FindApplier(replica.Group)).OfType<ReplicaApplier>());
+            () => View.Replicas.Select(replica => View.FindApplier(replica.Group)).OfType<ReplicaApplier>(),
+            () => services.FileSystem.AvailableBytes(options.DataDirectory) / 2 < options.DiskReserveBytes);
         var checkpoints = new ReplicaCheckpoints(Registry, maintenance, _background, directory, logger);
         WalWriter = new WalWriter(wal, time, failure, services.Measures, () => View, checkpoints.TryRequest);
 

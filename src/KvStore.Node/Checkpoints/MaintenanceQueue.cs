@@ -21,6 +21,7 @@ internal sealed class MaintenanceQueue
 
     private readonly BackgroundWorker _background;
     private readonly Func<IEnumerable<ReplicaApplier>> _appliers;
+    private readonly Func<bool> _isDiskScarce;
     private readonly Queue<Job> _waiting = new();
     /// <summary>Whose checkpoint found no room, or whose last pass has not given its space back yet.</summary>
     private readonly List<ReplicaApplier> _unfinished = [];
@@ -29,9 +30,11 @@ internal sealed class MaintenanceQueue
 
     /// <param name="background">Not started yet.</param>
     /// <param name="appliers">Those of the node.</param>
-    public MaintenanceQueue(BackgroundWorker background, Func<IEnumerable<ReplicaApplier>> appliers)
+    /// <param name="isDiskScarce">Whether the disk is so full that even a little garbage is worth reclaiming.</param>
+    public MaintenanceQueue(BackgroundWorker background, Func<IEnumerable<ReplicaApplier>> appliers,
+        Func<bool> isDiskScarce)
     {
-        (_background, _appliers) = (background, appliers);
+        (_background, _appliers, _isDiskScarce) = (background, appliers, isDiskScarce);
         background.AddTimer(Look);
     }
 
@@ -65,10 +68,10 @@ internal sealed class MaintenanceQueue
 
     private void End(GroupStore? store)
     {
-        if (store is not null && NeedsReclaim(store, _running!.Applier.Replica))
+        if (store is not null && HasWork(store, _running!.Applier.Replica))
         {
             _unfinished.Add(_running.Applier);
-            Reclaim(store, _running.Applier.Replica);
+            Reclaim(store, _running.Applier);
         }
         _running = null;
         StartNext();
@@ -80,24 +83,29 @@ internal sealed class MaintenanceQueue
         _nextLook = now + LookInterval;
         foreach (var applier in _appliers())
             if (applier.Replica.StoppedReason is null
-                && (_unfinished.Contains(applier) || NeedsReclaim(applier.Store, applier.Replica)))
+                && (_unfinished.Contains(applier) || HasWork(applier.Store, applier.Replica)))
                 WantCheckpoint(applier);
         return _nextLook;
     }
 
     /// <summary>Each pass over a store with a corrupt record would copy records and then fail at that one.</summary>
-    private static bool NeedsReclaim(GroupStore store, GroupReplica replica) =>
-        replica.Corruption is null && store.NeedsReclaim;
+    private bool HasWork(GroupStore store, GroupReplica replica) =>
+        replica.Corruption is null && (store.NeedsReclaim || NeedsSweep(store));
 
-    private static void Reclaim(GroupStore store, GroupReplica replica)
+    /// <summary>A sweep continues after the disk has room again, so that all deleted data frees its space.</summary>
+    private bool NeedsSweep(GroupStore store) => store.IsSweeping || (store.IsWorthSweeping && _isDiskScarce());
+
+    private void Reclaim(GroupStore store, ReplicaApplier applier)
     {
         try
         {
-            store.Reclaim();
+            if (store.NeedsReclaim && store.Reclaim()) return;
+            // The checkpoint deletes the swept file, which makes room for the next step.
+            if (NeedsSweep(store) && store.Sweep()) WantCheckpoint(applier);
         }
         catch (RecordDamagedException damage)
         {
-            replica.ReportDamage(damage);
+            applier.Replica.ReportDamage(damage);
         }
     }
 

@@ -103,6 +103,8 @@ internal sealed class FasterRecordStore : IRecordStore
     public long LogEnd => _store.Log.TailAddress;
     public long LogBytes => _store.Log.TailAddress - _store.Log.BeginAddress;
 
+    public long OldestFileEnd => (_store.Log.BeginAddress / _options.SegmentBytes + 1) * _options.SegmentBytes;
+
     /// <summary>What the log takes of memory, or has as soon as it grows there.</summary>
     internal long MemoryBytes => _store.Log.MemorySizeBytes;
 
@@ -306,17 +308,29 @@ internal sealed class FasterRecordStore : IRecordStore
         return true;
     }
 
-    public bool Reclaim(long until, long liveBytes, IsLive isLive)
+    public bool Reclaim(long until, long liveBytes, IsLive isLive) =>
+        RunPass(until, () => TryCompact(until, Math.Min(liveBytes, until - _store.Log.BeginAddress), isLive));
+
+    public long? ReclaimOldestFile(IsLive isLive)
     {
-        Invariant.That(Interlocked.Exchange(ref _reclaiming, 1) == 0, "one reclaim pass at a time");
-        try
+        var (until, live, dead) = (OldestFileEnd, 0L, 0L);
+        return RunPass(until, () =>
         {
-            return !_disposed && Failure is null && ReclaimUntil(until, liveBytes, isLive);
-        }
-        finally
-        {
-            Volatile.Write(ref _reclaiming, 0);
-        }
+            using (var records = _store.Log.Scan(_store.Log.BeginAddress, until))
+                while (!_disposed && records.GetNext(out _))
+                {
+                    RequireRead();
+                    var bytes = records.NextAddress - records.CurrentAddress;
+                    if (isLive(in records.GetKey(), FasterFunctions.Bytes(ref records.GetValue()))) live += bytes;
+                    else dead += bytes;
+                }
+            // Large records leave up to half of a page empty, and the next checkpoint needs a little room of its own.
+            var needed = Math.Min(2 * live, _options.SegmentBytes) + _options.PageBytes;
+            if (!TryCompact(until, needed, isLive)) return false;
+            // The pass ends behind the last record, which may lie before the end of the file.
+            _store.Log.ShiftBeginAddress(until, truncateLog: false);
+            return true;
+        }) ? dead : null;
     }
 
     public void Dispose()
@@ -351,13 +365,23 @@ internal sealed class FasterRecordStore : IRecordStore
         if (Unread is { } failure) throw failure;
     }
 
-    private bool ReclaimUntil(long until, long liveBytes, IsLive isLive)
+    private bool RunPass(long until, Func<bool> pass)
     {
-        if (until > FlushedAddress) return false;
+        Invariant.That(Interlocked.Exchange(ref _reclaiming, 1) == 0, "one reclaim pass at a time");
+        try
+        {
+            return !_disposed && Failure is null && until <= FlushedAddress && pass();
+        }
+        finally
+        {
+            Volatile.Write(ref _reclaiming, 0);
+        }
+    }
+
+    private bool TryCompact(long until, long neededBytes, IsLive isLive)
+    {
         // FASTER waits for ever on a full disk.
-        if (_fileSystem.AvailableBytes(_directory) < _options.ReserveBytes
-            + Math.Min(liveBytes, until - _store.Log.BeginAddress))
-            return false;
+        if (_fileSystem.AvailableBytes(_directory) < _options.ReserveBytes + neededBytes) return false;
         try
         {
             using var session = NewSession();

@@ -20,6 +20,7 @@ public sealed class GroupStore : IDisposable
     /// <summary>Replaced whole by the apply thread; read by any thread.</summary>
     private volatile SortedDictionary<Stay, RangeStore> _ranges;
     private readonly LogMarks _marks = new();
+    private readonly LogSweep _sweep = new();
     private volatile bool _isDisposed;
 
     private GroupStore(IRecordStore records, SortedDictionary<Stay, RangeStore> ranges, ReadOnlyMemory<byte>? state,
@@ -134,26 +135,55 @@ public sealed class GroupStore : IDisposable
     /// One pass, on a background worker. False: nothing was given back; the next checkpoint brings another chance
     /// (<see cref="IRecordStore.Reclaim"/>).
     /// </summary>
-    public bool Reclaim()
+    public bool Reclaim() => RunPass(Tombstones.Drop, (owners, isLive) =>
+    {
+        if (_marks.Nearest(owners) is not { } until || !_records.Reclaim(until, LiveLogBytes, isLive)) return null;
+        _sweep.Reset();
+        return until;
+    });
+
+    /// <summary>Whether a sweep has begun and has not reached its end. Only the background worker may ask.</summary>
+    public bool IsSweeping => _sweep.Covers(_records.OldestFileEnd);
+
+    /// <summary>Whether a sweep would free enough space to be worth its I/O on a disk that is running out.</summary>
+    public bool IsWorthSweeping => _records.OldestFileEnd <= _records.LogEnd
+        && _sweep.Gain(SlackBytes) >= Math.Max(ReclaimBytesMin, _records.LogBytes / 16);
+
+    /// <summary>
+    /// Takes the next step of a <see cref="LogSweep"/>, or the first of a new one, on the background worker. The next
+    /// checkpoint deletes the reclaimed file. Returns false if the step needs a checkpoint or more room first.
+    /// </summary>
+    public bool Sweep()
+    {
+        if (!IsSweeping) _sweep.Begin(_records.LogEnd, SlackBytes);
+        return RunPass(Tombstones.Keep, (_, isLive) =>
+        {
+            var until = _records.OldestFileEnd;
+            if (_records.ReclaimOldestFile(isLive) is not { } dropped) return null;
+            _sweep.Advance(dropped);
+            return until;
+        });
+    }
+
+    /// <summary>
+    /// A pass that does not cover the copies of earlier passes must keep all tombstones. Otherwise, the copy of a
+    /// deleted key could outlive its tombstone, and the key would reappear at the next start.
+    /// </summary>
+    private enum Tombstones { Drop, Keep }
+
+    /// <param name="tombstones">What happens to tombstones that no reader can reach.</param>
+    /// <param name="pass">Returns the address at which the log now begins, or null if it has done nothing.</param>
+    private bool RunPass(Tombstones tombstones, Func<(RangeStore Range, Revision Dropped)[], IsLive, long?> pass)
     {
         // Each stay's compaction revision is read once, before the pass: what a later compaction drops stays live for
         // this pass, and no copy of a dead record outlives its tombstone.
         var ranges = _ranges;
         var owners = ranges.Values.Select(range => (Range: range, Dropped: range.DroppedThrough)).ToArray();
-        if (_marks.Nearest(owners) is not { } until) return false;
         var before = _records.LogBytes;
         var hasCopied = false;
         try
         {
-            var done = _records.Reclaim(until, LiveLogBytes, (in RecordId id, ReadOnlySpan<byte> record) =>
-            {
-                // A stay's records may belong to several ranges: its own and those that were split off it.
-                foreach (var (range, dropped) in owners)
-                    if (range.MayReach(id, record, dropped)) return hasCopied = true;
-                // A range that came since may hold it; nothing was shifted yet, so the pass is given up.
-                return ReferenceEquals(ranges, _ranges) ? false : throw new RangesChangedException();
-            });
-            if (!done) return false;
+            if (pass(owners, IsLive) is not { } until) return false;
             StoreLog.Reclaimed(_logger, before, _records.LogBytes);
             _marks.ForgetThrough(until);
             return true;
@@ -165,6 +195,16 @@ public sealed class GroupStore : IDisposable
         finally
         {
             if (hasCopied) _marks.Clear();
+        }
+
+        bool IsLive(in RecordId id, ReadOnlySpan<byte> record)
+        {
+            var isKept = tombstones == Tombstones.Keep && StoredRecord.Parse(record, id).IsTombstone;
+            // A stay's records may belong to several ranges: its own and those that were split off it.
+            foreach (var (range, dropped) in owners)
+                if (range.MayReach(id, record, isKept ? Revision.Zero : dropped)) return hasCopied = true;
+            // A range that was created since may hold the record. Nothing was shifted yet, so the pass is given up.
+            return ReferenceEquals(ranges, _ranges) ? false : throw new RangesChangedException();
         }
     }
 
@@ -197,6 +237,9 @@ public sealed class GroupStore : IDisposable
 
     /// <summary>What can be read takes about so much of the log: a header and padding beside its own bytes.</summary>
     private long LiveLogBytes => _ranges.Values.Sum(range => range.Index.RecordBytes) * 5 / 4;
+
+    /// <summary>The part of the log that is garbage, headers or padding.</summary>
+    private long SlackBytes => _records.LogBytes - _ranges.Values.Sum(range => range.Index.RecordBytes);
 
     private static GroupStore OpenAt(string directory, IFileSystem fileSystem, IRecordStoreFactory factory,
         ILogger logger)

@@ -55,6 +55,16 @@ public interface IRecordStore : IDisposable
     /// <param name="liveBytes">About how much of the log is live: the copies take no more.</param>
     bool Reclaim(long until, long liveBytes, IsLive isLive);
 
+    /// <summary>The address at which the log's oldest file ends.</summary>
+    long OldestFileEnd { get; }
+
+    /// <summary>
+    /// Does the same as <see cref="Reclaim"/> up to <see cref="OldestFileEnd"/>, so it needs room only for the live
+    /// records of one file. Returns the size of the dropped records, or null if it has done nothing.
+    /// </summary>
+    /// <exception cref="RecordDamagedException">The log could not be read.</exception>
+    long? ReclaimOldestFile(IsLive isLive);
+
     /// <summary>The address behind the newest record; it only grows. The apply thread's.</summary>
     long LogEnd { get; }
 

@@ -192,6 +192,11 @@ public class UnreadableStoreTests
             return true;
         }
 
+        public long OldestFileEnd => inner.OldestFileEnd;
+
+        public long? ReclaimOldestFile(IsLive isLive) =>
+            IsBroken ? throw new RecordDamagedException(What) : inner.ReclaimOldestFile(isLive);
+
         public bool Reclaim(long until, long liveBytes, IsLive isLive) =>
             IsBroken ? throw new RecordDamagedException(What) : inner.Reclaim(until, liveBytes, isLive);
     }

@@ -141,6 +141,17 @@ internal sealed class MemoryRecordStore : IRecordStore
         return true;
     }
 
+    /// <summary>The store has one file, which counts as complete as soon as it has grown since the last step.</summary>
+    public long OldestFileEnd { get; private set; } = 1;
+
+    public long? ReclaimOldestFile(IsLive isLive)
+    {
+        var before = LogBytes;
+        Reclaim(LogEnd, 0, isLive);
+        OldestFileEnd = LogEnd + 1;
+        return before - LogBytes;
+    }
+
     public void Dispose() => _disposed = true;
 
     // The lock keeps checkpoints out, so the files are never seen while they change.

@@ -19,7 +19,8 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
     public int LogReads;
     /// <summary>So many of the next reads of the record log that the disk is asked for fail.</summary>
     public int FailingLogReads;
-    public bool IsFull { get; set; }
+    /// <summary>The free space to report, or null for that of the real disk.</summary>
+    public long? FreeBytes { get; set; }
     public bool NothingIsCached { get; set; }
     /// <summary>A thread of the runtime's pool waited for the disk of the record log.</summary>
     public volatile bool PoolThreadWaited;
@@ -42,7 +43,7 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
     public void DeleteFile(string path) => inner.DeleteFile(path);
     public void DeleteDirectory(string path) => inner.DeleteDirectory(path);
     public void Rename(string from, string to) => inner.Rename(from, to);
-    public long AvailableBytes(string path) => IsFull ? 0 : inner.AvailableBytes(path);
+    public long AvailableBytes(string path) => FreeBytes ?? inner.AvailableBytes(path);
     public IDisposable? TryLock(string path) => inner.TryLock(path);
 
     public void SyncDirectory(string path)

@@ -78,15 +78,15 @@ internal sealed class StoreTwins : IDisposable
     /// <summary>Of FASTER's log.</summary>
     public bool FailLogSyncs { set => _faulty!.FailLogSyncs = value; }
 
-    public void FillDisk()
+    public void FillDisk(long freeBytes = 0)
     {
-        if (_faulty is not null) _faulty.IsFull = true;
-        else _memory!.CapacityBytes = _memory.UsedBytes + 1;
+        if (_faulty is not null) _faulty.FreeBytes = freeBytes;
+        else _memory!.CapacityBytes = _memory.UsedBytes + freeBytes + 1;
     }
 
     public void EmptyDisk()
     {
-        if (_faulty is not null) _faulty.IsFull = false;
+        if (_faulty is not null) _faulty.FreeBytes = null;
         else _memory!.CapacityBytes = 1 << 30;
     }
 
