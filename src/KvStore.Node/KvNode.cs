@@ -175,7 +175,7 @@ public sealed class KvNode : IDisposable
         : _runtime.IsStopping ? new(NodeErrorReason.Stopping, NodeError.Stopping.Message)
         : Membership.NotReady is { } notAMember ? notAMember
         : Readiness.Reason(_options.Id, _replicas.View) is not { } reason ? null
-        : _runtime.WalWriter.HasRoomForOthers ? new(NodeErrorReason.Other, reason)
+        : _runtime.WalWriter.Disk != Disk.DiskLevel.Full ? new(NodeErrorReason.Other, reason)
         : new(NodeErrorReason.DiskFull,
             $"{reason}; this node's disk is nearly full, so it cannot store the entries that it has missed");
 

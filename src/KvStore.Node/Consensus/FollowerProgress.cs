@@ -1,3 +1,5 @@
+using KvStore.Node.Disk;
+using KvStore.Node.Peer;
 using KvStore.Raft;
 
 namespace KvStore.Node.Consensus;
@@ -10,7 +12,7 @@ internal sealed class FollowerProgress
 {
     private readonly SortedDictionary<ReplicaId, LogIndex> _matched = [];
     /// <summary>The members that report a nearly full disk, with the time of their last report.</summary>
-    private readonly SortedDictionary<ReplicaId, MonotonicTime> _nearlyFull = [];
+    private readonly SortedDictionary<ReplicaId, (DiskLevel Level, MonotonicTime At)> _nearlyFull = [];
 
     /// <summary>When a member last answered a heartbeat of this leader.</summary>
     private readonly SortedDictionary<ReplicaId, MonotonicTime> _heard = [];
@@ -58,22 +60,23 @@ internal sealed class FollowerProgress
     }
 
     /// <summary>Records whether another member reports a nearly full disk.</summary>
-    public void ObserveDisk(ReplicaId from, bool isNearlyFull, MonotonicTime now)
+    public void ObserveDisk(ReplicaId from, GroupMessage message, MonotonicTime now)
     {
-        if (isNearlyFull) _nearlyFull[from] = now;
+        if (message.DiskNearlyFull) _nearlyFull[from] = (message.DiskFull ? DiskLevel.Full : DiskLevel.NearlyFull, now);
         else if (_nearlyFull.Count > 0) _nearlyFull.Remove(from);
     }
 
     /// <summary>
-    /// Returns a voter whose disk is nearly full, or none. A voter that has been unresponsive for
+    /// Returns the voter with the fullest disk, or none if all have room. A voter that has been unresponsive for
     /// <paramref name="silence"/> is ignored, because new writes do not reach it.
     /// </summary>
-    public ReplicaId NearlyFull(Configuration configuration, MonotonicTime now, TimeSpan silence)
+    public (ReplicaId Voter, DiskLevel Level) Fullest(Configuration configuration, MonotonicTime now, TimeSpan silence)
     {
-        if (_nearlyFull.Count == 0) return ReplicaId.None;
-        foreach (var (member, said) in _nearlyFull)
-            if (now - said < silence && configuration.IsVoter(member)) return member;
-        return ReplicaId.None;
+        var fullest = (Voter: ReplicaId.None, Level: DiskLevel.Roomy);
+        if (_nearlyFull.Count == 0) return fullest;
+        foreach (var (member, (level, at)) in _nearlyFull)
+            if (level > fullest.Level && now - at < silence && configuration.IsVoter(member)) fullest = (member, level);
+        return fullest;
     }
 
     /// <summary>

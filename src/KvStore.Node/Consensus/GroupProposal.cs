@@ -17,16 +17,4 @@ internal sealed record GroupProposal(GroupCommand Command, MonotonicTime Deadlin
     public bool NamedByIndex =>
         Command.CommandCase is GroupCommand.CommandOneofCase.OpenSession or GroupCommand.CommandOneofCase.CreateRange
         || Command.Migrate is { Begin: not null } or { Abandon: not null };
-
-    /// <summary>
-    /// Whether the command ends a transaction's part or the pause of a hand-off. A full disk must not refuse it,
-    /// because reads wait for it. The steps that drop a keyspace also count, because they free space.
-    /// </summary>
-    public bool ReleasesKeyLocks => Command.CommandCase is GroupCommand.CommandOneofCase.FinishPart
-        or GroupCommand.CommandOneofCase.ResolvePart or GroupCommand.CommandOneofCase.ForgetCommits
-        or GroupCommand.CommandOneofCase.ReleaseReservation
-        || Command.DropRanges is not null
-        || Command.ChangeClusterMap is { DropKeyspace: not null } or { ConfirmDrop: not null }
-        || Command.HandOffStep?.Finish is not null
-        || Command.ChangeClusterMap is { HasCommitHandOff: true } or { AbortHandOff: not null };
 }

@@ -1,3 +1,4 @@
+using KvStore.Node.Disk;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine.Entries;
@@ -167,24 +168,31 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
         FailAppended(LostLeadership());
     }
 
-    public void RefuseWaiting(NodeError definite)
+    public void RefuseWaiting(NodeError definite) => Refuse(definite, static _ => false, static _ => false);
+
+    /// <summary>Rejects the waiting proposals that must not use the disk reserve.</summary>
+    public void RefuseGrowth(DiskLevel level, NodeError definite) => Refuse(definite,
+        batch => ReserveRules.Permits(level, batch.Commands), command => ReserveRules.Permits(level, command));
+
+    private void Refuse(NodeError definite, Func<WriteBatch, bool> keepsBatch, Func<GroupCommand, bool> keepsCommand)
     {
-        while (_batches.TryDequeue(out var batch))
+        for (var left = _batches.Count; left > 0; left--)
         {
+            var batch = _batches.Dequeue();
+            if (keepsBatch(batch))
+            {
+                _batches.Enqueue(batch);
+                continue;
+            }
             replica.Unqueue(batch);
             batch.Failed(definite);
         }
-        while (_groupCommands.TryDequeue(out var proposal)) proposal.Completed(LogIndex.None, default, definite);
-    }
-
-    /// <summary>Rejects the waiting proposals, except those that release key locks.</summary>
-    public void RefuseGrowth(NodeError definite)
-    {
-        var kept = _groupCommands.Where(proposal => proposal.ReleasesKeyLocks).ToList();
         for (var left = _groupCommands.Count; left > 0; left--)
-            if (_groupCommands.Dequeue() is { ReleasesKeyLocks: false } other) _groupCommands.Enqueue(other);
-        RefuseWaiting(definite);
-        foreach (var proposal in kept) _groupCommands.Enqueue(proposal);
+        {
+            var proposal = _groupCommands.Dequeue();
+            if (keepsCommand(proposal.Command)) _groupCommands.Enqueue(proposal);
+            else proposal.Completed(LogIndex.None, default, definite);
+        }
     }
 
     public void FailAppended(NodeError error)

@@ -1,3 +1,5 @@
+using KvStore.Node.Disk;
+using KvStore.Node.Replicas;
 using KvStore.Node.Transport;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
@@ -8,10 +10,11 @@ namespace KvStore.Node.Consensus;
 /// Encodes the Raft messages of one replica into the frames of a loop iteration, together with the node status that
 /// travels on them.
 /// </summary>
-internal sealed class RaftMessageSender(GroupId group, RaftNode raft, GroupTimes times, DriverServices services)
+internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, GroupTimes times, DriverServices services)
 {
     public void Send(IReadOnlyList<RaftMessage> messages, LoopTurn turn)
     {
+        var (group, disk) = (replica.Group, services.Wal.Disk);
         for (var i = 0; i < messages.Count; i++)
         {
             var node = services.Addresses.NodeOf(group, messages[i].To);
@@ -19,8 +22,9 @@ internal sealed class RaftMessageSender(GroupId group, RaftNode raft, GroupTimes
             var kind = messages[i].Kind;
             var message = FrameCodec.Encode(group, messages[i]);
             times.Tell(message, kind, turn.Now);
-            message.DiskNearlyFull = !services.Wal.HasRoom;
-            if (kind == MessageKind.Heartbeat) message.LeaderCommit = raft.Commit.Value;
+            (message.DiskNearlyFull, message.DiskFull) = (disk != DiskLevel.Roomy, disk == DiskLevel.Full);
+            if (kind == MessageKind.Heartbeat)
+                (message.LeaderCommit, message.FullNode) = (raft.Commit.Value, replica.FullNode.Value);
             if (kind == MessageKind.HeartbeatResponse)
             {
                 message.GroupsLed = (uint)services.Led.Count();

@@ -54,7 +54,7 @@ internal sealed class ReplicaDriver
             services.Map);
         _reads = new ReadRounds(replica, services.Random.Next(), services.Options);
         _leaderTasks = new LeaderTasks(replica, raft, clock, _proposals, _followers, services);
-        _messages = new RaftMessageSender(replica.Group, raft, _times, services);
+        _messages = new RaftMessageSender(replica, raft, _times, services);
         _tail = new LogTail(services.Options, services.Budgets, raft.FirstIndex.Previous);
     }
 
@@ -156,8 +156,10 @@ internal sealed class ReplicaDriver
         _returning.Observe(decoded, _raft.Term, _raft.Commit, now);
         if (decoded.Kind == MessageKind.HeartbeatResponse && Replica.Group == GroupId.Meta)
             _leaderTasks.ObserveVersion(from, message.ClusterVersion, now);
-        _followers.ObserveDisk(decoded.From, message.DiskNearlyFull, now);
-        if (!_services.Wal.HasRoomForOthers || _services.Wal.AwaitsCheckpoint)
+        _followers.ObserveDisk(decoded.From, message, now);
+        if (decoded.Kind == MessageKind.Heartbeat && decoded.Term >= _raft.Term)
+            Replica.FullNode = new NodeId(message.FullNode);
+        if (_services.Wal.Disk == DiskLevel.Full || _services.Wal.AwaitsCheckpoint)
         {
             if (FullDisk.Reduce(decoded, _raft) is not { } reduced) return;
             decoded = reduced;
@@ -348,19 +350,18 @@ internal sealed class ReplicaDriver
     }
 
     /// <summary>
-    /// Rejects the callers' proposals while a disk is nearly full. The leader's own few entries continue, because they
-    /// expire leases and compact history, which frees space.
+    /// Rejects the callers' proposals for which a voter's disk has no room. The leader's own few entries continue,
+    /// because they expire leases and compact history, which frees space.
     /// </summary>
     private void RefuseOnFullDisk(MonotonicTime now)
     {
-        var full = !_services.Wal.HasRoom ? _services.Options.Id
-            : _raft.Role == RaftRole.Leader
-                && _followers.NearlyFull(_raft.Configuration, now, _services.Options.ElectionTimeoutMax) is var follower
-                && follower != ReplicaId.None ? _services.Addresses.NodeOf(Replica.Group, follower)
-            : NodeId.None;
-        if (full == NodeId.None) return;
-        _renewals.MoveTo(_proposals, now);
-        _proposals.RefuseGrowth(FullDisk.Error(full));
+        if (_raft.Role != RaftRole.Leader) return;
+        var (voter, level) = _followers.Fullest(_raft.Configuration, now, _services.Options.ElectionTimeoutMax);
+        if (_services.Wal.Disk is var own && own >= level) (voter, level) = (Replica.Id, own);
+        Replica.FullNode = level == DiskLevel.Roomy ? NodeId.None : NodeOf(voter);
+        if (level == DiskLevel.Roomy) return;
+        if (level == DiskLevel.Full) _renewals.MoveTo(_proposals, now);
+        _proposals.RefuseGrowth(level, FullDisk.Error(Replica.FullNode, level));
     }
 
     private void CarryOut(Ready ready, LoopTurn turn)

@@ -8,11 +8,11 @@ namespace KvStore.Node.Disk;
 /// </summary>
 internal static class FullDisk
 {
-    /// <summary>The error for writes while a node's disk is nearly full.</summary>
-    public static NodeError Error(NodeId node) =>
-        new(NodeErrorCode.ResourceExhausted,
-            $"the disk of node {node} is nearly full: writes are refused until space is freed, but reads are still "
-            + "served")
+    /// <summary>The error for a proposal that a node's disk has no room for.</summary>
+    public static NodeError Error(NodeId node, DiskLevel level) =>
+        new(NodeErrorCode.ResourceExhausted, $"the disk of node {node} is nearly full: " + (level == DiskLevel.Full
+            ? "too little of its reserve is left, so even deletions are refused; remove other files or enlarge the disk"
+            : "writes are refused until space is freed, but reads and deletions are still served"))
         {
             Reason = NodeErrorReason.DiskFull, RetryAfter = TimeSpan.FromSeconds(1),
         };

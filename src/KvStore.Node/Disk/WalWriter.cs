@@ -30,8 +30,7 @@ internal sealed class WalWriter : NodeWorker
     private MonotonicTime _askAgainAt;
     private (GroupId Group, LogIndex First) _asked;
     private volatile bool _awaitsCheckpoint;
-    private volatile bool _hasRoom;
-    private volatile bool _hasRoomForOthers;
+    private volatile DiskLevel _disk;
     private volatile bool _isRoomWanted;
 
     /// <param name="wal">The WAL, which nothing else may write.</param>
@@ -51,15 +50,12 @@ internal sealed class WalWriter : NodeWorker
         _measures = measures;
         _view = view;
         _tryCheckpoint = tryCheckpoint;
-        (_hasRoom, _hasRoomForOthers) = (wal.HasRoom, wal.HasRoomForOthers);
+        _disk = LevelOf(wal);
         _inbox = new Inbox<WalSubmission>(this);
     }
 
-    /// <summary>False while the disk is too full to accept proposals.</summary>
-    public bool HasRoom => _hasRoom;
-
-    /// <summary>False while the disk is too full even for entries that other leaders replicate to this node.</summary>
-    public bool HasRoomForOthers => _hasRoomForOthers;
+    /// <summary>How full the disk was after the last write or check.</summary>
+    public DiskLevel Disk => _disk;
 
     /// <summary>
     /// Whether the WAL is at its target size and a checkpoint will shrink it. Until then, writes wait and replicated
@@ -109,11 +105,14 @@ internal sealed class WalWriter : NodeWorker
     {
         var now = _time.Now;
         var again = _wal.Idle(now);
-        (_hasRoom, _hasRoomForOthers) = (_wal.HasRoom, _wal.HasRoomForOthers);
+        _disk = LevelOf(_wal);
         KeepToTarget(now);
-        if ((!_hasRoom || _wal.IsAtTarget) && (again is null || again > CheckInterval)) again = CheckInterval;
+        if ((!_wal.HasRoom || _wal.IsAtTarget) && (again is null || again > CheckInterval)) again = CheckInterval;
         return again is { } wait ? now + wait : null;
     }
+
+    private static DiskLevel LevelOf(Wal wal) =>
+        wal.HasRoom ? DiskLevel.Roomy : wal.HasRoomForOthers ? DiskLevel.NearlyFull : DiskLevel.Full;
 
     private void KeepToTarget(MonotonicTime now)
     {

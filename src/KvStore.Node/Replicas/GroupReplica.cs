@@ -33,6 +33,7 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     private GroupStateMachine? _machine = machine;
     private ReplicaStatistics _statistics = ReplicaStatistics.None;
     private string? _stoppedReason;
+    private ulong _fullNode;
     private string? _receiving;
     private IWakeup? _watching;
 
@@ -71,6 +72,13 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     /// gives up its leadership (<see cref="MemberDuties"/>) and is rebuilt (<see cref="DamagedReplicas"/>).
     /// </summary>
     public string? Corruption { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
+
+    /// <summary>The node whose disk makes the group's leader refuse writes, as last reported; or none.</summary>
+    public NodeId FullNode
+    {
+        get => new(Volatile.Read(ref _fullNode));
+        set => Volatile.Write(ref _fullNode, value.Value);
+    }
 
     /// <summary>How far a RaftSnapshot is that is on its way here, in words; null: none is.</summary>
     public string? Receiving { get => Volatile.Read(ref _receiving); set => Volatile.Write(ref _receiving, value); }

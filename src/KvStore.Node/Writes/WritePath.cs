@@ -148,6 +148,8 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
             return VersionTooLow(ClusterVersions.EtcdRequired(map.ClusterVersion,
                 "a get with a revision, a total count, a sort order or a filter"));
         if (ValidateLeader(range.Group, out replica) is { } refusal) return refusal;
+        if (wal.Disk is var disk && !ReserveRules.Permits(disk, batch.Commands))
+            return FullDisk.Error(options.Id, disk);
         if (replica!.Machine is not { } machine) return replica.NotLeaderError();
         if (machine.Reconciliation.BlocksRequests) return replica.ReconcilingError();
         var owned = machine.Owned.Find(route.Range);
@@ -185,7 +187,6 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
                 LeaderNode = replicas.SomeNodeOf(group),
             };
         if (replica.StoppedReason is not null) return replica.StoppedError();
-        if (!replica.View.IsLeader) return replica.NotLeaderError();
-        return wal.HasRoom ? null : FullDisk.Error(options.Id);
+        return replica.View.IsLeader ? null : replica.NotLeaderError();
     }
 }

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using KvStore.Etcd.V3;
 using KvStore.Node;
+using KvStore.Node.Keyspaces;
 using KvStore.Raft;
 using KvStore.Server.Metrics;
 using KvStore.Server.Routes;
@@ -17,6 +18,8 @@ internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router route
     /// <summary>An unresponsive node must not use up the timeout of a client's health check.</summary>
     private static readonly TimeSpan AskOthersFor = TimeSpan.FromSeconds(1);
 
+    private readonly SpaceAlarms _space = new(node);
+
     /// <summary>Returns the keyspace's quota in bytes, or 0 if it has none.</summary>
     public long QuotaOf(EtcdKeyspace keyspace) =>
         long.CreateSaturating(ranges.Map.Find(keyspace.Range.Keyspace)?.Quota?.Bytes ?? 0);
@@ -26,20 +29,33 @@ internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router route
     {
         if (node.Status().Replicas.FirstOrDefault(replica => replica.Group == keyspace.Group) is not { } own)
             yield break;
-        if (disk.Free() < disk.Reserve || (own.StoppedReason is null && IsQuotaUsedUp(keyspace)))
+        if (disk.Free() < disk.Reserve
+            || (own.StoppedReason is null && (IsQuotaUsedUp(keyspace) || _space.IsAtLimit(keyspace.Range))))
             yield return AlarmType.Nospace;
         if (own.Alarm is not null) yield return AlarmType.Corrupt;
     }
 
-    /// <summary>Returns the alarms of all replicas that respond, or only this node's if another node asks.</summary>
-    public async Task<IEnumerable<AlarmMember>> ListAsync(EtcdKeyspace keyspace, ServerCallContext context)
+    /// <summary>
+    /// Returns the alarms that make this node unhealthy. As in etcd, one member's full disk counts on every member,
+    /// because all of them refuse writes.
+    /// </summary>
+    public IEnumerable<AlarmType> AffectingThisNode(EtcdKeyspace keyspace) =>
+        OfThisNode(keyspace).Union(_space.IsAnyDiskFull(keyspace.Group) ? [AlarmType.Nospace] : []);
+
+    /// <summary>
+    /// Lists or disarms the alarms of all replicas that respond, or only this node's if another node asks.
+    /// </summary>
+    public async Task<IEnumerable<AlarmMember>> ServeAsync(AlarmRequest request, EtcdKeyspace keyspace,
+        ServerCallContext context)
     {
+        if (request is { Action: AlarmRequest.Types.AlarmAction.Deactivate, Alarm: AlarmType.Nospace })
+            _space.Disarm(keyspace.Range);
         var own = OfThisNode(keyspace).Select(alarm => new AlarmMember { MemberID = node.Id.Value, Alarm = alarm });
         if (Router.IsForwarded(context)) return own;
         var others = await Task.WhenAll(
             from replica in ranges.Map.Find(keyspace.Group)?.Replicas ?? []
             where replica.Node != node.Id
-            select AskAsync(replica.Node, keyspace, context)).ConfigureAwait(false);
+            select AskAsync(replica.Node, request, keyspace, context)).ConfigureAwait(false);
         return own.Concat(others.SelectMany(alarms => alarms)).OrderBy(alarm => alarm.MemberID);
     }
 
@@ -47,7 +63,7 @@ internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router route
     private bool IsQuotaUsedUp(EtcdKeyspace keyspace) =>
         QuotaOf(keyspace) is > 0 and var quota && revisions.StoreOf(keyspace).Bytes >= quota - quota / 100;
 
-    private async Task<IEnumerable<AlarmMember>> AskAsync(NodeId other, EtcdKeyspace keyspace,
+    private async Task<IEnumerable<AlarmMember>> AskAsync(NodeId other, AlarmRequest request, EtcdKeyspace keyspace,
         ServerCallContext context)
     {
         if (router.ChannelTo(other) is not { } channel) return [];
@@ -55,7 +71,7 @@ internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router route
         options.Headers!.Add(EtcdKeyspaces.RelayHeader, keyspace.Name);
         try
         {
-            return (await new Maintenance.MaintenanceClient(channel).AlarmAsync(new AlarmRequest(), options)
+            return (await new Maintenance.MaintenanceClient(channel).AlarmAsync(request, options)
                 .ResponseAsync.ConfigureAwait(false)).Alarms;
         }
         catch (RpcException)

@@ -11,7 +11,7 @@ internal sealed class EtcdMaintenanceService(EtcdKeyspaces keyspaces, EtcdHeader
     public override Task<StatusResponse> Status(StatusRequest request, ServerCallContext context) =>
         status.ReadAsync(request, context);
 
-    /// <summary>Deactivating an alarm succeeds and changes nothing, because alarms clear by themselves.</summary>
+    /// <summary>Deactivating an alarm always succeeds, but an alarm whose cause persists stays active.</summary>
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
     {
         if (request.Action == AlarmRequest.Types.AlarmAction.Activate)
@@ -19,9 +19,10 @@ internal sealed class EtcdMaintenanceService(EtcdKeyspaces keyspaces, EtcdHeader
                 "alarms cannot be raised manually; use 'kvctl keyspace quota' to limit writes", context);
         var keyspace = keyspaces.Of(context);
         var response = new AlarmResponse { Header = headers.Of(keyspace) };
+        var active = await alarms.ServeAsync(request, keyspace, context).ConfigureAwait(false);
         if (request.Action == AlarmRequest.Types.AlarmAction.Get)
-            response.Alarms.AddRange((await alarms.ListAsync(keyspace, context).ConfigureAwait(false))
-                .Where(alarm => request.Alarm == AlarmType.None || alarm.Alarm == request.Alarm));
+            response.Alarms.AddRange(
+                active.Where(alarm => request.Alarm == AlarmType.None || alarm.Alarm == request.Alarm));
         return response;
     }
 

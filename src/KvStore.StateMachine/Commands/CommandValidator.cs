@@ -20,9 +20,9 @@ public static class CommandValidator
 {
     private const uint GetField = 2, ScanField = 7, OpenSessionField = 8, KeyspaceField = 1;
 
-    /// <summary>What the commands use that not every cluster version has.</summary>
+    /// <summary>What the commands use that a cluster version or a full disk may not permit.</summary>
     [Flags]
-    private enum Features { None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4, SelectedGet = 8 }
+    private enum Features { None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4, SelectedGet = 8, Value = 16 }
 
     /// <returns>Null when all is well.</returns>
     /// <param name="colocation">Of the range that the caller named; null: not known here, so apply alone decides what
@@ -48,6 +48,8 @@ public static class CommandValidator
                 return error;
             onlyStore &= command.Kind is CommandKind.Put or CommandKind.Delete;
             if (command.Ttl.IsPresent) features |= Features.Ttl;
+            if (command.Kind is CommandKind.Put or CommandKind.Increment || command.HasValue)
+                features |= Features.Value;
             givesVersions |= command.Version != 0;
             if (command.Fence.IsPresent) AddFence(ref fences, command.Fence);
             if (command.Lease != 0) (leases ??= []).Add(new LeaseId(command.Lease));
@@ -58,7 +60,7 @@ public static class CommandValidator
             Fences = fences, Leases = leases?.ToList(), OnlyStore = onlyStore, GivesVersions = givesVersions,
             UsesTtl = (features & Features.Ttl) != 0, AcrossRanges = (features & Features.AcrossRanges) != 0,
             UsesCrossRangeFeatures = (features & (Features.AcrossRanges | Features.UnchangedSince)) != 0,
-            UsesSelectedGets = (features & Features.SelectedGet) != 0,
+            UsesSelectedGets = (features & Features.SelectedGet) != 0, StoresValues = (features & Features.Value) != 0,
         };
         return null;
     }
@@ -117,6 +119,7 @@ public static class CommandValidator
         foreach (var operation in transaction.Success.Concat(transaction.Failure))
         {
             if (operation.Get is { } get && SelectedGet.Is(get)) features |= Features.SelectedGet;
+            if (operation.Put is not null) features |= Features.Value;
             if (operation.Put is { TtlMs: not 0 } or { KeepTtl: true }) features |= Features.Ttl;
             if (operation.Put is { Lease: not LeaseAttachments.None } put) (leases ??= []).Add(new LeaseId(put.Lease));
             else if (operation.Transaction is { } nested) Inspect(nested, ref leases, ref features);

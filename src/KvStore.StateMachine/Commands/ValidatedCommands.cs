@@ -26,6 +26,8 @@ public readonly record struct ValidatedCommands
     /// Puts and deletes alone: no command compares or answers a value, for which apply might have to wait.
     /// </summary>
     public bool OnlyStore { get; internal init; }
+    /// <summary>Whether any command may store a value. The others only read and delete.</summary>
+    public bool StoresValues { get; internal init; }
     /// <summary>Some put says which version its key has afterwards.</summary>
     public bool GivesVersions { get; internal init; }
     /// <summary>Whether any write sets or keeps a TTL.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
@@ -18,6 +19,12 @@ internal sealed class KeyspaceTable
     private volatile ImmutableSortedDictionary<KeyspaceId, RangesDropped> _dropped =
         ImmutableSortedDictionary<KeyspaceId, RangesDropped>.Empty;
 
+    /// <summary>
+    /// For each keyspace, the growth of the last write that its quota refused. It serves only for alarms, and is not
+    /// part of the replicated state. Any thread may change it.
+    /// </summary>
+    private readonly ConcurrentDictionary<KeyspaceId, long> _refused = [];
+
     public ImmutableSortedDictionary<KeyspaceId, KeyspaceQuota> Quotas => _quotas;
 
     public ImmutableSortedDictionary<KeyspaceId, RangesDropped> Dropped => _dropped;
@@ -37,25 +44,37 @@ internal sealed class KeyspaceTable
     {
         var id = new KeyspaceId(dropped.KeyspaceId);
         (_dropped, _quotas) = (_dropped.SetItem(id, dropped), _quotas.Remove(id));
+        ForgetRefusal(id);
     }
 
     /// <summary>Whether the quota allows a put. It always allows one that does not enlarge the range.</summary>
-    public bool AllowsPut(HostedRange range, ReadOnlySpan<byte> key, int valueBytes) =>
-        _quotas.IsEmpty || RoomIn(range) is var room && key.Length + valueBytes is var bytes
-        && (bytes <= room || bytes - range.Store.NewestBytesOf(key) <= room);
+    public bool AllowsPut(HostedRange range, ReadOnlySpan<byte> key, int valueBytes)
+    {
+        if (_quotas.IsEmpty) return true;
+        var (room, growth) = (RoomIn(range.Descriptor.Keyspace, range.Store.Bytes), (long)key.Length + valueBytes);
+        if (growth > room) growth -= range.Store.NewestBytesOf(key);
+        return Admit(range.Descriptor.Keyspace, growth, room);
+    }
 
     /// <summary>Checks the net growth of a range, so a transaction may make room with its own deletes.</summary>
     /// <exception cref="TransactionRefusedException">The writes would exceed the quota.</exception>
     public void RequireRoom(HostedRange range, StagedWrites staged)
     {
         if (_quotas.IsEmpty) return;
-        var (room, growth) = (RoomIn(range), 0L);
+        var (room, growth) = (RoomIn(range.Descriptor.Keyspace, range.Store.Bytes), 0L);
         for (var i = 0; i < staged.InOrder.Count; i++)
             if (staged.InOrder[i].Put is { Value: var put }) growth += put.Key.Length + put.Value.Length;
         for (var i = 0; i < staged.InOrder.Count && growth > room; i++)
             growth -= range.Store.NewestBytesOf(staged.InOrder[i].Key.Span);
-        if (growth > room) throw new TransactionRefusedException(CommandStatus.QuotaExceeded, "quota exceeded");
+        if (!Admit(range.Descriptor.Keyspace, growth, room))
+            throw new TransactionRefusedException(CommandStatus.QuotaExceeded, "quota exceeded");
     }
+
+    /// <summary>Whether the quota has refused a write that still would not fit into a range of this size.</summary>
+    public bool IsRefusing(KeyspaceId keyspace, long rangeBytes) =>
+        _refused.TryGetValue(keyspace, out var growth) && growth > RoomIn(keyspace, rangeBytes);
+
+    public void ForgetRefusal(KeyspaceId keyspace) => _refused.TryRemove(keyspace, out _);
 
     public void Capture(GroupState state)
     {
@@ -71,8 +90,16 @@ internal sealed class KeyspaceTable
 
     private void Set(KeyspaceQuota quota) => _quotas = _quotas.SetItem(new KeyspaceId(quota.KeyspaceId), quota);
 
-    /// <summary>The bytes by which the range may grow.</summary>
-    private long RoomIn(HostedRange range) =>
-        !_quotas.TryGetValue(range.Descriptor.Keyspace, out var quota) || quota.Bytes == 0 ? long.MaxValue
-        : quota.Exceeded ? 0 : Math.Max(0, (long)Math.Min(quota.Bytes, long.MaxValue) - range.Store.Bytes);
+    /// <summary>Returns whether a write fits. Records a refusal, or forgets one whose write would fit by now.</summary>
+    private bool Admit(KeyspaceId keyspace, long growth, long room)
+    {
+        if (growth > room) _refused[keyspace] = growth;
+        else if (_refused.TryGetValue(keyspace, out var refused) && refused <= room) ForgetRefusal(keyspace);
+        return growth <= room;
+    }
+
+    /// <summary>The bytes by which a range of this size may grow.</summary>
+    private long RoomIn(KeyspaceId keyspace, long rangeBytes) =>
+        !_quotas.TryGetValue(keyspace, out var quota) || quota.Bytes == 0 ? long.MaxValue
+        : quota.Exceeded ? 0 : Math.Max(0, (long)Math.Min(quota.Bytes, long.MaxValue) - rangeBytes);
 }

@@ -20,6 +20,8 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     private int _highestNumber;
     /// <summary>The segments below this one are to become obsolete, because one of them is corrupt.</summary>
     private volatile uint _retireBelow;
+    /// <summary>The segments below this one are to be reused, so that the log does not grow into the reserve.</summary>
+    private uint _reuseBelow;
 
     public SegmentFile Current => _live[^1];
     private SegmentFile Oldest => _live[0];
@@ -29,7 +31,8 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     private uint Middle => _live[_live.Count / 2].Segment;
 
     /// <summary>The groups should stop needing the segments below this one. Zero if they may keep their logs.</summary>
-    public uint ForgetBelow => Math.Max(IsNearTarget ? Middle : 0, Oldest.Segment < _retireBelow ? _retireBelow : 0);
+    public uint ForgetBelow => Math.Max(IsNearTarget ? Middle : 0,
+        Math.Max(_retireBelow, _reuseBelow) is var below && Oldest.Segment < below ? below : 0);
 
     /// <summary>No more batches may be written to the current segment.</summary>
     public bool IsCurrentRetired => Current.Segment < _retireBelow;
@@ -110,6 +113,8 @@ internal sealed class SegmentSet(IFileSystem fileSystem, WalOptions options) : I
     /// </summary>
     public SegmentFile TakeOrCreate(long bytesMin)
     {
+        if (_live.Count > 1 && fileSystem.AvailableBytes(options.Directory) < options.ReserveBytes)
+            _reuseBelow = Oldest.Segment + 1;
         if (bytesMin <= options.SegmentBytes && _free.Count > 0)
         {
             SegmentFile recycled = _free[0];

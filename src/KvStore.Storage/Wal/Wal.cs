@@ -251,8 +251,8 @@ public sealed class Wal : IDisposable
     public bool HasRoom => _hasRoom;
 
     /// <summary>
-    /// False when half of the reserve is used: what other nodes have proposed is no longer taken either, for a log that
-    /// cannot be written has failed for good.
+    /// False below <see cref="WalOptions.FloorBytes"/>. The node then also refuses deletions and the entries of other
+    /// leaders, because a failed write to the log would stop it.
     /// </summary>
     public bool HasRoomForOthers => _hasRoomForOthers;
 
@@ -469,7 +469,7 @@ public sealed class Wal : IDisposable
             available = _fileSystem.AvailableBytes(_options.Directory);
         _freeSpace.Observe(available);
         _hasRoom = available >= _options.ReserveBytes;
-        _hasRoomForOthers = available >= _options.ReserveBytes / 2;
+        _hasRoomForOthers = available >= _options.FloorBytes;
     }
 
     private void Fail(Exception reason)

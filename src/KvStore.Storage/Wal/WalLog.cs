@@ -27,7 +27,7 @@ internal static partial class WalLog
 
     [LoggerMessage(3006, LogLevel.Warning,
         "The disk of {Directory} is nearly full: {FreeMebibytes} MiB are free. With less than {ReserveMebibytes} "
-        + "MiB (DiskReserveMebibytes), writes are refused, but reads are still served")]
+        + "MiB (DiskReserveMebibytes), writes are refused, but reads and deletions are still served")]
     public static partial void DiskNearlyFull(
         ILogger logger, string directory, long freeMebibytes, long reserveMebibytes);
 

@@ -11,6 +11,9 @@ public sealed record WalOptions
     public long TargetBytes { get; init; } = 1536L << 20;
     /// <summary>Writes are refused (disk full) when fewer bytes than this are available.</summary>
     public long ReserveBytes { get; init; } = 256L << 20;
+
+    /// <summary>The part of the reserve that is kept for the next segment and for checkpoints.</summary>
+    public long FloorBytes => Math.Min(ReserveBytes / 2, SegmentBytes + (1L << 30));
     /// <summary>
     /// Called by the WAL writer when nothing has been written for a while: the disk has time for what nobody waits for.
     /// </summary>

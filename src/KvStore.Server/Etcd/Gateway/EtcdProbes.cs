@@ -42,7 +42,7 @@ internal sealed class EtcdProbes(KvNode node, EtcdKeyspaces keyspaces, EtcdAlarm
     {
         try
         {
-            var alarm = alarms.OfThisNode(keyspaces.Of(new GatewayCall(http.Request.Path, http)))
+            var alarm = alarms.AffectingThisNode(keyspaces.Of(new GatewayCall(http.Request.Path, http)))
                 .Select(type => type == AlarmType.Nospace ? "NOSPACE" : "CORRUPT").FirstOrDefault(alarmCounts);
             return alarm is null ? null : $"ALARM {alarm}";
         }

@@ -1,0 +1,23 @@
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Keyspaces;
+
+/// <summary>Reports from this node's replica of a range whether writes are refused for lack of space.</summary>
+internal sealed class SpaceAlarms(KvNode node)
+{
+    /// <summary>Whether the disk of any voter of the group is nearly full.</summary>
+    public bool IsAnyDiskFull(GroupId group) => Find(group) is { } replica && replica.FullNode != NodeId.None;
+
+    /// <summary>Whether the quota refuses a recent write, or the group's leases have used 99 % of their limit.</summary>
+    public bool IsAtLimit(RangeDescriptor range) => Find(range.Group)?.Machine is { } machine
+        && (!machine.Leases.HasRoom((long)(machine.Leases.BytesMax / 100))
+            || (machine.Owned.Find(range.Id) is { } owned
+                && machine.Keyspaces.IsRefusing(range.Keyspace, owned.Store.Bytes)));
+
+    /// <summary>Forgets the refused write, which may be too large ever to fit into the quota.</summary>
+    public void Disarm(RangeDescriptor range) => Find(range.Group)?.Machine?.Keyspaces.ForgetRefusal(range.Keyspace);
+
+    private GroupReplica? Find(GroupId group) => node.HandOffs.Services.View().Find(group);
+}
