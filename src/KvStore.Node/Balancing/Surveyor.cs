@@ -81,7 +81,8 @@ internal sealed class Surveyor(BalancingPolicy policy)
                 Ranges = trend.Ranges, Aborts = aborts, UnevenFor = now - trend.UnevenSince,
                 BusyFor = isBusy ? trend.BusyFor : null, Tolerance = _tolerances[index],
                 Obstacle = trend.Obstacle ?? (until is { } end && now < end
-                    ? $"group {group.Id} waits {BalanceText.Time(end - now)} after an aborted hand-off: {cause}" : null),
+                    ? $"group {group.Id} waits {BalanceText.Time(end - now)} after an aborted hand-off: {cause}"
+                    : null),
                 Blocker = trend.BlockingBackup is { } backup
                     ? $"the continuous backup '{backup}' cannot follow ranges that move; continue it with the kvctl "
                         + "of this release, or release its retention hold"

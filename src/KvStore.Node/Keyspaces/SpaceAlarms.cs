@@ -10,7 +10,7 @@ internal sealed class SpaceAlarms(KvNode node)
     /// <summary>Whether the disk of any voter of the group is nearly full.</summary>
     public bool IsAnyDiskFull(GroupId group) => Find(group) is { } replica && replica.FullNode != NodeId.None;
 
-    /// <summary>Whether the quota refuses a recent write, or the group's leases have used 99 % of their limit.</summary>
+    /// <summary>Whether the quota refuses a recent write, or the group's leases use 99 % of their limit.</summary>
     public bool IsAtLimit(RangeDescriptor range) => Find(range.Group)?.Machine is { } machine
         && (!machine.Leases.HasRoom((long)(machine.Leases.BytesMax / 100))
             || (machine.Owned.Find(range.Id) is { } owned

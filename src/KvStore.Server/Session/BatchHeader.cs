@@ -16,7 +16,7 @@ internal struct BatchHeader
     public ulong[] Ids;
     public OperationKind[] Kinds;
     public int Count;
-    public bool HasWrites, HasReads;
+    public bool HasWrites, HasReads, MayDelete;
 
     public readonly bool HasTransactions => Array.IndexOf(Kinds, OperationKind.Transaction, 0, Count) >= 0;
 
@@ -82,6 +82,7 @@ internal struct BatchHeader
             or OperationKind.Transaction)
             HasWrites = true;
         else HasReads = true;
+        MayDelete |= kind is OperationKind.Delete or OperationKind.CompareAndSwap or OperationKind.Transaction;
         Ids[Count] = id;
         Kinds[Count++] = kind;
     }

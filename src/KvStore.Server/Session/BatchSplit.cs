@@ -22,19 +22,25 @@ internal static class BatchSplit
     {
         if (header.Count == 1 || !header.HasTransactions) return null;
         foreach (var operation in new PartEnumerator(batch, OperationTag))
-            if (IsAcrossRanges(operation)) return Split(batch);
+            if (IsAcrossRanges(operation)) return Split(batch, IsAcrossRanges);
         return null;
     }
 
-    private static List<ReadOnlyMemory<byte>> Split(ReadOnlySpan<byte> batch)
+    /// <summary>
+    /// Gives every operation a batch of its own, in order. A nearly full disk refuses a whole batch that stores a
+    /// value, and would otherwise refuse the deletions that a client has sent together with its puts.
+    /// </summary>
+    public static List<ReadOnlyMemory<byte>> Singly(ReadOnlySpan<byte> batch) => Split(batch, static _ => true);
+
+    private static List<ReadOnlyMemory<byte>> Split(ReadOnlySpan<byte> batch, Func<ReadOnlySpan<byte>, bool> isAlone)
     {
-        var (head, others, transactions) = (new ArrayBufferWriter<byte>(), new List<Range>(), new List<Range>());
+        var (head, others, alone) = (new ArrayBufferWriter<byte>(), new List<Range>(), new List<Range>());
         var reader = new WireReader(batch);
         for (var start = 0; reader.TryReadTag(out var tag); start = reader.Position)
         {
             if (tag == OperationTag)
             {
-                var list = IsAcrossRanges(reader.ReadBytes()) ? transactions : others;
+                var list = isAlone(reader.ReadBytes()) ? alone : others;
                 list.Add(start..reader.Position);
                 continue;
             }
@@ -42,7 +48,7 @@ internal static class BatchSplit
             head.Write(batch[start..reader.Position]);
         }
 
-        var batches = new List<ReadOnlyMemory<byte>>(transactions.Count + 1);
+        var batches = new List<ReadOnlyMemory<byte>>(alone.Count + 1);
         if (others.Count > 0)
         {
             var rest = new ArrayBufferWriter<byte>(batch.Length);
@@ -50,7 +56,7 @@ internal static class BatchSplit
             foreach (var field in others) rest.Write(batch[field]);
             batches.Add(rest.WrittenMemory);
         }
-        foreach (var field in transactions) batches.Add((byte[])[.. head.WrittenSpan, .. batch[field]]);
+        foreach (var field in alone) batches.Add((byte[])[.. head.WrittenSpan, .. batch[field]]);
         return batches;
     }
 

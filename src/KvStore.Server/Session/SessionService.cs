@@ -24,6 +24,8 @@ namespace KvStore.Server.Session;
 internal sealed class SessionService(KvNode node, RangeResolver ranges, KvService service, RequestLimits limits,
     KeyspaceNames keyspaces, SessionCounts counts, AccessGate gate, ITimeSource time)
 {
+    private readonly Node.Keyspaces.SpaceAlarms _space = new(node);
+
     public async Task RunAsync(IAsyncStreamReader<RawRequest> requests, IServerStreamWriter<RawResponse> responses,
         ServerCallContext context)
     {
@@ -94,7 +96,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
                 continue;
             }
             if (header.HasTransactions && !TryMarkCrossings(ref batch, header, traces, output)) continue;
-            if (!header.HasReads && BatchSplit.Of(batch.Span, header) is { } parts)
+            if (!header.HasReads && Split(batch.Span, header) is { } parts)
             {
                 foreach (var part in parts) WritePart(part, traces, output);
                 continue;
@@ -114,6 +116,11 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         SessionWire.Require(!reader.Malformed);
         return from + reader.Position;
     }
+
+    /// <summary>Returns the batches that replace a batch of writes, or null if it can be proposed as it is.</summary>
+    private List<ReadOnlyMemory<byte>>? Split(ReadOnlySpan<byte> batch, in BatchHeader header) =>
+        header is { Count: > 1, MayDelete: true } && node.Map?.Find(new RangeId(header.Range)) is { } range
+        && _space.IsAnyDiskFull(range.Group) ? BatchSplit.Singly(batch) : BatchSplit.Of(batch, header);
 
     /// <summary>Leaves of the batch what is to be carried out; false: nothing.</summary>
     private bool Admit(ref ReadOnlyMemory<byte> batch, ref BatchHeader header, SessionTraces? traces,

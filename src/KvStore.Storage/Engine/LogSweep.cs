@@ -10,7 +10,7 @@ internal sealed class LogSweep
     /// <summary>Where the log ended when the sweep began. The records behind it are copies or newer.</summary>
     private long _end;
 
-    /// <summary>The slack that the last sweep could not remove. It keeps a full disk from being swept forever.</summary>
+    /// <summary>The slack that the last sweep could not remove. Without it, sweeps would repeat forever.</summary>
     private long _slackLeft;
 
     /// <summary>Whether the file that ends at this address is part of the sweep.</summary>

@@ -50,9 +50,9 @@ public sealed class BucketFeatureTests : IAsyncLifetime
     [Fact]
     public async Task A_deletion_removes_all_versions_of_its_file_and_of_no_other()
     {
-        _bucket.VersionsMax = 20;
+        _bucket.VersionsMax = 100;
         using var storage = _bucket.Open(_time);
-        foreach (var name in (string[])["file", "file", "file2", "file2"])
+        foreach (var name in Enumerable.Repeat("file", 60).Concat(["file2", "file2"]))
             await storage.ReplaceAsync(name, One, default);
         await storage.DeleteAsync("file", default);
         Assert.Empty(_bucket.VersionsOf("in/file"));

@@ -167,7 +167,7 @@ internal sealed class FakeBucket : IAsyncDisposable
         return (200, []);
     }
 
-    /// <summary>Lists two versions a page, by key and then newest first.</summary>
+    /// <summary>Lists the first page of versions, by key and then newest first.</summary>
     private byte[] ListVersions(IQueryCollection query)
     {
         var listed = _versions.Where(key => key.Key.StartsWith(query["prefix"].ToString(), StringComparison.Ordinal))
@@ -177,7 +177,8 @@ internal sealed class FakeBucket : IAsyncDisposable
                 return $"<{kind}><Key>{key.Key}</Key><VersionId>{id}</VersionId>"
                     + $"<IsLatest>{(age == 0 ? "true" : "false")}</IsLatest></{kind}>";
             }));
-        return Encoding.UTF8.GetBytes($"<ListVersionsResult>{string.Concat(listed.Take(2))}</ListVersionsResult>");
+        var page = listed.Take(int.Parse(query["max-keys"].ToString(), CultureInfo.InvariantCulture));
+        return Encoding.UTF8.GetBytes($"<ListVersionsResult>{string.Concat(page)}</ListVersionsResult>");
     }
 
     private (int, byte[]) AssumeRole(string form) =>

@@ -112,8 +112,9 @@ public sealed class DiskReserveTests
         Fill(world, reserve - (2 << 20), [0]);
         AssertRefused(() => world.Put("apple/new", "1"), "is nearly full");
 
-        var delete = Txn.Command(Txn.Of(Txn.DeleteAll("apple/000", "apple/060")));
-        world.Run(world.Propose(world.Nodes[0], world.RangeOf("apple/"), delete));
+        var deletes = Enumerable.Range(0, 60)
+            .Select(i => new Command { Delete = new() { Key = Bytes($"apple/{i:000}") } });
+        world.Run(world.Propose(world.Nodes[0], world.RangeOf("apple/"), [.. deletes]));
         world.RunFor(TimeSpan.FromSeconds(40));
         world.Put("apple/new", "1");
         Assert.Equal(100_000, world.Get("apple/060")!.Length);

@@ -66,6 +66,37 @@ public sealed class NoSpaceTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_deletion_is_not_refused_with_a_put_in_the_same_batch()
+    {
+        await _client.PutAsync("a/old", "1");
+        foreach (var disk in _disks) disk.IsFull = true;
+        await Patiently.UntilAsync(async () => await IsRefusedAsync("probe", 1), "a put is refused");
+        var range = (await _client.Cluster.MapAsync()).Ranges
+            .Last(place => place.Keyspace == "default" && place.Keys.Start.Span.SequenceCompareTo("a/old"u8) <= 0);
+        var batch = new Protocol.V1.Batch
+        {
+            Route = new() { RangeId = range.Id, Epoch = range.Epoch },
+            Operations =
+            {
+                new Protocol.V1.Operation { Id = 1, Put = new() { Key = Bytes("a/new") } },
+                new Protocol.V1.Operation { Id = 2, Delete = new() { Key = Bytes("a/old") } },
+            },
+        };
+
+        // Only the leader accepts the batch.
+        foreach (var endpoint in _nodes.Endpoints)
+        {
+            using var channel = GrpcChannel.ForAddress(endpoint);
+            using var session = new Protocol.V1.Kv.KvClient(channel).Session();
+            await session.RequestStream.WriteAsync(new() { Batches = { batch } });
+            for (var results = 0; results < 2; results += session.ResponseStream.Current.Results.Count)
+                Assert.True(await session.ResponseStream.MoveNext());
+        }
+        Assert.Null(await _client.GetAsync("a/old"));
+        Assert.Null(await _client.GetAsync("a/new"));
+    }
+
+    [Fact]
     public async Task A_put_that_the_quota_refuses_raises_NOSPACE_until_it_would_fit_or_the_alarm_is_disarmed()
     {
         await _client.Keyspaces.SetQuotaAsync("etcd", 1000);
