@@ -100,6 +100,22 @@ internal sealed class FasterLogMemory
         store.Log.SetEmptyPageCount(_bufferPages - 1 - FullPages, wait: false);
     }
 
+    /// <summary>
+    /// Closes the store and returns its pages to the operating system. The garbage collector would keep them resident,
+    /// because it does not compact pinned arrays. No page may be in use for a read or a write.
+    /// </summary>
+    public void Release(FasterKV<RecordId, SpanByte> store, Action close)
+    {
+        var faster = new FasterPages(store);
+        var pages = faster.Arrays.Zip(faster.Starts).Where(page => page.First is not null).ToList();
+        close();
+        foreach (var (array, start) in pages)
+        {
+            GiveBack(start, start + _pageBytes);
+            GC.KeepAlive(array);
+        }
+    }
+
     /// <summary>The log ends there: the memory behind it is made ready.</summary>
     public void Reach(long end)
     {
@@ -135,22 +151,19 @@ internal sealed class FasterLogMemory
             var used = page == first ? end % _pageBytes : 0;
             if (faster.Arrays[place] is null)
             {
-                // Zeros that the collector has from the system, and has not touched.
                 var made = GC.AllocateArray<byte>(_pageBytes + 2 * BlockBytes, pinned: true);
                 faster.Add(place, made, AlignUp(AddressOf(made)));
             }
-            else GiveBack(faster.Starts[place] + used, faster.Starts[place] + _pageBytes);
 
+            // A new array is resident too if the garbage collector has reused and cleared the memory of an earlier one.
+            GiveBack(faster.Starts[place] + used, faster.Starts[place] + _pageBytes);
             if (OperatingSystem.IsLinux())
                 _ = Libc.AdviseMemory((nint)faster.Starts[place], _pageBytes, Libc.AdviseHugePage);
             _ahead.Enqueue((faster.Arrays[place]!, faster.Starts[place]));
         }
     }
 
-    /// <summary>
-    /// FASTER has cleared it, and nothing was written there: the system has it back until it is touched, and then it is
-    /// zeros again.
-    /// </summary>
+    /// <summary>Returns memory to the operating system, which supplies zeros when it is touched again.</summary>
     private static void GiveBack(long from, long to)
     {
         from = AlignUp(from);

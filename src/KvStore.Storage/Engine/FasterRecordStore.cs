@@ -116,6 +116,8 @@ internal sealed class FasterRecordStore : IRecordStore
 
     internal bool IsDisposed => _disposed;
 
+    internal FasterPages LogPages => new(_store);
+
     public IReadOnlyList<(RecordId Id, byte[] Record)> SkippedRecords => _skipped;
 
     public IScrubTarget ScrubCheckpoint() => new CheckpointScrub(_checkpoints.Verify, _checkpoints.Version,
@@ -351,7 +353,7 @@ internal sealed class FasterRecordStore : IRecordStore
             session!.Dispose();
         }
 
-        CloseStore();
+        _memory.Release(_store, CloseStore);
     }
 
     private Exception? Failure => _checkpointRunner.Failure;

@@ -1,4 +1,5 @@
 using KvStore.Storage.Engine;
+using KvStore.Storage.Tests.FileSystem;
 
 namespace KvStore.Storage.Tests.Engine;
 
@@ -66,6 +67,23 @@ public sealed class LogMemoryTests
             }
             return most / PageBytes;
         }
+    }
+
+    [Fact]
+    public void A_closed_store_returns_its_pages_to_the_operating_system()
+    {
+        using var twins = new StoreTwins("faster");
+        var factory = new FasterRecordStoreFactory(twins.FileSystem, KilledWriter.Options with { ReserveBytes = 1 });
+        twins.FileSystem.CreateDirectory(twins.Directory);
+        var store = (FasterRecordStore)factory.Open(twins.Directory);
+        store.Append(new RecordId(new Stay(1), new Revision(1), 0), new byte[RecordBytes]);
+        var (array, start) = (store.LogPages.Arrays[0], (nint)store.LogPages.Starts[0]);
+        Assert.True(PageCache.IsResident(start));
+
+        store.Dispose();
+
+        Assert.False(PageCache.IsResident(start));
+        GC.KeepAlive(array);
     }
 
     /// <summary>Pages that reclaim takes out of memory are used again.</summary>

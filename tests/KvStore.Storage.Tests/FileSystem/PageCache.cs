@@ -13,7 +13,12 @@ internal static partial class PageCache
     {
         using var file = MemoryMappedFile.CreateFromFile(path, FileMode.Open, null, 0, MemoryMappedFileAccess.Read);
         using var view = file.CreateViewAccessor(0, 0, MemoryMappedFileAccess.Read);
-        Assert.Equal(0, InCore(view.SafeMemoryMappedViewHandle.DangerousGetHandle() + pageOffset, 1, out var state));
+        return IsResident(view.SafeMemoryMappedViewHandle.DangerousGetHandle() + pageOffset);
+    }
+
+    public static bool IsResident(nint pageAddress)
+    {
+        Assert.Equal(0, InCore(pageAddress, 1, out var state));
         return (state & 1) != 0;
     }
 
