@@ -9,6 +9,8 @@ public sealed class StyleTests
     private const int ColumnsMax = 120;
     // Where libc is not there the runtime's own call has to serve.
     private const string ForWindows = "src/KvStore.Storage/FileSystem/ManagedFile.cs";
+    // The one place where a test pauses between two checks of a condition.
+    private const string Polling = "tests/KvStore.Server.Tests/EndToEnd/Patiently.cs";
     private static readonly string[] Product = ["src"];
     private static readonly string[] All = ["src", "tests", "jepsen", "tools", "samples"];
 
@@ -48,7 +50,11 @@ public sealed class StyleTests
     [Fact]
     public void Tests_do_not_sleep() =>
         None(Matches(["tests"], @"Thread\.Sleep|Task\.Delay\(").Where(
-            m => !m.Contains("Timeout.Infinite", StringComparison.Ordinal)));
+            m => !m.Contains("Timeout.Infinite", StringComparison.Ordinal)
+                && !m.StartsWith(Polling, StringComparison.Ordinal)));
+
+    [Fact]
+    public void Tests_do_not_spin() => None(Matches(["tests"], @"while .*(Task|Thread)\.Yield\("));
 
     [Fact]
     public void Types_have_no_empty_names() =>

@@ -2,10 +2,11 @@ using System.Diagnostics;
 
 namespace KvStore.Server.Tests.EndToEnd;
 
-/// <summary>Waits that end by what is waited for. The limit is there for a product that does not work.</summary>
+/// <summary>Waits for a condition. The time limit only keeps a faulty product from hanging the test run.</summary>
 internal static class Patiently
 {
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(2);
 
     public static async Task FiredAsync(CancellationToken fired)
     {
@@ -21,8 +22,8 @@ internal static class Patiently
         var begin = Stopwatch.GetTimestamp();
         while (!await isSoAsync())
         {
-            if (Stopwatch.GetElapsedTime(begin) > Limit) throw new TimeoutException($"still not so: {what}");
-            await Task.Yield();
+            if (Stopwatch.GetElapsedTime(begin) > Limit) throw new TimeoutException($"Timed out waiting until {what}.");
+            await Task.Delay(PollInterval);
         }
     }
 }

@@ -32,7 +32,7 @@ public sealed class StorePagesTests
         var stopping = new Thread(closing.Stop);
         stopping.Start();
         // It ends up waiting, for the page cannot end before it may.
-        while (stopping.IsAlive && !stopping.ThreadState.HasFlag(ThreadState.WaitSleepJoin)) Thread.Yield();
+        SpinWait.SpinUntil(() => !stopping.IsAlive || stopping.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
         Assert.True(stopping.IsAlive, "the store closed while its page was being written");
         mayEnd.Set();
         stopping.Join();

@@ -117,7 +117,8 @@ public sealed class WorkQueueTests(SingleNode node)
         var workers = Task.WhenAll(Enumerable.Range(0, 3).Select(WorkAsync));
         foreach (var part in (int[])[jobs / 3, jobs * 2 / 3])
         {
-            while (Volatile.Read(ref completed) < part && !workers.IsCompleted) await Task.Yield();
+            await Patiently.UntilAsync(() => Volatile.Read(ref completed) >= part || workers.IsCompleted,
+                $"{part} jobs are completed");
             await RecipeNode.RestartAsync(node);
         }
         await workers.WaitAsync(RecipeNode.Patience);
