@@ -1,0 +1,84 @@
+#!/usr/bin/env bash
+# Opens the data of each earlier release, and runs the programs that were written for it (tests/releases).
+# usage: tests/scripts/releases.sh [COMMIT...]    default: all releases
+set -euo pipefail
+. "$(dirname "$0")/../../tools/lib.sh"
+command -v xz >/dev/null || { echo "skipped the data of earlier releases: xz is not installed"; exit 0; }
+build_product
+claim_cluster
+own_endpoints=$KVCTL_ENDPOINTS pids=()
+export KVCTL=$kvctl KVCOMPAT_PORT=$((base_port + 5))
+stop() {
+  local pid
+  for pid in "${pids[@]}"; do kill "$pid" 2>/dev/null && wait "$pid" || true; done
+  pids=()
+  "$kvctl" local down --wipe --directory "$directory/cluster" >/dev/null 2>&1 || true
+}
+trap 'stop; rm -rf "$directory"' EXIT
+# The stored data names its ports, so only one run can open it at a time.
+exec {data_claim}>"${TMPDIR:-/tmp}/kvstore-ports-18600"
+flock "$data_claim"
+
+quietly() { "$@" >"$directory/log" 2>&1 {data_claim}>&- || { echo "$release: failed: $*"; grep -v '^ok ' "$directory/log"; exit 1; }; }
+
+# run NAME COMMAND...: runs a check whose last line is "N passed, N failed".
+run() { quietly "${@:2}"; echo "= $release: $1: $(tail -n 1 "$directory/log")"; }
+
+start_new_cluster() {
+  export KVCTL_ENDPOINTS=$own_endpoints
+  quietly "$kvctl" local up --directory "$directory/cluster" --base-port "$base_port"
+}
+
+# build_copy FOLDER OPTION...: builds a program outside the checkout, so that the project's analyzer rules do not apply.
+build_copy() {
+  cp -r "$folder/$1" "$work/$1"
+  quietly dotnet build "$work/$1" -c $configuration -v q -nologo -p:RunAnalyzers=false "${@:2}"
+}
+
+same() { [ "$2" = "$3" ] || { echo "$release: $1: expected '$3', got '$2'"; tail -n 5 "$work"/*.log; exit 1; }; }
+code() { local code=0; "$@" >/dev/null 2>&1 || code=$?; echo $code; }
+
+# The first release has no script for its data. Its programs run on that data, so the nodes keep running.
+open_first_release() {
+  local n token
+  export KVCTL_ENDPOINTS=http://127.0.0.1:18600,18601,18602
+  tar xJf "$folder/three-nodes.tar.xz" -C "$work"
+  sed -i "s|@directory@|$work/three|g" "$work"/three/*.json
+  for n in 1 2 3; do "$server" --config "$work/three/node-$n.json" >"$work/node-$n.log" 2>&1 & pids+=($!); done
+  until "$kvctl" get alpha/1 --timeout 2s >/dev/null 2>&1; do
+    for n in "${pids[@]}"; do kill -0 "$n" || { echo "$release: a node has exited"; tail -n 5 "$work"/*.log; exit 1; }; done
+  done
+  "$kvctl" scan "" -o json --timeout 60s >"$work/content.json"
+  same "every key, value, revision and version" "$(grep -E '^    "(key|value|mod_revision|version)": ' "$work/content.json" | sed 's/,$//' | sha256sum | cut -d' ' -f1)" \
+    "$(cut -d' ' -f1 "$folder/content")"
+  same "a value of the past" "$("$kvctl" get history --revision 45)" one
+  same "a deleted key" "$(code "$kvctl" get alpha/7)" 3
+  same "the lease" "$("$kvctl" lease list -o json | grep -c 100000000002)" 1
+  same "a write with the lock's old token" "$(code "$kvctl" put held/x late --fence fixture:7)" 7
+  token=$("$kvctl" lock fixture -- sh -c 'echo $KVCTL_FENCING_TOKEN')
+  [ "$token" -gt 7 ] || same "the lock's next token" "$token" "more than 7"
+}
+
+# Runs the release's own SDK and kvctl while the current server splits, moves and merges their ranges.
+run_released_binaries() {
+  has_commit "$release" || { echo "skipped the binaries of release $release: this clone lacks that commit"; return; }
+  check_out_release "$release"
+  build_copy moving -p:KvRelease="$release_root" -p:NuGetAudit=false -p:TreatWarningsAsErrors=false
+  # The program chooses every hand-off.
+  KVSTORE_BalanceNewCluster=false start_new_cluster
+  run "SDK and kvctl under hand-offs" env -C "$work" dotnet "moving/bin/$configuration/net10.0/moving.dll"
+  stop
+}
+
+for release in ${*:-$(cd "$root/tests/releases" && basename -a ./*/)}; do
+  folder=$root/tests/releases/$release work=$directory/$release
+  mkdir "$work"
+  build_copy programs -p:KvRoot="$root" -p:KvServer=true
+  export KVCOMPAT_PROGRAM=$work/programs/bin/$configuration/net10.0/compat.dll
+  if [ -f "$folder/open" ]; then run data bash "$folder/open" "$root"; else open_first_release; fi
+  run kvctl bash "$folder/programs/kvctl.sh"
+  [ ${#pids[@]} -gt 0 ] || start_new_cluster
+  run SDK dotnet "$KVCOMPAT_PROGRAM"
+  stop
+  [ ! -d "$folder/moving" ] || run_released_binaries
+done
