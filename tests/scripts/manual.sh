@@ -7,6 +7,7 @@
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
+  "$root/tools/dev/manual-words" | tail -n 1 | sed 's/^/= /'
   unshare --map-root-user --net true 2>/dev/null || { echo "skipped manual: no network namespace can be made here"; exit 0; }
   build_jepsen
   "$root/tools/simulate" --help >/dev/null
@@ -40,6 +41,7 @@ fail() { echo "$page: $1"; cat "$home/out" "$home/err"; exit 1; }
 elsewhere() {
   case $1 in
     tools/test*) ;;                                            # what runs this script
+    "tools/up --native"*) ;;                                   # tools/test --all builds the same programs
     tools/bench*|*tools/kvbench*|tools/dev/profile*) ;;            # minutes on a machine that does nothing else
     tools/pack*|"dotnet nuget "*|"dotnet add "*|"dotnet tool "*) ;;  # packages.sh
     docker*|*localhost:8301*) ;;                               # container.sh

@@ -31,8 +31,8 @@ internal static class BenchSuite
                 break;
             case SuiteKind.Production:
                 new ProductionBench(workspace, floors).RunAsync(output).GetAwaiter().GetResult();
-                if (options.OtherCheckout is { } old) new CheckoutComparison(workspace, new(old)).Run(output);
                 floors.Check(output);
+                if (options.OtherCheckout is { } old) new CheckoutComparison(workspace, new(old)).Run(output);
                 break;
             case SuiteKind.Ycsb:
                 new YcsbComparison(workspace, options.Ycsb!).RunAsync(output).GetAwaiter().GetResult();

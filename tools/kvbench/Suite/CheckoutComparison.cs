@@ -4,11 +4,12 @@ using System.Text.Json.Nodes;
 namespace KvStore.Bench.Suite;
 
 /// <summary>
-/// Compares the CPU time per operation of two checkouts. Both run at the same moment, so that changes in the machine's
-/// speed affect them equally.
+/// Compares the CPU time per operation of two checkouts. They run in pairs whose order alternates, so that changes in
+/// the machine's speed affect them equally.
 /// </summary>
 internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
 {
+    private const double RatioMax = 1.05;
     private readonly SuiteOptions _options = workspace.Options;
 
     /// <summary>Microseconds of CPU time per operation.</summary>
@@ -19,6 +20,7 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
 
     private readonly record struct Load(string Target, string Operation, int Callers);
 
+    /// <exception cref="BenchException">A load needs more than <see cref="RatioMax"/> times the CPU time.</exception>
     public void Run(TextWriter output)
     {
         using var ourCluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
@@ -33,26 +35,32 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
         foreach (var load in loads)
         {
             workspace.Interrupted.ThrowIfCancellationRequested();
-            var ours = Task.Run(() => Measure(workspace.Checkout, ourCluster, load));
-            var theirs = Measure(other, otherCluster, load);
-            var result = (load, ours.GetAwaiter().GetResult(), theirs);
-            Console.Error.WriteLine($"  round {round}: {load}: {result.Item2.Total:F1} and {theirs.Total:F1} µs");
-            if (round > 0) results.Add(result);
+            Cost? first = round % 2 == 0 ? Measure(other, otherCluster, load) : null;
+            var ours = Measure(workspace.Checkout, ourCluster, load);
+            var theirs = first ?? Measure(other, otherCluster, load);
+            Console.Error.WriteLine($"  round {round}: {load}: {ours.Total:F1} and {theirs.Total:F1} µs");
+            if (round > 0) results.Add((load, ours, theirs));
         }
-        output.WriteLine($"CPU time per operation in µs, medians of {_options.Rounds} rounds of {_options.Seconds} s, "
+        output.WriteLine($"CPU time per operation in µs, medians of {_options.Rounds} pairs of {_options.Seconds} s, "
             + $"for this checkout and {other.Root}. The ratio is that of nodes and client together.\n");
         output.WriteLine("| load | callers | nodes | client | nodes, other | client, other | this / other |");
         output.WriteLine("|---|---|---|---|---|---|---|");
+        List<string> regressions = [];
         foreach (var rounds in results.GroupBy(result => result.Load))
         {
+            var ratio = Median(r => r.Ours.Total / r.Other.Total);
+            if (ratio > RatioMax) regressions.Add($"{rounds.Key.Target} {rounds.Key.Operation} ({ratio:F3} times)");
             output.WriteLine($"| {rounds.Key.Target} {rounds.Key.Operation} | {rounds.Key.Callers} "
                 + $"| {Median(r => r.Ours.Nodes):F1} | {Median(r => r.Ours.Client):F1} "
                 + $"| {Median(r => r.Other.Nodes):F1} | {Median(r => r.Other.Client):F1} "
-                + $"| {Median(r => r.Ours.Total / r.Other.Total):F2} |");
+                + $"| {ratio:F2} |");
 
             double Median(Func<(Load Load, Cost Ours, Cost Other), double> figure) =>
                 BenchTable.Median(rounds.Select(figure));
         }
+        if (regressions.Count > 0)
+            throw new BenchException($"The CPU time per operation may be at most {RatioMax} times that of the other "
+                + $"checkout, but it is higher for: {string.Join(", ", regressions)}.");
     }
 
     private Cost Measure(Checkout checkout, LocalCluster cluster, Load load)

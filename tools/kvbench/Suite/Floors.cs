@@ -1,23 +1,26 @@
 namespace KvStore.Bench.Suite;
 
-/// <summary>The ratios to etcd that every change must keep. docs/performance.md lists the same floors.</summary>
+/// <summary>
+/// The ratios to etcd that every change must keep. Each is about two thirds of the median of full runs, so that noise
+/// cannot miss it. <see cref="CheckoutComparison"/> catches smaller regressions.
+/// </summary>
 internal sealed class Floors
 {
     private static readonly Floor[] All =
     [
         new(LeaderPlacement.One, "session", "put", 256, Measure.Throughput, 8),
-        new(LeaderPlacement.One, "session", "put", 256, Measure.ThroughputAgainstTxn64, 4),
-        new(LeaderPlacement.One, "session", "get", 64, Measure.Throughput, 20),
+        new(LeaderPlacement.One, "session", "put", 256, Measure.ThroughputAgainstTxn64, 2.7),
+        new(LeaderPlacement.One, "session", "get", 64, Measure.Throughput, 14),
         new(LeaderPlacement.One, "session", "get", 256, Measure.Throughput, 20),
-        new(LeaderPlacement.One, "unary", "put", 64, Measure.Throughput, 3),
-        new(LeaderPlacement.One, "unary", "put", 256, Measure.Throughput, 2.7),
-        new(LeaderPlacement.One, "unary", "get", 64, Measure.Throughput, 4),
-        new(LeaderPlacement.One, "unary", "get", 256, Measure.Throughput, 4),
-        new(LeaderPlacement.One, "session", "put", 1, Measure.Latency, 0.6),
-        new(LeaderPlacement.Spread, "session", "put", 64, Measure.Throughput, 3.5),
-        new(LeaderPlacement.Spread, "session", "put", 256, Measure.Throughput, 6),
-        new(LeaderPlacement.Spread, "unary", "put", 64, Measure.Throughput, 1.5),
-        new(LeaderPlacement.Spread, "unary", "put", 256, Measure.Throughput, 1.5),
+        new(LeaderPlacement.One, "unary", "put", 64, Measure.Throughput, 2.2),
+        new(LeaderPlacement.One, "unary", "put", 256, Measure.Throughput, 1.8),
+        new(LeaderPlacement.One, "unary", "get", 64, Measure.Throughput, 3.5),
+        new(LeaderPlacement.One, "unary", "get", 256, Measure.Throughput, 2.1),
+        new(LeaderPlacement.One, "session", "put", 1, Measure.Latency, 0.85),
+        new(LeaderPlacement.Spread, "session", "put", 64, Measure.Throughput, 2.8),
+        new(LeaderPlacement.Spread, "session", "put", 256, Measure.Throughput, 5),
+        new(LeaderPlacement.Spread, "unary", "put", 64, Measure.Throughput, 1.2),
+        new(LeaderPlacement.Spread, "unary", "put", 256, Measure.Throughput, 1.4),
     ];
 
     private readonly List<(Floor Floor, double? Ratio)> _results = [];

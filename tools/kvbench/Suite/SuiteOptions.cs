@@ -19,7 +19,8 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         tools/bench --sweep [--workload a]           draws latency against throughput for both, in the same setup
         tools/bench --production [--against DIR]     measures spread leaders, maintenance and many connecting clients
         tools/bench --transactions [--against DIR]   measures only transactions across ranges, in under two minutes
-        tools/bench --against DIR                    compares CPU time per operation with another checkout
+        tools/bench --against DIR|COMMIT             compares CPU time per operation with another checkout or commit,
+                                                     and exits with code 1 if it is more than 1.05 times as high
         tools/bench --secure [--clients 1000]        compares a cluster with TLS and users with a plain one
         tools/bench --restart                        measures a node's restart time and memory use
         tools/bench --scale                          measures moves, growth and balancing, in about 20 minutes
@@ -27,8 +28,8 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         tools/bench --api etcd --compaction          measures the pauses of one large node during a compaction
 
           --rounds N                  rounds, of which the median is printed (default 5, or 3 with --secure and
-                                      --transactions, or 2 with --transactions --against)
-          --seconds N                 duration of one measurement (default 3, or 2 with --transactions)
+                                      --transactions, or 11 with --against)
+          --seconds N                 duration of one measurement (default 3, or 2 with --transactions and --against)
           --callers "1 64 256"        concurrent calls (default "64 256" with --secure, "128" with --against)
           --keys N                    distinct keys (default 10000, or 1000000 with --restart)
           --leaders one|two|spread    how many nodes lead groups (default one, as after the first start)
@@ -77,7 +78,8 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
     public int DotNextPort => BasePort + 60;
 
-    public double WarmUpSeconds => Kind is SuiteKind.Tls or SuiteKind.Transactions || IsProductionSetup(Kind) ? 1 : 3;
+    public double WarmUpSeconds =>
+        Kind is SuiteKind.Tls or SuiteKind.Transactions or SuiteKind.Checkout || IsProductionSetup(Kind) ? 1 : 3;
 
     /// <summary>The options with which a plain run measures the production table and the YCSB workloads.</summary>
     public SuiteOptions ForProductionSetup() => this with
@@ -102,13 +104,14 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
                 : other is null ? "1 64 256" : "128");
         var rounds = kind switch
         {
-            SuiteKind.Tls or SuiteKind.EtcdApi or SuiteKind.Ycsb or SuiteKind.Production => 3,
-            SuiteKind.Transactions => other is null ? 3 : 2, _ => 5,
+            _ when other is not null => 11,
+            SuiteKind.Tls or SuiteKind.EtcdApi or SuiteKind.Ycsb or SuiteKind.Production or SuiteKind.Transactions => 3,
+            _ => 5,
         };
         var seconds = kind switch
         {
             SuiteKind.Transactions or SuiteKind.EtcdApi or SuiteKind.Ycsb or SuiteKind.Production => 2,
-            SuiteKind.Sweep => 5, SuiteKind.EtcdCompaction => 30, _ => 3,
+            SuiteKind.Checkout => 2, SuiteKind.Sweep => 5, SuiteKind.EtcdCompaction => 30, _ => 3,
         };
         var keys = kind switch { SuiteKind.Restart => 1_000_000, SuiteKind.Scale => 2_000_000, _ => 10_000 };
         var peer = arguments.Take("peer");
