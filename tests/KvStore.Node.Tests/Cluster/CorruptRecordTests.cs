@@ -115,10 +115,12 @@ public sealed class CorruptRecordTests : IDisposable
         public byte[]? RecoveredState => inner.RecoveredState;
         public long LogEnd => inner.LogEnd;
         public long LogBytes => inner.LogBytes;
+        public long OldestFileEnd => inner.OldestFileEnd;
 
         public void ScanRecovered(RecordScan onRecord) => inner.ScanRecovered(onRecord);
         public void Append(in RecordId id, ReadOnlySpan<byte> record) => inner.Append(id, record);
         public bool Reclaim(long until, long liveBytes, IsLive isLive) => inner.Reclaim(until, liveBytes, isLive);
+        public long? ReclaimOldestFile(IsLive isLive) => inner.ReclaimOldestFile(isLive);
         public async ValueTask<byte[]?> ReadAsync(RecordId id) => Rot(await inner.ReadAsync(id));
         public void Dispose() => inner.Dispose();
 
