@@ -86,7 +86,31 @@ public sealed class ExchangeTests(SingleNode node) : IClassFixture<SingleNode>
         Assert.Equal("""{"key":"scanned","value":"1"}""" + "\n", await ExportAsync("scanned"));
     }
 
+    [Fact]
+    public async Task The_JSON_of_get_is_imported_even_if_it_looks_like_base64()
+    {
+        await ImportAsync("""{"key":"gets","value":"true"}""");
+        var printed = (await CliRun.OfAsync(["get", "gets", "-o", "json"], node.Endpoint)).Output;
+        await CliRun.OfAsync(["del", "gets"], node.Endpoint);
+        Assert.Equal("", (await ImportAsync(printed.ReplaceLineEndings(""))).Error);
+        Assert.Equal("""{"key":"gets","value":"true"}""" + "\n", await ExportAsync("gets"));
+    }
+
     [Theory]
+    [InlineData("w/1", """{"range":1,"revision":3,"event":"put","key":"w/1","value":"1","create_revision":2,"""
+        + """ "version":2,"previous_value":"0","previous_mod_revision":2,"resume":"token"}""")]
+    [InlineData("w/2", """{"key":"w/2","create_revision":2,"mod_revision":2,"version":1,"value":"1"}""")]
+    [InlineData("w/3", """[{"key":"w/3","flags":0,"value":"MQ==","namespace":"default","partition":"default"}]""")]
+    public async Task Watch_events_decoded_etcd_entries_and_Consul_Enterprise_exports_are_imported(string key,
+        string input)
+    {
+        Assert.Equal("", (await ImportAsync(input)).Error);
+        Assert.Equal($$"""{"key":"{{key}}","value":"1"}""" + "\n", await ExportAsync(key));
+    }
+
+    [Theory]
+    [InlineData("""{"key":"b","flags":0,"value":"true"}""", "line 2: the value is not the base64 of a text")]
+    [InlineData("""{"key":"b","event":"delete","value":"1"}""", "line 2: only the event 'put' can be imported")]
     [InlineData("""{"key":"b","value":"1","ttl":5}""", "line 2: unknown field 'ttl'")]
     [InlineData("""{"key":"b","value":"1","value":"2"}""", "line 2: the field 'value' appears twice")]
     [InlineData("""{"key":"b","value":"1","value_base64":"Mg=="}""", "line 2: the object has both value and")]

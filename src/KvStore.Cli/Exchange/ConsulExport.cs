@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Unicode;
 
 namespace KvStore.Cli.Exchange;
 
@@ -7,11 +8,22 @@ namespace KvStore.Cli.Exchange;
 /// </summary>
 internal static class ConsulExport
 {
-    private static readonly KnownFields Fields = new("key", "flags", "value");
+    /// <summary>Consul Enterprise adds the namespace and the partition that were exported.</summary>
+    private static readonly KnownFields Fields = new("key", "flags", "value", "namespace", "partition");
 
     /// <summary>Only "flags" shows that the value is base64. The JSON of kvctl has plain text there.</summary>
     public static bool IsEntry(JsonElement json) =>
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty("flags"u8, out _);
+
+    /// <summary>
+    /// A script that has put the items into lines may also have decoded their values. A text such as "true" is valid
+    /// base64 too, but it rarely decodes to UTF-8.
+    /// </summary>
+    /// <exception cref="FormatException">The line is not an entry of a Consul export with a text value.</exception>
+    public static EntryLine ReadLine(JsonElement json, long line) =>
+        Read(json, line) is var entry && Utf8.IsValid(entry.Value.Memory.Span) ? entry : throw new FormatException(
+            "the value is not the base64 of a text; import the whole Consul export if it is binary, or remove the "
+            + "field 'flags' if it is already decoded");
 
     /// <exception cref="FormatException">The item is not an entry of a Consul export.</exception>
     public static EntryLine Read(JsonElement json, long line)
@@ -26,7 +38,7 @@ internal static class ConsulExport
         byte[]? bytes = [];
         if (value.ValueKind != JsonValueKind.Null
             && (value.ValueKind != JsonValueKind.String || !value.TryGetBytesFromBase64(out bytes)))
-            throw new FormatException("value is not base64");
+            throw new FormatException("value is not base64, although the field 'flags' indicates a Consul export");
         return new EntryLine(line, null, key.GetString()!, bytes, null, 0) { HadFlags = flags != 0 };
     }
 }

@@ -14,9 +14,10 @@ namespace KvStore.Cli.Exchange;
 internal readonly record struct EntryLine(long Line, string? Keyspace, KvBytes Key, KvBytes Value, string? Lease,
     ulong Version)
 {
-    /// <summary>The fields that kvctl export and kvctl scan print.</summary>
+    /// <summary>The fields that kvctl export, scan, get and watch print.</summary>
     private static readonly KnownFields Fields = new("key", "value", "key_base64", "value_base64", "keyspace", "ttl_ms",
-        "lease", "version", "mod_revision");
+        "lease", "version", "mod_revision", "create_revision", "range", "revision", "event", "previous_value",
+        "previous_value_base64", "previous_mod_revision", "resume");
     private static readonly KnownFields EtcdFields =
         new("key", "value", "lease", "version", "create_revision", "mod_revision");
 
@@ -30,10 +31,12 @@ internal readonly record struct EntryLine(long Line, string? Keyspace, KvBytes K
     public static EntryLine Read(JsonElement json, long line, KeyEncoding keys)
     {
         if (json.ValueKind != JsonValueKind.Object) throw new FormatException("expected a JSON object");
-        if (json.TryGetProperty("create_revision"u8, out _))
+        if (IsEntryOfEtcd(json))
             throw new FormatException("the field 'create_revision' suggests an entry of an etcd dump, whose key and "
                 + "value are base64; import the whole dump, or remove the field if they are plain text");
         Fields.Check(json);
+        if (json.TryGetProperty("event"u8, out var kind) && Text(kind, "event") != "put")
+            throw new FormatException("only the event 'put' can be imported");
         RequireOneForm(json, "key", "key_base64");
         RequireOneForm(json, "value", "value_base64");
         var key = json.TryGetProperty("key", out var written) ? keys.Read(Text(written, "key")) : Base64(json, "key");
@@ -60,6 +63,19 @@ internal readonly record struct EntryLine(long Line, string? Keyspace, KvBytes K
     public static ulong Number(JsonElement json, string name) =>
         json.ValueKind == JsonValueKind.Number && json.TryGetUInt64(out var number)
             ? number : throw new FormatException($"{name} is not a non-negative integer");
+
+    /// <summary>
+    /// kvctl get prints the same fields as etcd, but as plain text. If the text could also be base64, only the order
+    /// distinguishes them: kvctl prints the value before create_revision.
+    /// </summary>
+    private static bool IsEntryOfEtcd(JsonElement json) =>
+        json.TryGetProperty("create_revision"u8, out _) && IsBase64(json, "key") && IsBase64(json, "value")
+        && json.EnumerateObject().Select(field => field.Name).First(name => name is "value" or "create_revision")
+            != "value";
+
+    private static bool IsBase64(JsonElement json, string name) =>
+        json.TryGetProperty(name, out var text) && text.ValueKind == JsonValueKind.String
+        && text.TryGetBytesFromBase64(out _);
 
     private static void RequireOneForm(JsonElement json, string text, string base64)
     {

@@ -91,7 +91,7 @@ internal sealed class EntryReader(Stream input, KeyEncoding keys)
         {
             using var json = JsonDocument.Parse(line);
             return ConsulExport.IsEntry(json.RootElement)
-                ? ConsulExport.Read(json.RootElement, _line) : EntryLine.Read(json.RootElement, _line, keys);
+                ? ConsulExport.ReadLine(json.RootElement, _line) : EntryLine.Read(json.RootElement, _line, keys);
         });
     }
 
