@@ -66,7 +66,8 @@ public sealed class GuardTests(UserTests.Cluster cluster) : IClassFixture<UserTe
         try
         {
             Assert.Equal(0, (await RunAsync("keyspace", "create", "copy", "--etcd")).ExitCode);
-            Assert.Contains("is unavailable", (await MigrateAsync(sibling)).Error, StringComparison.Ordinal);
+            Assert.Contains("unknown certificate authority", (await MigrateAsync(sibling)).Error,
+                StringComparison.Ordinal);
             var run = await MigrateAsync(issuer);
             Assert.True(run.ExitCode == 0, run.Error);
         }

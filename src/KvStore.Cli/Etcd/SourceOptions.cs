@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net.Security;
+using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using KvStore.Protocol.Text;
@@ -83,7 +84,8 @@ internal sealed class SourceOptions
             CertificateChainPolicy = policy,
             // As in etcdctl, every CA of the file is trusted, whether it is a root or an intermediate.
             RemoteCertificateValidationCallback = (_, presented, chain, errors) =>
-                errors == SslPolicyErrors.None || CertificateCheck.Refusal(presented, chain, errors) is null,
+                errors != SslPolicyErrors.None && CertificateCheck.Refusal(presented, chain, errors) is { } refusal
+                    ? throw new AuthenticationException(refusal) : true,
         };
         if (certificate is null) return tls;
         var chain = ReadCertificates("the certificate", certificate);
