@@ -39,8 +39,14 @@ internal sealed class SkippedRevisions
     public Revision BeforeSkip(KeyBounds range, Revision newest) => newest == _through ? EarliestFor(range) : newest;
 
     /// <summary>The skips of a range whose revision rises without a write.</summary>
-    public SkippedRevisions RaisedTo(Revision revision, KeyBounds range, Revision newest) =>
-        revision == newest ? this : Of((newest == _through ? _skips : []).Add(new Skip(range, newest)), revision);
+    public SkippedRevisions RaisedTo(Revision revision, KeyBounds range, Revision newest)
+    {
+        if (revision == newest) return this;
+        // A skip from before a split also covers keys of other ranges, which may have been written since.
+        var extended = (newest == _through ? _skips : [])
+            .Select(skip => skip with { Keys = skip.Keys.Within(range) }).Where(skip => !skip.Keys.IsEmpty);
+        return Of([.. extended, new Skip(range, newest)], revision);
+    }
 
     /// <summary>Both ranges have been raised to the revision at which the merged range starts.</summary>
     public static SkippedRevisions Merge(SkippedRevisions lower, SkippedRevisions upper, Revision revision) =>
