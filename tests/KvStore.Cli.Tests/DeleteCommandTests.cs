@@ -41,6 +41,7 @@ public sealed class DeleteCommandTests(SingleNode node) : IClassFixture<SingleNo
     [InlineData("--prefix", "")]
     [InlineData("--start", "", "--end", "")]
     [InlineData("user/1", "--prefix", "user/")]
+    [InlineData("--start", "user1", "--end", "user/")]
     [InlineData]
     public async Task What_names_nothing_deletes_nothing(params string[] options)
     {

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using KvStore.Cli.Output;
 using KvStore.Client;
+using KvStore.Client.Transactions;
 
 namespace KvStore.Cli.Commands;
 
@@ -81,22 +82,41 @@ internal static class DeleteCommand
         CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var deletion = new RangeDeletion(client, write);
+        var deleted = await TryDeleteAtomicallyAsync(client, range, write, cancellationToken).ConfigureAwait(false);
         try
         {
-            await deletion.RunAsync(range, cancellationToken).ConfigureAwait(false);
+            deleted ??= await client.DeleteAsync(range, write, cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception e) when (deletion.Deleted > 0 && e is KvException or OperationCanceledException)
+        catch (Exception e) when (e is KvException or OperationCanceledException)
         {
-            context.Console.Error.WriteLine($"kvctl: {deletion.Deleted} keys were deleted before the command failed");
+            context.Console.Error.WriteLine("kvctl: some keys may have been deleted before the command failed");
             throw;
         }
         context.Print(
             new CommandResult
             {
-                Columns = ["deleted"], Rows = [[deletion.Deleted]], IsList = false,
-                Text = Encoding.UTF8.GetBytes($"{deletion.Deleted}\n"),
+                Columns = ["deleted"], Rows = [[deleted.Value]], IsList = false,
+                Text = Encoding.UTF8.GetBytes($"{deleted}\n"),
             });
         return ExitCode.Ok;
+    }
+
+    /// <returns>The number of deleted keys, or null if one transaction cannot cover the interval.</returns>
+    private static async Task<long?> TryDeleteAtomicallyAsync(KvClient client, KvRange range, KvWriteOptions write,
+        CancellationToken cancellationToken)
+    {
+        // An operation needs a start key, and no key precedes this one.
+        if (range.Start.Length == 0) range = range with { Start = new byte[] { 0 } };
+        try
+        {
+            return (await client.Transaction().Then(KvOperation.Delete(range)).CommitAsync(write, cancellationToken)
+                .ConfigureAwait(false)).Delete(0).Deleted;
+        }
+        // An invalid interval remains an error. A valid one can have too many keys.
+        catch (KvException e) when (e is KvNotColocatedException || (e is KvInvalidArgumentException
+            && (range.End.Length == 0 || range.Start.Span.SequenceCompareTo(range.End.Span) < 0)))
+        {
+            return null;
+        }
     }
 }
