@@ -102,12 +102,14 @@ public sealed class KvEventStream
     /// <param name="group">The group's name, 1 to 500 bytes without <c>/</c>.</param>
     /// <param name="handler">Handles one event. It runs again after a conflict. If it throws, nothing of the batch is
     /// committed, and the exception reaches the caller.</param>
-    /// <param name="batchSize">The maximum number of events in one transaction.</param>
+    /// <param name="batchSize">The maximum number of events in one transaction. If their writes exceed a limit of
+    /// transactions, the batch is halved and handled again.</param>
     /// <param name="cancellationToken">Cancels the call. The transaction may still take effect.</param>
     /// <returns>The number of events that were handled.</returns>
-    public Task<int> ConsumeBatchAsync(string group, Func<IKvTransactionContext, KvStreamEvent, Task> handler,
+    public async Task<int> ConsumeBatchAsync(string group, Func<IKvTransactionContext, KvStreamEvent, Task> handler,
         int batchSize = BatchSizeDefault, CancellationToken cancellationToken = default) =>
-        HandleBatchAsync(GroupKey(group), handler, batchSize, null, cancellationToken);
+        (await HandleBatchAsync(GroupKey(group), handler, batchSize, null, cancellationToken).ConfigureAwait(false))
+            .Handled;
 
     /// <summary>
     /// Handles a group's events until it is cancelled. Of all callers with the same group, one holds the group's lock
@@ -115,6 +117,7 @@ public sealed class KvEventStream
     /// </summary>
     /// <inheritdoc cref="ConsumeBatchAsync" path="/param"/>
     /// <exception cref="KvUnavailableException">No node responded before the timeout. Call again to resume.</exception>
+    /// <exception cref="KvResourceExhaustedException">The cluster refuses writes. Call again to resume.</exception>
     public async Task ConsumeAsync(string group, Func<IKvTransactionContext, KvStreamEvent, Task> handler,
         int batchSize = BatchSizeDefault, CancellationToken cancellationToken = default)
     {
@@ -127,10 +130,15 @@ public sealed class KvEventStream
             using var arrivals = new ArrivalBell(_client, _eventPrefix, environment.Time, stop.Token);
             try
             {
-                while (true)
-                    if (await HandleBatchAsync(key, handler, batchSize, held.Fence, stop.Token)
-                        .ConfigureAwait(false) == 0)
-                        await arrivals.WaitAsync(RecheckInterval).ConfigureAwait(false);
+                // A reduced size is kept until the group has caught up, so that few events are handled twice.
+                for (var size = batchSize; ;)
+                {
+                    (var handled, size) =
+                        await HandleBatchAsync(key, handler, size, held.Fence, stop.Token).ConfigureAwait(false);
+                    if (handled > 0) continue;
+                    size = batchSize;
+                    await arrivals.WaitAsync(RecheckInterval).ConfigureAwait(false);
+                }
             }
             catch (Exception e) when (e is KvFencedException || (e is OperationCanceledException
                 && held.Lost.IsCancellationRequested && !cancellationToken.IsCancellationRequested))
@@ -173,15 +181,38 @@ public sealed class KvEventStream
         }
     }
 
-    private async Task<int> HandleBatchAsync(string groupKey, Func<IKvTransactionContext, KvStreamEvent, Task> handler,
-        int batchSize, KvFence? fence, CancellationToken cancellationToken)
+    /// <returns>The number of events that were handled, and the batch size with which that succeeded.</returns>
+    private async Task<(int Handled, int BatchSize)> HandleBatchAsync(string groupKey,
+        Func<IKvTransactionContext, KvStreamEvent, Task> handler, int batchSize, KvFence? fence,
+        CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(handler);
         if (batchSize < 1) throw new KvInvalidArgumentException($"batchSize is {batchSize}; it must be at least 1.");
         // The transaction reads only up to this version, so that later appends do not conflict with it.
-        var last = await GetVersionAsync(cancellationToken).ConfigureAwait(false);
-        return await _client.RunAsync(async transaction =>
+        var version = GetVersionAsync(cancellationToken);
+        var progress = _client.GetAsync(groupKey, null, cancellationToken).AsTask();
+        await Task.WhenAll(version, progress).ConfigureAwait(false);
+        var last = await version.ConfigureAwait(false);
+        // An idle consumer commits nothing, so it also keeps running while the cluster refuses writes.
+        if (NumberOf(await progress.ConfigureAwait(false)) >= last) return (0, batchSize);
+        var submitted = 0;
+        while (true)
         {
+            try
+            {
+                return (await _client.RunAsync(HandleAsync, new KvRunOptions { Fence = fence }, cancellationToken)
+                    .ConfigureAwait(false), batchSize);
+            }
+            // If the size was not the cause, the batch shrinks until the event that is the cause fails alone.
+            catch (KvInvalidArgumentException e) when (submitted > 1 && !e.OutcomeUnknown)
+            {
+                (batchSize, submitted) = (submitted / 2, 0);
+            }
+        }
+
+        async Task<int> HandleAsync(IKvTransactionContext transaction)
+        {
+            submitted = 0;
             var checkpoint = NumberOf(await transaction.GetAsync(groupKey, cancellationToken).ConfigureAwait(false));
             if (checkpoint >= last) return 0;
             var batch = new List<KvStreamEvent>();
@@ -191,8 +222,8 @@ public sealed class KvEventStream
                 batch.Add(EventOf(entry));
             foreach (var item in batch) await handler(transaction, item).ConfigureAwait(false);
             if (batch.Count > 0) transaction.Put(groupKey, batch[^1].Version.ToString(CultureInfo.InvariantCulture));
-            return batch.Count;
-        }, new KvRunOptions { Fence = fence }, cancellationToken).ConfigureAwait(false);
+            return submitted = batch.Count;
+        }
     }
 
     private string GroupKey(string group) => _groupPrefix + RecipeNames.Part(group, "group name");

@@ -32,9 +32,9 @@ public sealed class KvRateLimiter
     private readonly IKvClient _client;
     private readonly RecipeEnvironment _environment;
     private readonly string _key;
-    /// <summary>One request of this object at a time, so that they do not swap against each other.</summary>
-    private readonly SemaphoreSlim _gate = new(1, 1);
-    /// <summary>As last seen; null: nothing is known. Used under the gate.</summary>
+    /// <summary>Serializes this object's requests, so that their swaps do not conflict.</summary>
+    private readonly CallGate _gate = new();
+    /// <summary>The key as it was last seen, or null if it must be read. Guarded by the gate.</summary>
     private KvEntry? _seen;
 
     /// <summary>Creates a rate limiter. All clients must use the same settings for the same name.</summary>
@@ -84,20 +84,18 @@ public sealed class KvRateLimiter
         if (permits < 1 || permits > Permits)
             throw new KvInvalidArgumentException(
                 $"The number of permits is {permits}; it must be from 1 to {Permits}.");
-        await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
+        return await _gate.RunAsync(async () =>
         {
-            return await TakeAsync(permits, cancellationToken).ConfigureAwait(false);
-        }
-        catch
-        {
-            _seen = null;
-            throw;
-        }
-        finally
-        {
-            _gate.Release();
-        }
+            try
+            {
+                return await TakeAsync(permits, cancellationToken).ConfigureAwait(false);
+            }
+            catch
+            {
+                _seen = null;
+                throw;
+            }
+        }, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Waits until the permits are granted.</summary>

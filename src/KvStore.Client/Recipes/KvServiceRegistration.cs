@@ -11,11 +11,11 @@ public sealed class KvServiceRegistration : IAsyncDisposable
     private readonly RecipeEnvironment _environment;
     private readonly string _key;
     private readonly TimeSpan _timeToLive;
-    private readonly SemaphoreSlim _gate = new(1, 1);
+    private readonly CallGate _gate = new();
     private readonly CancellationTokenSource _stop = new();
-    /// <summary>What the key has to say. Only changed under the gate.</summary>
-    private KvServiceHealth _health;
-    /// <summary>What the key hangs on. Only changed under the gate; replaced by another one when it is lost.</summary>
+    /// <summary>The health that was last set, which the next write publishes.</summary>
+    private volatile KvServiceHealth _health;
+    /// <summary>The key's lease, which is replaced under the gate when it is lost.</summary>
     private KvLease? _lease;
     private Task _keeping = Task.CompletedTask;
     private int _disposed;
@@ -39,17 +39,12 @@ public sealed class KvServiceRegistration : IAsyncDisposable
     public async Task SetHealthAsync(KvServiceHealth health, CancellationToken cancellationToken = default)
     {
         _ = KvServiceInstance.ValueOf(health, Address);
-        await _gate.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
+        _health = health;
+        await _gate.RunAsync(() =>
         {
             ObjectDisposedException.ThrowIf(_disposed != 0, this);
-            _health = health;
-            await PublishAsync(cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            _gate.Release();
-        }
+            return PublishAsync(cancellationToken);
+        }, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Removes the registration immediately.</summary>
@@ -60,15 +55,7 @@ public sealed class KvServiceRegistration : IAsyncDisposable
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
         await _stop.CancelAsync().ConfigureAwait(false);
         await _keeping.ConfigureAwait(false);
-        await _gate.WaitAsync().ConfigureAwait(false);
-        try
-        {
-            if (_lease is not null) await _lease.DisposeAsync().ConfigureAwait(false);
-        }
-        finally
-        {
-            _gate.Release();
-        }
+        await _gate.CloseAsync(() => _lease?.DisposeAsync().AsTask() ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
     internal async Task StartAsync(KvServiceHealth health, CancellationToken cancellationToken)
@@ -102,15 +89,7 @@ public sealed class KvServiceRegistration : IAsyncDisposable
             }
             try
             {
-                await _gate.WaitAsync(_stop.Token).ConfigureAwait(false);
-                try
-                {
-                    await PublishAsync(_stop.Token).ConfigureAwait(false);
-                }
-                finally
-                {
-                    _gate.Release();
-                }
+                await _gate.RunAsync(() => PublishAsync(_stop.Token), _stop.Token).ConfigureAwait(false);
                 failures = 0;
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -120,7 +99,7 @@ public sealed class KvServiceRegistration : IAsyncDisposable
             catch (Exception e) when (e is KvException or ObjectDisposedException)
             {
                 Log.RecipeRetry(_environment.Log, _key, e.Message);
-                await Task.Delay(_environment.Pause(failures++), _environment.Time, _stop.Token)
+                await Task.Delay(_environment.PauseAfter(e, failures++), _environment.Time, _stop.Token)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }

@@ -53,7 +53,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly KvLockOptions _lockOptions;
     private readonly int _workers;
-    private readonly SemaphoreSlim _reserving = new(1, 1);
+    private readonly CallGate _reserving = new();
     private readonly Lock _gate = new();
     /// <summary>Used under the gate.</summary>
     private readonly IdClock _clock = new();
@@ -98,20 +98,8 @@ public sealed class KvUniqueIds : IAsyncDisposable
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     /// <exception cref="KvPreconditionFailedException">The worker's key contains a value that no generator
     /// wrote.</exception>
-    public async ValueTask<long> NextAsync(CancellationToken cancellationToken = default)
-    {
-        if (TryNext(out var id)) return id;
-        await _reserving.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            while (!TryNext(out id)) await ReserveAsync(cancellationToken).ConfigureAwait(false);
-            return id;
-        }
-        finally
-        {
-            _reserving.Release();
-        }
-    }
+    public async ValueTask<long> NextAsync(CancellationToken cancellationToken = default) =>
+        TryNext(out var id) ? id : await ReserveAndNextAsync(cancellationToken).ConfigureAwait(false);
 
     /// <summary>Returns the time at which an id was generated, by its generator's clock.</summary>
     public static DateTimeOffset TimeOf(long id) =>
@@ -121,20 +109,18 @@ public sealed class KvUniqueIds : IAsyncDisposable
     public static int WorkerOf(long id) => (int)(id >> IdClock.CounterBits) & (WorkersMax - 1);
 
     /// <summary>Releases the worker number. The rest of its reserved timestamps remains unused.</summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync() => new(_reserving.CloseAsync(() =>
     {
-        await _reserving.WaitAsync().ConfigureAwait(false);
-        try
-        {
-            KvLock? held;
-            lock (_gate) (held, _held, _disposed) = (_held, null, true);
-            if (held is not null) await held.DisposeAsync().ConfigureAwait(false);
-        }
-        finally
-        {
-            _reserving.Release();
-        }
-    }
+        lock (_gate) _disposed = true;
+        return LetGoAsync();
+    }));
+
+    private Task<long> ReserveAndNextAsync(CancellationToken cancellationToken) => _reserving.RunAsync(async () =>
+    {
+        long id;
+        while (!TryNext(out id)) await ReserveAsync(cancellationToken).ConfigureAwait(false);
+        return id;
+    }, cancellationToken);
 
     private bool TryNext(out long id)
     {

@@ -12,6 +12,11 @@ internal sealed record JobTimes(DateTimeOffset? Once = null, string? Cron = null
         {
             return CronExpression.Parse(expression, fields == 6 ? CronFormat.IncludeSeconds : CronFormat.Standard);
         }
+        catch (MissingSeedException e)
+        {
+            throw new KvInvalidArgumentException(
+                $"'{expression}' is not a valid cron expression: H is not supported. Use a number instead.", inner: e);
+        }
         catch (Exception e) when (e is CronFormatException or ArgumentException)
         {
             throw new KvInvalidArgumentException(
@@ -24,10 +29,23 @@ internal sealed record JobTimes(DateTimeOffset? Once = null, string? Cron = null
         ? Once > time ? Once : null
         : Parse(Cron).GetNextOccurrence(time, Zone())?.ToUniversalTime();
 
-    /// <summary>The last occurrence at or before the given time, or null if there is none.</summary>
-    public DateTimeOffset? AtOrBefore(DateTimeOffset time) => Cron is null
-        ? Once <= time ? Once : null
-        : Parse(Cron).GetPreviousOccurrence(time, Zone(), inclusive: true)?.ToUniversalTime();
+    /// <summary>The last of the occurrences from <paramref name="first"/> through <paramref name="end"/>.</summary>
+    /// <remarks>
+    /// This is a binary search with <see cref="After"/>. Cronos can also search backwards, but in the hour that
+    /// daylight saving skips it then returns another time for the same occurrence, which would run twice.
+    /// </remarks>
+    public DateTimeOffset Latest(DateTimeOffset first, DateTimeOffset end)
+    {
+        var latest = first;
+        while (After(latest) is { } next && next <= end)
+        {
+            latest = next;
+            var middle = latest + ((end - latest) / 2);
+            if (After(middle) is { } later && later <= end) latest = later;
+            else end = middle;
+        }
+        return latest;
+    }
 
     private TimeZoneInfo Zone() => TimeZone is null ? TimeZoneInfo.Utc
         : TimeZoneInfo.TryFindSystemTimeZoneById(TimeZone, out var zone) ? zone

@@ -72,7 +72,7 @@ internal sealed class KvConfigurationProvider(IKvClient client, string prefix, K
             catch (Exception e) when (e is KvException or ObjectDisposedException)
             {
                 if (!_first.TrySetException(e)) Log.RecipeRetry(_environment.Log, prefix, e.Message);
-                await Task.Delay(_environment.Pause(failures), _environment.Time, _stop.Token)
+                await Task.Delay(_environment.PauseAfter(e, failures), _environment.Time, _stop.Token)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }

@@ -12,6 +12,8 @@ internal sealed class RecipeEnvironment(IKvClient client)
 {
     private static readonly KvClientOptions Defaults = new();
     private static readonly Backoff DefaultBackoff = new(Defaults.BackoffMin, Defaults.BackoffMax, TimeProvider.System);
+    private static readonly Backoff RefusalBackoff =
+        new(Defaults.BackoffMin, TimeSpan.FromSeconds(5), TimeProvider.System);
 
     private readonly KvClient? _client = client as KvClient;
 
@@ -24,6 +26,13 @@ internal sealed class RecipeEnvironment(IKvClient client)
 
     /// <summary>The delay before a retry, with jitter. Attempts count from 0.</summary>
     public TimeSpan Pause(int attempt) => _client?.Dispatcher.Pause(attempt) ?? DefaultBackoff.After(attempt);
+
+    /// <summary>
+    /// The delay before a background task tries again. An error that is not transient, such as a quota or a missing
+    /// permission, returns at once and lasts until an operator acts, so its delay grows to several seconds.
+    /// </summary>
+    public TimeSpan PauseAfter(Exception error, int attempt) =>
+        error is KvException { IsTransient: true } ? Pause(attempt) : RefusalBackoff.After(attempt);
 
     /// <summary>Revokes a lease, or leaves it to expire if the cluster is unreachable.</summary>
     public async Task LetGoAsync(KvLease lease, string name)

@@ -44,7 +44,7 @@ internal sealed record ScheduledJob(JobTimes Times, byte[] Payload, KvMissedRuns
     /// <summary>Applies the policy for missed runs. Returns null if no occurrence remains.</summary>
     public ScheduledJob? WithoutMissedRuns(DateTimeOffset now) => Attempts > 0 ? this : MissedRuns switch
     {
-        KvMissedRuns.RunLatest when Times.AtOrBefore(now) is { } latest && latest > Due => At(latest),
+        KvMissedRuns.RunLatest when Times.Latest(Due, now) is var latest && latest > Due => At(latest),
         KvMissedRuns.Skip when now - Due > MissedAfter => At(Times.After((now - MissedAfter).AddTicks(-1))),
         _ => this,
     };

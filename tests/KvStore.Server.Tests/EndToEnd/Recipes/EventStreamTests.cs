@@ -8,6 +8,22 @@ namespace KvStore.Server.Tests.EndToEnd.Recipes;
 public sealed class EventStreamTests(SingleNode node)
 {
     [Fact]
+    public async Task A_batch_that_exceeds_the_transaction_limit_shrinks_until_one_event_alone_is_too_large()
+    {
+        await using var client = await node.ConnectAsync();
+        var stream = new KvEventStream(client, "large");
+        await stream.AppendAsync([.. Enumerable.Repeat<KvBytes>("", 101)]);
+
+        await Assert.ThrowsAsync<KvInvalidArgumentException>(() => stream.ConsumeAsync("copy", (tx, e) =>
+        {
+            tx.Put($"large-copy/{e.Version}", new byte[e.Version <= 100 ? 50_000 : 2 << 20]);
+            return Task.CompletedTask;
+        }));
+        Assert.Equal(100, await stream.GetCheckpointAsync("copy"));
+        Assert.Equal(100, await client.CountAsync("large-copy/"));
+    }
+
+    [Fact]
     public async Task Of_concurrent_appends_with_one_expected_version_only_one_commits_its_other_writes()
     {
         await using var client = await node.ConnectAsync();

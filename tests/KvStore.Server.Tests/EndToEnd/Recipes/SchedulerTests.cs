@@ -37,6 +37,23 @@ public sealed class SchedulerTests(SingleNode node) : IAsyncLifetime
         Assert.Equal(0, await _client.CountAsync($"scheduler/{_scheduler.Name}/"));
     }
 
+    /// <summary>Berlin skips 02:30 on 31 March 2030, and has it twice on 27 October.</summary>
+    [Theory]
+    [InlineData("30 2 * * *", "2030-03-31T05:00Z", "2030-03-31T01:00Z")]
+    [InlineData("30 2 * * *", "2030-10-27T05:00Z", "2030-10-27T00:30Z")]
+    [InlineData("*/20 * * * * *", "2030-10-27T01:30:59Z", "2030-10-27T01:30:40Z")]
+    public async Task The_latest_missed_occurrence_runs_once_when_daylight_saving_changes(string cron,
+        DateTimeOffset now, DateTimeOffset latest)
+    {
+        await _scheduler.ScheduleAsync("job",
+            KvSchedule.Cron(cron, TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin")));
+        _clock.Now = now;
+        var run = (await TryTakeAsync())!;
+        await run.CompleteAsync();
+        Assert.Null(await TryTakeAsync());
+        Assert.Equal(latest, run.ScheduledFor);
+    }
+
     [Theory]
     [InlineData(KvMissedRuns.RunAll, 190, new[] { 1, 2, 3 })]
     [InlineData(KvMissedRuns.RunLatest, 190, new[] { 3 })]
@@ -135,6 +152,8 @@ public sealed class SchedulerTests(SingleNode node) : IAsyncLifetime
     {
         Assert.Contains("'61 * * * *' is not a valid cron expression",
             Assert.Throws<KvInvalidArgumentException>(() => KvSchedule.Cron("61 * * * *")).Message);
+        Assert.Contains("'H * * * *' is not a valid cron expression",
+            Assert.Throws<KvInvalidArgumentException>(() => KvSchedule.Cron("H * * * *")).Message);
         Assert.Contains("never occurs", (await Assert.ThrowsAsync<KvInvalidArgumentException>(
             () => _scheduler.ScheduleAsync("never", KvSchedule.Cron("0 0 30 2 *")))).Message);
         Assert.Contains("MaxAttempts", (await Assert.ThrowsAsync<KvInvalidArgumentException>(
