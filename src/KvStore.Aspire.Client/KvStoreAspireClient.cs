@@ -25,7 +25,7 @@ public static class KvStoreAspireClient
     {
         var settings = ReadSettings(builder, connectionName, configureSettings);
         builder.Services.AddKvStoreClient(settings.ConnectionString!, configureOptions);
-        AddDiagnostics(builder.Services, settings, "kvstore", null);
+        AddDiagnostics(builder, settings, "kvstore", null);
         return builder;
     }
 
@@ -43,7 +43,7 @@ public static class KvStoreAspireClient
     {
         var settings = ReadSettings(builder, name, configureSettings);
         builder.Services.AddKeyedKvStoreClient(name, settings.ConnectionString!, configureOptions);
-        AddDiagnostics(builder.Services, settings, $"kvstore_{name}", name);
+        AddDiagnostics(builder, settings, $"kvstore_{name}", name);
         return builder;
     }
 
@@ -63,10 +63,13 @@ public static class KvStoreAspireClient
             : settings;
     }
 
-    private static void AddDiagnostics(IServiceCollection services, KvAspireSettings settings, string healthCheck,
+    private static void AddDiagnostics(IHostApplicationBuilder builder, KvAspireSettings settings, string healthCheck,
         string? client)
     {
-        if (!settings.DisableHealthChecks) services.AddHealthChecks().AddKvStoreClient(healthCheck, client);
+        var services = builder.Services;
+        // The health check service refuses to start if a name is registered twice.
+        if (!settings.DisableHealthChecks && builder.Properties.TryAdd($"{Section}:HealthChecks:{healthCheck}", true))
+            services.AddHealthChecks().AddKvStoreClient(healthCheck, client);
         if (!settings.DisableTracing)
             services.AddOpenTelemetry().WithTracing(tracing => tracing.AddSource(TelemetrySource));
         if (!settings.DisableMetrics)

@@ -15,4 +15,10 @@ public sealed class KvCacheOptions
     /// read of a sliding entry writes.
     /// </summary>
     public double SlidingExpirationTolerance { get; set; } = 0.05;
+
+    /// <summary>
+    /// How long a read waits for the write that extends a sliding entry. If that write fails, the read still returns
+    /// the entry, and later reads do not wait until an extension has succeeded again. The default is 1 s.
+    /// </summary>
+    public TimeSpan ExtensionTimeout { get; set; } = TimeSpan.FromSeconds(1);
 }

@@ -1,9 +1,10 @@
 using System.Buffers;
 using KvStore.Caching.Internal;
 using KvStore.Client;
-using KvStore.Client.Transactions;
 using KvStore.Shared;
 using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Caching;
 
@@ -12,8 +13,8 @@ namespace KvStore.Caching;
 /// write or a removal as soon as it has returned. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A failed call throws a <see cref="KvException"/>. The synchronous methods block their thread during the call.
-/// Entries that expire require cluster version 3.
+/// A failed call throws a <see cref="KvException"/>, but a read succeeds even if it cannot extend a sliding entry. The
+/// synchronous methods block their thread during the call. Entries that expire require cluster version 3.
 /// </remarks>
 public sealed class KvDistributedCache : IBufferDistributedCache
 {
@@ -24,6 +25,7 @@ public sealed class KvDistributedCache : IBufferDistributedCache
     private readonly string _prefix;
     private readonly double _tolerance;
     private readonly TimeProvider _time;
+    private readonly SlidingExtensions _extensions;
 
     /// <summary>Creates a cache.</summary>
     /// <param name="keys">The client or keyspace that stores the entries. The cache does not dispose it.</param>
@@ -31,13 +33,22 @@ public sealed class KvDistributedCache : IBufferDistributedCache
     /// <param name="timeProvider">The clock for absolute expirations, or null for the system clock.</param>
     /// <exception cref="KvInvalidArgumentException">An option is outside its limits.</exception>
     public KvDistributedCache(IKvOperations keys, KvCacheOptions? options = null, TimeProvider? timeProvider = null)
+        : this(keys, options, timeProvider, NullLogger.Instance)
+    {
+    }
+
+    internal KvDistributedCache(IKvOperations keys, KvCacheOptions? options, TimeProvider? timeProvider, ILogger logger)
     {
         ArgumentNullException.ThrowIfNull(keys);
         options ??= new KvCacheOptions();
         if (options.SlidingExpirationTolerance is not (>= 0 and <= 1))
             throw new KvInvalidArgumentException(
                 $"SlidingExpirationTolerance is {options.SlidingExpirationTolerance}; it must be from 0 to 1.");
+        if (options.ExtensionTimeout <= TimeSpan.Zero)
+            throw new KvInvalidArgumentException(
+                $"ExtensionTimeout is {options.ExtensionTimeout}; it must be greater than 0.");
         _keys = keys;
+        _extensions = new SlidingExtensions(keys, options.ExtensionTimeout, logger);
         _prefix = KeyPrefix.Validate(options.Prefix);
         _tolerance = options.SlidingExpirationTolerance;
         _time = timeProvider ?? TimeProvider.System;
@@ -48,7 +59,7 @@ public sealed class KvDistributedCache : IBufferDistributedCache
 
     /// <inheritdoc/>
     public async Task<byte[]?> GetAsync(string key, CancellationToken token = default) =>
-        (await ReadAndExtendAsync(key, token).ConfigureAwait(false))?.Payload.ToArray();
+        (await ReadAndExtendAsync(key, Access.Read, token).ConfigureAwait(false))?.Payload.ToArray();
 
     /// <inheritdoc/>
     public bool TryGet(string key, IBufferWriter<byte> destination) =>
@@ -59,7 +70,7 @@ public sealed class KvDistributedCache : IBufferDistributedCache
         CancellationToken token = default)
     {
         ArgumentNullException.ThrowIfNull(destination);
-        if (await ReadAndExtendAsync(key, token).ConfigureAwait(false) is not { } entry) return false;
+        if (await ReadAndExtendAsync(key, Access.Read, token).ConfigureAwait(false) is not { } entry) return false;
         destination.Write(entry.Payload.Span);
         return true;
     }
@@ -95,7 +106,8 @@ public sealed class KvDistributedCache : IBufferDistributedCache
     public void Refresh(string key) => Blocking.Run(() => RefreshAsync(key));
 
     /// <inheritdoc/>
-    public Task RefreshAsync(string key, CancellationToken token = default) => ReadAndExtendAsync(key, token);
+    public Task RefreshAsync(string key, CancellationToken token = default) =>
+        ReadAndExtendAsync(key, Access.Refresh, token);
 
     /// <inheritdoc/>
     public void Remove(string key) => Blocking.Run(() => RemoveAsync(key));
@@ -104,20 +116,18 @@ public sealed class KvDistributedCache : IBufferDistributedCache
     public async Task RemoveAsync(string key, CancellationToken token = default) =>
         await _keys.DeleteAsync(StoredKey(key), null, token).ConfigureAwait(false);
 
-    private async Task<StoredEntry?> ReadAndExtendAsync(string key, CancellationToken token)
+    private async Task<StoredEntry?> ReadAndExtendAsync(string key, Access access, CancellationToken token)
     {
-        var storedKey = StoredKey(key);
-        if (await _keys.GetAsync(storedKey, null, token).ConfigureAwait(false) is not { } found) return null;
+        if (await _keys.GetAsync(StoredKey(key), null, token).ConfigureAwait(false) is not { } found) return null;
         var entry = StoredEntry.Decode(found);
         var now = _time.GetUtcNow();
         // A TTL pauses while the cluster is down and in a backup, so it alone cannot enforce an absolute expiration.
         if (found.TimeToLive <= Overdue || entry.Expiration.Absolute <= now) return null;
         if (entry.Expiration.Sliding is not null && found.TimeToLive < entry.Expiration.Lifetime(now))
         {
-            // If the comparison fails, a later call has replaced, extended or removed the entry, and its result stays.
-            await _keys.Transaction().When(KvCompare.ModRevision(storedKey).EqualTo(found.ModRevision))
-                .Then(KvOperation.SetTimeToLive(storedKey, entry.Expiration.TimeToLive(now, _tolerance)))
-                .CommitAsync(null, token).ConfigureAwait(false);
+            var timeToLive = entry.Expiration.TimeToLive(now, _tolerance);
+            if (access == Access.Read) await _extensions.TryExtendAsync(found, timeToLive, token).ConfigureAwait(false);
+            else await _extensions.ExtendAsync(found, timeToLive, token).ConfigureAwait(false);
         }
         return entry;
     }
@@ -126,5 +136,11 @@ public sealed class KvDistributedCache : IBufferDistributedCache
     {
         ArgumentNullException.ThrowIfNull(key);
         return _prefix + key;
+    }
+
+    private enum Access
+    {
+        Read,
+        Refresh,
     }
 }

@@ -1,6 +1,8 @@
 using KvStore.Shared;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 
 namespace KvStore.Caching;
@@ -24,7 +26,8 @@ public static class KvStoreCacheServices
         {
             var options = provider.GetRequiredService<IOptions<KvCacheOptions>>().Value;
             return new KvDistributedCache(provider.GetKvClient(options.ClientName), options,
-                provider.GetService<TimeProvider>());
+                provider.GetService<TimeProvider>(),
+                provider.GetService<ILogger<KvDistributedCache>>() ?? NullLogger<KvDistributedCache>.Instance);
         });
     }
 }

@@ -15,7 +15,10 @@ public sealed record KvFixedWindowOptions
     /// <summary>The length of a window, from 1 ms to 9,000,000,000 s.</summary>
     public required TimeSpan Window { get; init; }
 
-    /// <summary>The decision when the cluster is unavailable. The default is to reject.</summary>
+    /// <summary>
+    /// The decision when the cluster is unavailable, or refuses writes because of a full disk or a storage quota. The
+    /// default is to reject.
+    /// </summary>
     public KvRateLimiterFallback Fallback { get; init; }
 
     /// <summary>

@@ -107,7 +107,7 @@ public sealed partial class KvFixedWindowRateLimiter : RateLimiter
             _latest = new Observation(window.Available, askedAt, remaining);
             return window.Granted ? Decision.Granted : Decision.Exceeded(remaining);
         }
-        catch (KvException e) when (e.IsTransient || e.OutcomeUnknown)
+        catch (KvException e) when (e.IsTransient || e.OutcomeUnknown || e is KvQuotaExceededException)
         {
             LogFallback(_logger, Name, _options.Fallback, e);
             return _options.Fallback == KvRateLimiterFallback.Permit ? Decision.Granted : Decision.Unavailable;
@@ -115,7 +115,7 @@ public sealed partial class KvFixedWindowRateLimiter : RateLimiter
     }
 
     [LoggerMessage(1, LogLevel.Warning,
-        "The rate limiter '{Name}' could not reach the cluster and applied its fallback, {Fallback}.")]
+        "The rate limiter '{Name}' could not count a request and applied its fallback, {Fallback}.")]
     private static partial void LogFallback(ILogger logger, string name, KvRateLimiterFallback fallback,
         Exception error);
 

@@ -10,9 +10,16 @@ public sealed class KvServiceDiscoveryOptions
     public string? ClientName { get; set; }
 
     /// <summary>
-    /// Decides whether a name is looked up in the registry. By default, <c>localhost</c> and names that contain a dot
-    /// or a colon are not, so that requests to ordinary hosts do not depend on the cluster.
+    /// Decides whether a name is looked up in the registry. A name with a port is passed as <c>HOST:PORT</c>. By
+    /// default, <c>localhost</c> and names that contain a dot or a port are not looked up, so that requests to ordinary
+    /// hosts do not depend on the cluster.
     /// </summary>
     public Func<string, bool> ShouldResolve { get; set; } =
         name => name != "localhost" && name.AsSpan().IndexOfAny('.', ':') < 0;
+
+    /// <summary>
+    /// How long a request waits for the first list of a service. After that time, the last known list or the next
+    /// provider is used until the cluster responds. The default is 2 s.
+    /// </summary>
+    public TimeSpan LookupTimeout { get; set; } = TimeSpan.FromSeconds(2);
 }

@@ -31,7 +31,7 @@ public static class KvStoreServiceDiscovery
         services.AddServiceDiscoveryCore();
         services.AddOptions<KvServiceDiscoveryOptions>().Configure(options => configure?.Invoke(options));
         var factory = ServiceDescriptor.Singleton<IServiceEndpointProviderFactory>(provider =>
-            new RegistryProviderFactory(CreateRegistry(provider), OptionsOf(provider).ShouldResolve,
+            new RegistryProviderFactory(CreateRegistry(provider), OptionsOf(provider),
                 provider.GetRequiredService<IOptions<ServiceDiscoveryOptions>>().Value,
                 provider.GetRequiredService<ILogger<RegistryProvider>>()));
         var position = services.TakeWhile(added => added.ImplementationType?.Name != PassThroughFactory).Count();

@@ -82,6 +82,19 @@ public sealed class AspireTests : IDisposable
     }
 
     [Fact]
+    public async Task A_client_that_is_added_twice_has_one_health_check()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddInMemoryCollection([new("ConnectionStrings:kv", "127.0.0.1:1")]);
+        builder.AddKvStoreClient("kv").AddKvStoreClient("kv").AddKeyedKvStoreClient("kv").AddKeyedKvStoreClient("kv");
+
+        await using var services = builder.Services.AddLogging().BuildServiceProvider();
+        Assert.NotNull(services.GetRequiredService<HealthCheckService>());
+        Assert.Equal(["kvstore", "kvstore_kv"], services.GetRequiredService<IOptions<HealthCheckServiceOptions>>()
+            .Value.Registrations.Select(check => check.Name));
+    }
+
+    [Fact]
     public async Task Settings_come_from_configuration_and_apply_to_each_keyed_client()
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);

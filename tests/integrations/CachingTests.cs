@@ -18,7 +18,7 @@ public sealed class CachingTests(SharedNode node) : IClassFixture<SharedNode>
 
     private readonly ManualClock _clock = new();
 
-    private KvDistributedCache Cache => new(node.Client, null, _clock);
+    private KvDistributedCache Cache => new(node.Client, new() { ExtensionTimeout = Wait.Limit }, _clock);
 
     [Fact]
     public async Task Two_instances_share_session_state_and_cached_values()
@@ -123,6 +123,25 @@ public sealed class CachingTests(SharedNode node) : IClassFixture<SharedNode>
         Assert.Equal([1], await racing.GetAsync("raced"));
         Assert.Null((await StoredAsync("raced")).TimeToLive);
         Assert.Equal([2], await Cache.GetAsync("raced"));
+    }
+
+    [Fact]
+    public async Task A_sliding_entry_is_returned_even_if_it_cannot_be_extended()
+    {
+        var cache = new KvDistributedCache(node.Client);
+        await cache.SetAsync("full", [1], new() { SlidingExpiration = 10 * Hour });
+        await node.Client.SetTimeToLiveAsync("cache/full", Hour);
+        await using (await FullNode.StartAsync(node.Cluster))
+        {
+            Assert.Equal([1], cache.Get("full"));
+            // A refresh reports its failure. A very large disk has room for the extension.
+            if ((await StoredAsync("full")).TimeToLive <= Hour)
+                await Assert.ThrowsAnyAsync<KvException>(() => cache.RefreshAsync("full"));
+            Assert.True(cache.TryGet("full", new ArrayBufferWriter<byte>()));
+        }
+
+        using var limit = new CancellationTokenSource(Wait.Limit);
+        while ((await StoredAsync("full")).TimeToLive <= Hour) await cache.GetAsync("full", limit.Token);
     }
 
     [Fact]

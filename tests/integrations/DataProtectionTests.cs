@@ -51,6 +51,16 @@ public sealed class DataProtectionTests(SharedNode node) : IClassFixture<SharedN
     }
 
     [Fact]
+    public async Task A_new_instance_loads_the_key_ring_on_a_full_disk()
+    {
+        await using var first = Ring("full/");
+        var secret = first.GetDataProtector("test").Protect("secret");
+        await using var full = await FullNode.StartAsync(node.Cluster);
+        await using var second = Ring("full/");
+        Assert.Equal("secret", second.GetDataProtector("test").Unprotect(secret));
+    }
+
+    [Fact]
     public async Task Elements_are_never_overwritten_and_an_unreadable_one_fails_the_whole_read()
     {
         await using var services = Ring("elements/");

@@ -205,6 +205,19 @@ public sealed class OrleansProviderTests : IClassFixture<SharedNode>, IDisposabl
         Assert.Empty((await Reminders.ReadRows(0, 0)).Reminders);
     }
 
+    [Fact]
+    public async Task Every_read_works_on_a_full_disk()
+    {
+        var grain = GrainId.Create("counter", "full");
+        await InsertAsync(Silo(1));
+        await Reminders.UpsertRow(Reminder(grain, "daily"));
+        await using var full = await FullNode.StartAsync(_node.Cluster);
+        Assert.Single((await Members.ReadAllAsync()).Members);
+        Assert.Single((await Reminders.ReadRows(0, 0)).Reminders);
+        Assert.False((await ReadAsync(grain)).RecordExists);
+        Assert.Single((await Members.ReadRowAsync(Silo(1).SiloAddress)).Members);
+    }
+
     public void Dispose() => _silo.Dispose();
 
     private static MembershipEntry Silo(int port, SiloStatus status = SiloStatus.Active) => new()

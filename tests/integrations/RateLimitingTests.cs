@@ -119,6 +119,20 @@ public sealed class RateLimitingTests(SharedNode node) : IClassFixture<SharedNod
     }
 
     [Fact]
+    public async Task The_fallback_decides_at_a_quota_and_on_a_full_disk()
+    {
+        await using var cluster = await KvTestCluster.StartAsync();
+        await cluster.Client.Keyspaces.SetQuotaAsync("default", 1);
+        await using var rejecting = new KvFixedWindowRateLimiter(cluster.Client, "quota", Five);
+        Assert.False((await rejecting.AcquireAsync()).IsAcquired);
+
+        await using var full = await FullNode.StartAsync(cluster);
+        await using var permitting = new KvFixedWindowRateLimiter(cluster.Client, "full",
+            Five with { Fallback = KvRateLimiterFallback.Permit, Timeout = TimeSpan.FromMilliseconds(100) });
+        Assert.True((await permitting.AcquireAsync()).IsAcquired);
+    }
+
+    [Fact]
     public async Task Invalid_input_is_refused_even_when_the_fallback_permits()
     {
         Assert.Throws<KvInvalidArgumentException>(

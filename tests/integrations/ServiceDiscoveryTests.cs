@@ -24,6 +24,7 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
     {
         var builder = node.CreateBuilder();
         ManualSnippets.ServiceDiscovery(builder);
+        builder.Services.Configure<KvServiceDiscoveryOptions>(options => options.LookupTimeout = Wait.Limit);
         await using var caller = builder.Build();
         var http = caller.Services.GetRequiredService<IHttpClientFactory>().CreateClient("billing");
 
@@ -93,18 +94,47 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
     {
         await using var cluster = await KvTestCluster.StartAsync();
         await cluster.Client.PutAsync("app/services/stock/one", "serving 127.0.0.1:1");
-        await using var services = CreateServices(all =>
-            all.AddSingleton<IKvClient>(cluster.Client.WithPrefix("app/")).AddKvStoreServiceEndpointProvider());
+        await using var services = CreateServices(all => all.AddSingleton<IKvClient>(cluster.Client.WithPrefix("app/"))
+            .AddKvStoreServiceEndpointProvider(options => options.LookupTimeout = TimeSpan.FromSeconds(5)));
         var resolver = services.GetRequiredService<ServiceEndpointResolver>();
         Assert.Equal(["127.0.0.1:1"], await ResolveAsync(resolver, "http://stock"));
 
         await cluster.Nodes[0].KillAsync();
         Assert.Equal(["127.0.0.1:1"], await ResolveAsync(resolver, "http://stock"));
+        // Another URL gets a new provider, as every name does when IHttpClientFactory replaces its handler.
+        Assert.Equal(["127.0.0.1:1"], await ResolveAsync(resolver, "https://stock"));
 
         await cluster.Nodes[0].RestartAsync();
         await AfterChangeAsync("http://stock",
             () => cluster.Client.PutAsync("app/services/stock/one", "serving 127.0.0.1:2").AsTask());
         Assert.Equal(["127.0.0.1:2"], await ResolveAsync(resolver, "http://stock"));
+    }
+
+    [Fact]
+    public async Task A_plain_name_goes_to_the_next_provider_until_the_cluster_returns()
+    {
+        await using var cluster = await KvTestCluster.StartAsync();
+        await cluster.Client.PutAsync("services/redis/one", "serving 127.0.0.1:1");
+        await cluster.Nodes[0].KillAsync();
+        await using var services = CreateServices(all => all.AddSingleton<IKvClient>(cluster.Client)
+            .AddPassThroughServiceEndpointProvider()
+            .AddKvStoreServiceEndpointProvider(options => options.LookupTimeout = TimeSpan.FromMilliseconds(100)));
+        var resolver = services.GetRequiredService<ServiceEndpointResolver>();
+        Assert.Contains("redis", Assert.Single(await ResolveAsync(resolver, "http://redis")));
+
+        await AfterChangeAsync("http://redis", () => cluster.Nodes[0].RestartAsync());
+        Assert.Equal(["127.0.0.1:1"], await ResolveAsync(resolver, "http://redis"));
+    }
+
+    [Theory]
+    [InlineData("http://grafana:3000")]
+    [InlineData("https+http://grafana:3000")]
+    [InlineData("grafana:3000")]
+    public async Task A_name_with_a_port_is_not_looked_up(string name)
+    {
+        await using var listed = await Registry.RegisterAsync("grafana", "one", "127.0.0.1:1");
+        await using var services = CreateServices(all => all.AddKvStoreServiceEndpointProvider());
+        Assert.Empty(await ResolveAsync(services.GetRequiredService<ServiceEndpointResolver>(), name));
     }
 
     [Fact]
@@ -116,7 +146,8 @@ public sealed class ServiceDiscoveryTests(SharedNode node) : IClassFixture<Share
         (await resolver.GetEndpointsAsync(name, default)).Endpoints.Select(endpoint => endpoint.EndPoint.ToString());
 
     private ServiceProvider CreateServices(Action<IServiceCollection> configure) =>
-        node.CreateServices(all => configure(all.AddSingleton<IServiceEndpointProviderFactory>(_refreshes)));
+        node.CreateServices(all => configure(all.AddSingleton<IServiceEndpointProviderFactory>(_refreshes)
+            .Configure<KvServiceDiscoveryOptions>(options => options.LookupTimeout = Wait.Limit)));
 
     private async Task AfterChangeAsync(string name, Func<Task> change)
     {

@@ -15,4 +15,9 @@ internal static partial class Log
     [LoggerMessage(3, LogLevel.Warning,
         "This instance of the service '{Service}' could not deregister. It stays listed until its lease expires.")]
     public static partial void DeregistrationFailed(ILogger logger, string service, Exception error);
+
+    [LoggerMessage(4, LogLevel.Warning,
+        "The cluster did not list the service '{Service}' in time. Its last known instances or the next provider "
+        + "are used until the cluster responds.")]
+    public static partial void LookupFailed(ILogger logger, string service, Exception error);
 }

@@ -1,5 +1,4 @@
 using KvStore.Client;
-using KvStore.Client.Recipes;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
 using Microsoft.Extensions.ServiceDiscovery;
@@ -12,7 +11,7 @@ namespace KvStore.ServiceDiscovery.Internal;
 /// <see cref="PopulateAsync"/> concurrently.
 /// </summary>
 /// <param name="schemes">The acceptable URL schemes in order of preference, or none to accept every scheme.</param>
-internal sealed class RegistryProvider(KvServiceRegistry registry, string service, IReadOnlyList<string> schemes,
+internal sealed class RegistryProvider(ServiceAddresses registry, string service, IReadOnlyList<string> schemes,
     ILogger logger) : IServiceEndpointProvider
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -27,7 +26,7 @@ internal sealed class RegistryProvider(KvServiceRegistry registry, string servic
         if (endpoints.Endpoints.Count > 0) return;
         if (_listing is null)
         {
-            _listing = new(AddressesOf(await registry.ListAsync(service, cancellationToken).ConfigureAwait(false)));
+            _listing = new(await registry.LookUpAsync(service, cancellationToken).ConfigureAwait(false));
             _watching = WatchAsync(_stop.Token);
         }
         var listing = _listing;
@@ -49,9 +48,9 @@ internal sealed class RegistryProvider(KvServiceRegistry registry, string servic
         {
             try
             {
-                await foreach (var instances in registry.WatchAsync(service, stop).ConfigureAwait(false))
+                await foreach (var addresses in registry.WatchAsync(service, stop).ConfigureAwait(false))
                 {
-                    var (previous, addresses) = (_listing!, AddressesOf(instances));
+                    var previous = _listing!;
                     if (addresses.SequenceEqual(previous.Addresses)) continue;
                     _listing = new(addresses);
                     await previous.Replaced.CancelAsync().ConfigureAwait(false);
@@ -69,13 +68,6 @@ internal sealed class RegistryProvider(KvServiceRegistry registry, string servic
             await Task.Delay(RetryDelay, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
-
-    /// <summary>A crashed instance and its successor can be listed with the same address for one lease.</summary>
-    private static string[] AddressesOf(IEnumerable<KvServiceInstance> instances) =>
-    [
-        .. instances.Where(instance => instance.Health == KvServiceHealth.Serving).Select(instance => instance.Address)
-            .Distinct(),
-    ];
 
     private IEnumerable<ServiceEndpoint> Parse(string[] addresses)
     {

@@ -6,19 +6,30 @@ using Microsoft.Extensions.ServiceDiscovery;
 namespace KvStore.ServiceDiscovery.Internal;
 
 /// <summary>Creates a provider for each name that is looked up in the registry.</summary>
-internal sealed class RegistryProviderFactory(KvServiceRegistry registry, Func<string, bool> shouldResolve,
+internal sealed class RegistryProviderFactory(KvServiceRegistry registry, KvServiceDiscoveryOptions options,
     ServiceDiscoveryOptions discovery, ILogger logger) : IServiceEndpointProviderFactory
 {
+    private readonly ServiceAddresses _addresses = new(registry, options.LookupTimeout, logger);
+
     public bool TryCreateProvider(ServiceEndpointQuery query,
         [NotNullWhen(true)] out IServiceEndpointProvider? provider)
     {
         provider = null;
-        if (!shouldResolve(query.ServiceName)) return false;
+        if (!options.ShouldResolve(NameWithPort(query))) return false;
         var schemes = discovery.ApplyAllowedSchemes(query.IncludedSchemes);
         // To a provider, an empty list means any scheme. Here it means that every requested scheme is forbidden.
         if (schemes.Count == 0 && query.IncludedSchemes.Count > 0) return false;
         var service = query.EndpointName is { } endpoint ? $"_{endpoint}.{query.ServiceName}" : query.ServiceName;
-        provider = new RegistryProvider(registry, service, schemes, logger);
+        provider = new RegistryProvider(_addresses, service, schemes, logger);
         return true;
+    }
+
+    /// <summary>The query's service name omits the port, which only its original text has.</summary>
+    private static string NameWithPort(ServiceEndpointQuery query)
+    {
+        var text = query.ToString()!;
+        var url = text.Contains("://", StringComparison.Ordinal) ? text : $"any://{text}";
+        return Uri.TryCreate(url, UriKind.Absolute, out var parsed) && !parsed.IsDefaultPort
+            ? $"{query.ServiceName}:{parsed.Port}" : query.ServiceName;
     }
 }

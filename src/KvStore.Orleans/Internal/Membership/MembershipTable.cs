@@ -35,14 +35,11 @@ internal sealed class MembershipTable(ServiceKeys service, string clusterId) : I
         return new MembershipTableData([.. rows], VersionOf(entries.GetValueOrDefault(VersionKey)));
     }
 
+    /// <summary>The table is small, and a scan needs no log entry, so it also works on a full disk.</summary>
     public async Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken = default)
     {
-        var silo = key.ToParsableString();
-        var result = await service.Keys.Transaction()
-            .Then(KvOperation.Get(VersionKey), KvOperation.Get(SiloKey(silo)), KvOperation.Get(HeartbeatKey(silo)))
-            .CommitAsync(null, cancellationToken);
-        var version = VersionOf(result.Get(0).Entry);
-        return result.Get(1).Entry is { } row ? new(RowOf(row, result.Get(2).Entry), version) : new(version);
+        var table = await ReadAllAsync(cancellationToken);
+        return new([.. table.Members.Where(row => row.Item1.SiloAddress.Equals(key))], table.Version);
     }
 
     public Task<bool> InsertRowAsync(MembershipEntry entry, TableVersion tableVersion,
