@@ -8,7 +8,7 @@ namespace KvStore.Client.Tests.CrossRange;
 /// The base of tests that share a real node and start with an empty keyspace. Keys that start with a, h, o and u are in
 /// four different Raft groups.
 /// </summary>
-[Collection(CrossRangeNode.Name)]
+[Collection(nameof(CrossRangeTest))]
 public abstract class CrossRangeTest(SingleNode node) : IAsyncLifetime
 {
     protected static readonly TimeSpan Hour = TimeSpan.FromHours(1);
@@ -39,4 +39,7 @@ public abstract class CrossRangeTest(SingleNode node) : IAsyncLifetime
     protected KvClient Connect(Interceptor interceptor, KvTransport transport = KvTransport.Session) =>
         new([node.Endpoint], new KvClientOptions { Timeout = Patiently.Limit, Transport = transport },
             address => new InterceptedChannel(address, interceptor));
+
+    [CollectionDefinition(nameof(CrossRangeTest))]
+    public sealed class Definition : ICollectionFixture<SingleNode>;
 }

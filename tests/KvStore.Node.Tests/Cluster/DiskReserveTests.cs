@@ -86,15 +86,15 @@ public sealed class DiskReserveTests
         using var cluster = new KeyspaceCluster(4);
         cluster.Create();
         cluster.Put("a", 1000);
-        cluster.Moves.Lead(cluster.RangeOf("a").Group, 0);
-        cluster.Moves.Lead(cluster.OtherGroup("a"), 1);
-        cluster.Moves.Drop(step => step.HandOffStep?.Stage is not null);
+        cluster.Lead(cluster.RangeOf("a").Group, 0);
+        cluster.Lead(cluster.OtherGroup("a"), 1);
+        cluster.Drop(step => step.HandOffStep?.Stage is not null);
         var move = cluster.BeginHandOff("");
         Fill(cluster.World, ReserveBytes - 1, [0, 1, 2]);
-        cluster.Moves.DropNothing();
+        cluster.DropNothing();
         cluster.BeginDrop();
 
-        Assert.Equal(HandOffPhase.Aborted, cluster.Moves.End(move));
+        Assert.Equal(HandOffPhase.Aborted, cluster.End(move));
         cluster.AwaitGone();
     }
 

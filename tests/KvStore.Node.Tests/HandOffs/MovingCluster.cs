@@ -10,26 +10,32 @@ using KvStore.StateMachine.Ranges;
 namespace KvStore.Node.Tests.HandOffs;
 
 /// <summary>A cluster in virtual time whose ranges are split, moved and merged.</summary>
-internal sealed class MovingCluster(ulong seed, long copyBytesPerSecond = 0, int nodes = 3) : IDisposable
+internal class MovingCluster(VirtualCluster world) : IDisposable
 {
     public static readonly TimeSpan Enough = TimeSpan.FromSeconds(60);
 
     private ulong _lastRequest;
 
-    public VirtualCluster World { get; } = VirtualCluster.Started(seed, nodes,
-        configure: options => options with { DataGroups = 4, CopyBytesPerSecondMax = copyBytesPerSecond });
+    public MovingCluster(ulong seed, long copyBytesPerSecond = 0, int nodes = 3) : this(VirtualCluster.Started(seed,
+        nodes, configure: options => options with { DataGroups = 4, CopyBytesPerSecondMax = copyBytesPerSecond }))
+    {
+    }
+
+    public VirtualCluster World => world;
+
+    public virtual RangeDescriptor RangeOf(string key) => World.RangeOf(key);
 
     public static RangeRoute RouteOf(RangeDescriptor range) => new(range.Id, range.Epoch);
 
     public GroupId OtherGroup(string key) =>
-        World.Map.Groups.Select(group => group.Id).Last(group => group != World.RangeOf(key).Group);
+        World.Map.Groups.Select(group => group.Id).Last(group => group != RangeOf(key).Group);
 
     /// <summary>Begins to move the key's range, or the part from <paramref name="splitKey"/> on.</summary>
     public HandOff Begin(string key, string splitKey = "", GroupId? target = null) => Begin(new ChangeClusterMap
     {
         BeginHandOff = new()
         {
-            Route = Record(World.RangeOf(key)), TargetGroup = (target ?? OtherGroup(key)).Value,
+            Route = Record(RangeOf(key)), TargetGroup = (target ?? OtherGroup(key)).Value,
             Part = splitKey == "" ? HandOffPart.Whole : HandOffPart.Upper,
             SplitKey = ByteString.CopyFromUtf8(splitKey), RequestId = ++_lastRequest,
         },
@@ -39,7 +45,7 @@ internal sealed class MovingCluster(ulong seed, long copyBytesPerSecond = 0, int
     {
         BeginMerge = new()
         {
-            First = Record(World.RangeOf(key)), Second = Record(World.RangeOf(otherKey)), DropsHistory = true,
+            First = Record(RangeOf(key)), Second = Record(RangeOf(otherKey)), DropsHistory = true,
             RequestId = ++_lastRequest,
         },
     });
@@ -76,7 +82,7 @@ internal sealed class MovingCluster(ulong seed, long copyBytesPerSecond = 0, int
     public HandOff BeginAndClose(string key, string splitKey = "")
     {
         Lead(OtherGroup(key), 1);
-        Lead(World.RangeOf(key).Group, 0);
+        Lead(RangeOf(key).Group, 0);
         Drop(step => step.HandOffStep?.Seal is not null);
         var handOff = Begin(key, splitKey);
         World.RunUntil(() => World.Nodes[0].Node.HandOffs.ProgressOf(handOff.Id)?.IsClosed == true, Enough);

@@ -1,5 +1,4 @@
 using System.Text;
-using Google.Protobuf;
 using KvStore.Node.Calls;
 using KvStore.Node.Keyspaces;
 using KvStore.Node.Tests.HandOffs;
@@ -12,17 +11,11 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Tests.Keyspaces;
 
 /// <summary>Three nodes in virtual time with a keyspace that is created, split and dropped.</summary>
-internal sealed class KeyspaceCluster(ulong seed) : IDisposable
+internal sealed class KeyspaceCluster(ulong seed) : MovingCluster(seed)
 {
     public const string Name = "orders";
 
-    public static readonly TimeSpan Enough = MovingCluster.Enough;
-
     private ulong _lastRequest = 100;
-
-    public MovingCluster Moves { get; } = new(seed);
-
-    public VirtualCluster World => Moves.World;
 
     /// <summary>The keyspace that was created last.</summary>
     public KeyspaceId Id { get; private set; }
@@ -41,27 +34,13 @@ internal sealed class KeyspaceCluster(ulong seed) : IDisposable
         return created;
     }
 
-    public RangeDescriptor RangeOf(string key) =>
+    public override RangeDescriptor RangeOf(string key) =>
         World.Up.Select(node => node.Node.Map).MaxBy(map => map?.Revision)!.Resolve(Id, Encoding.UTF8.GetBytes(key))!;
 
-    public GroupId OtherGroup(string key) => World.Map.Groups.Last(group => group.Id != RangeOf(key).Group).Id;
-
     /// <summary>Begins to hand the keys from this one on, or all for an empty key, to another group.</summary>
-    public HandOff BeginHandOff(string key)
-    {
-        var (range, node) = (RangeOf(key), World.Up.First().Node);
-        var begin = new BeginHandOff
-        {
-            Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, TargetGroup = OtherGroup(key).Value,
-            Part = key == "" ? HandOffPart.Whole : HandOffPart.Upper, SplitKey = ByteString.CopyFromUtf8(key),
-            RequestId = ++_lastRequest,
-        };
-        var id = World.Run(node.HandOffs.BeginAsync(new() { BeginHandOff = begin }, World.SoonEnough));
-        World.RunUntil(() => node.Map!.FindHandOff(id) is not null, Enough);
-        return node.Map!.FindHandOff(id)!;
-    }
+    public HandOff BeginHandOff(string key) => Begin(key, splitKey: key);
 
-    public void HandOff(string key) => Assert.Equal(HandOffPhase.Committed, Moves.End(BeginHandOff(key)));
+    public void HandOff(string key) => Assert.Equal(HandOffPhase.Committed, End(BeginHandOff(key)));
 
     public CommandResult Send(string key, Command command, (LogIndex, GroupId)? session = null)
     {
@@ -98,7 +77,7 @@ internal sealed class KeyspaceCluster(ulong seed) : IDisposable
     public void AwaitGone()
     {
         World.RunUntil(() => World.Up.All(node => node.Node.Map is { } map && KeyspaceRules.IsGone(map, Id)), Enough);
-        Moves.AssertOneOwner();
+        AssertOneOwner();
     }
 
     public void Restart()
@@ -107,6 +86,4 @@ internal sealed class KeyspaceCluster(ulong seed) : IDisposable
         foreach (var node in World.Nodes) node.Start();
         World.WaitUntilReady();
     }
-
-    public void Dispose() => Moves.Dispose();
 }

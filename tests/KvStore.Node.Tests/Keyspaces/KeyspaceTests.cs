@@ -31,7 +31,7 @@ public sealed class KeyspaceTests
         using var cluster = new KeyspaceCluster(seed: 2);
         var world = cluster.World;
         cluster.Call(GroupId.Meta, KeyspaceProposals.ForMap(new() { CreateKeyspace = new() { Name = "alone" } }));
-        cluster.Moves.AssertOneOwner();
+        cluster.AssertOneOwner();
         world.Nodes[2].Crash();
         foreach (var group in world.Map.Groups) world.WaitForLeaderOf(group.Id);
 
@@ -77,7 +77,7 @@ public sealed class KeyspaceTests
     public void A_drop_aborts_a_hand_off_and_survives_the_death_of_a_leader(int victim)
     {
         using var cluster = new KeyspaceCluster(seed: (ulong)(10 + victim));
-        var (world, moves) = (cluster.World, cluster.Moves);
+        var (world, moves) = (cluster.World, cluster);
         cluster.Create(quota: 1000);
         var home = cluster.RangeOf("a").Group;
         var lease = (ulong)cluster.Call(home, new() { GrantLease = new() { TimeToLiveUs = 3_000_000 } }).Number;
@@ -115,7 +115,7 @@ public sealed class KeyspaceTests
     public void A_drop_leaves_no_part_or_commit_record_of_an_open_transaction(string lostStep)
     {
         using var cluster = new KeyspaceCluster(seed: 20);
-        var (world, moves) = (cluster.World, cluster.Moves);
+        var (world, moves) = (cluster.World, cluster);
         cluster.Create();
         cluster.HandOff("m");
         var (first, second) = (cluster.RangeOf("a"), cluster.RangeOf("x"));
@@ -174,7 +174,7 @@ public sealed class KeyspaceTests
     {
         using var cluster = new KeyspaceCluster(seed: 40);
         var (world, survivor) = (cluster.World, cluster.World.Nodes[2]);
-        foreach (var group in world.Map.Groups) cluster.Moves.Lead(group.Id, 0);
+        foreach (var group in world.Map.Groups) cluster.Lead(group.Id, 0);
         if (step == "creation") Isolate(GroupId.Meta);
         var created = cluster.Create();
         cluster.Put("a", 2);

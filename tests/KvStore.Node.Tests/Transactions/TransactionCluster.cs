@@ -1,4 +1,5 @@
 using System.Text;
+using KvStore.Node.Tests.HandOffs;
 using KvStore.Node.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine;
@@ -11,14 +12,11 @@ using static KvStore.Node.Tests.StateMachine.Transactions.Txn;
 namespace KvStore.Node.Tests.Transactions;
 
 /// <summary>Three nodes in virtual time, and three keys whose groups have different leaders.</summary>
-internal sealed class TransactionCluster : IDisposable
+internal sealed class TransactionCluster : MovingCluster
 {
-    public static readonly TimeSpan Enough = TimeSpan.FromSeconds(30);
-
-    public TransactionCluster(ulong seed, int? entryBytesMax = null)
+    public TransactionCluster(ulong seed, int? entryBytesMax = null) : base(VirtualCluster.Started(seed,
+        configure: options => options with { DataGroups = 4, EntryBytesMax = entryBytesMax ?? options.EntryBytesMax }))
     {
-        World = VirtualCluster.Started(seed, configure: options =>
-            options with { DataGroups = 4, EntryBytesMax = entryBytesMax ?? options.EntryBytesMax });
         Keys =
         [
             .. Enumerable.Range('!', 94).Select(first => $"{(char)first}/key").GroupBy(GroupOf)
@@ -27,8 +25,6 @@ internal sealed class TransactionCluster : IDisposable
         Assert.Equal(3, Keys.Count);
         SpreadLeaders();
     }
-
-    public VirtualCluster World { get; }
 
     /// <summary>Keys of different groups, in order of group id. The node at the same position leads each.</summary>
     public IReadOnlyList<string> Keys { get; }
@@ -43,22 +39,13 @@ internal sealed class TransactionCluster : IDisposable
 
     public GroupId GroupOf(string key) => World.RangeOf(key).Group;
 
-    public RangeRoute RouteOf(string key) => new(World.RangeOf(key).Id, World.RangeOf(key).Epoch);
+    public RangeRoute RouteOf(string key) => RouteOf(RangeOf(key));
 
     public VirtualNode LeaderOf(string key) => World.WaitForLeaderOf(GroupOf(key));
 
     public void SpreadLeaders()
     {
-        for (var i = 0; i < Keys.Count; i++)
-        {
-            var (group, wanted) = (GroupOf(Keys[i]), World.Nodes[i]);
-            for (var attempt = 0; World.WaitForLeaderOf(group) is var leader && leader != wanted; attempt++)
-            {
-                Assert.True(attempt < 100, $"group {group} does not move to node {wanted.Id}");
-                leader.Node.TransferLeadership(group, wanted.Id);
-                World.RunFor(TimeSpan.FromMilliseconds(50));
-            }
-        }
+        for (var i = 0; i < Keys.Count; i++) Lead(GroupOf(Keys[i]), i);
         foreach (var key in Keys) World.PutUntilAcknowledged(key + "~ready", "");
     }
 
@@ -91,14 +78,6 @@ internal sealed class TransactionCluster : IDisposable
             ScanContent.KeysAndValues, ScanOrder.Ascending, ScanResultKind.Records, consistency, default, null),
         CancellationToken.None).AsTask();
 
-    /// <summary>Drops the calls between nodes that match, until <see cref="DropNothing"/>.</summary>
-    public void Drop(Func<GroupCommand, bool> matches) => World.Network.Sent = (_, _, frame) =>
-    {
-        foreach (var call in frame.Calls.Where(call => matches(call.Command)).ToList()) frame.Calls.Remove(call);
-    };
-
-    public void DropNothing() => World.Network.Sent = null;
-
     /// <summary>Commits a write to A and B, and keeps B's group from learning the outcome.</summary>
     public void CommitWithoutFinish(string value)
     {
@@ -113,6 +92,4 @@ internal sealed class TransactionCluster : IDisposable
 
     public static string? TextOf(GetAnswer answer) =>
         answer.Value is { } found ? Encoding.UTF8.GetString(found.Value.Span) : null;
-
-    public void Dispose() => World.Dispose();
 }

@@ -2,13 +2,13 @@ using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.HandOffs;
 using KvStore.StateMachine.Protos.Commands;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
-using static KvStore.Node.Tests.StateMachine.HandOffs.MovingCluster;
+using static KvStore.Node.Tests.StateMachine.HandOffs.HandOffHarness;
 
 namespace KvStore.Node.Tests.StateMachine.HandOffs;
 
 public sealed class HandOffMapTests : IDisposable
 {
-    private readonly MovingCluster _cluster = new();
+    private readonly HandOffHarness _cluster = new();
 
     /// <summary>Groups 1, 2 and 3 have the ranges 7, 9 and 10, which meet at "m" and "t".</summary>
     public HandOffMapTests()
@@ -69,7 +69,7 @@ public sealed class HandOffMapTests : IDisposable
     [Fact]
     public void AnOlderClusterVersionRefusesHandOffs()
     {
-        using var old = new MovingCluster(version: 2);
+        using var old = new HandOffHarness(version: 2);
         Assert.Contains("kvctl cluster upgrade", Text(old.Change(HandOffOf(1, 1, 2, "")).Response),
             StringComparison.Ordinal);
     }

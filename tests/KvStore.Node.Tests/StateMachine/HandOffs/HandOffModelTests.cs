@@ -6,7 +6,7 @@ using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Sessions;
 using KvStore.Storage.Engine;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
-using static KvStore.Node.Tests.StateMachine.HandOffs.MovingCluster;
+using static KvStore.Node.Tests.StateMachine.HandOffs.HandOffHarness;
 
 namespace KvStore.Node.Tests.StateMachine.HandOffs;
 
@@ -22,7 +22,7 @@ public sealed class HandOffModelTests
         var outcomes = new HashSet<(bool IsMerge, bool IsSplit, HandOffPhase Phase)>();
         for (var seed = 1; seed <= 12; seed++)
         {
-            using var cluster = new MovingCluster { ChunkBytes = 150 };
+            using var cluster = new HandOffHarness { ChunkBytes = 150 };
             new Run(cluster, new Random(seed)).Play(1500);
             outcomes.UnionWith(cluster.Map.EndedHandOffs.Select(each => (each.IsMerge, each.Kept != null, each.Phase)));
         }
@@ -33,7 +33,7 @@ public sealed class HandOffModelTests
 
     private sealed record Answered(string Key, SessionId Session, ulong Sequence, CommandResult Result, int Merges);
 
-    private sealed class Run(MovingCluster cluster, Random random)
+    private sealed class Run(HandOffHarness cluster, Random random)
     {
         private readonly List<Write> _history = [];
         private readonly Dictionary<string, Write> _live = [];

@@ -8,14 +8,14 @@ using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
-using static KvStore.Node.Tests.StateMachine.HandOffs.MovingCluster;
+using static KvStore.Node.Tests.StateMachine.HandOffs.HandOffHarness;
 
 namespace KvStore.Node.Tests.StateMachine.HandOffs;
 
 /// <summary>What happens to each kind of replicated state when its range moves.</summary>
 public sealed class HandOffStateTests : IDisposable
 {
-    private readonly MovingCluster _cluster = new();
+    private readonly HandOffHarness _cluster = new();
 
     public void Dispose() => _cluster.Dispose();
 

@@ -6,14 +6,14 @@ using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.Storage.Engine;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
-using static KvStore.Node.Tests.StateMachine.HandOffs.MovingCluster;
+using static KvStore.Node.Tests.StateMachine.HandOffs.HandOffHarness;
 
 namespace KvStore.Node.Tests.StateMachine.HandOffs;
 
 /// <summary>What cluster version 4 carries through hand-offs, and what version 3 must keep leaving behind.</summary>
 public sealed class RangePropertiesTests : IDisposable
 {
-    private readonly MovingCluster _cluster = new(ClusterVersions.CompleteHandOffs);
+    private readonly HandOffHarness _cluster = new(ClusterVersions.CompleteHandOffs);
 
     public void Dispose() => _cluster.Dispose();
 

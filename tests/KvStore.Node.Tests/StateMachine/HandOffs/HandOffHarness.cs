@@ -17,13 +17,13 @@ namespace KvStore.Node.Tests.StateMachine.HandOffs;
 /// The state machines of the meta group and three data groups. Group 1 starts with the whole default keyspace, and the
 /// test drives the hand-offs.
 /// </summary>
-internal sealed class MovingCluster : IDisposable
+internal sealed class HandOffHarness : IDisposable
 {
     public const ulong Second = 1_000_000;
 
     private readonly GroupHarness[] _groups = [new(0), new(1), new(2), new(3)];
 
-    public MovingCluster(uint version = ClusterVersions.MovingRanges)
+    public HandOffHarness(uint version = ClusterVersions.MovingRanges)
     {
         var first = FirstMap.Build(new Founding("token", [new Founder(new NodeId(1), "a:1", "a:2")], 3, 1));
         var whole = new RangeRecord { RangeId = 1, Epoch = 1, GroupId = 1, KeyspaceId = KeyspaceId.Default.Value };
