@@ -81,6 +81,19 @@ public sealed class IntermediateAuthorityTests : IDisposable
             StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_certificate_below_it_that_is_not_a_CA_cannot_issue()
+    {
+        var file = _issuer.MakeNode(1);
+        using var node = X509Certificate2.CreateFromPemFile(file, TestAuthority.KeyOf(file));
+        using var nodeKey = node.GetECDsaPrivateKey()!;
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var issued = new CertificateRequest("CN=other", key, HashAlgorithmName.SHA256).Create(
+            node.SubjectName, X509SignatureGenerator.CreateForECDsa(nodeKey), node.NotBefore, node.NotAfter, [1]);
+        var chain = _issuer.Write("issued.crt", $"{issued.ExportCertificatePem()}\n{node.ExportCertificatePem()}");
+        Assert.Contains("(CN=other) is not accepted", Refusal(_issuer, chain), StringComparison.Ordinal);
+    }
+
     public void Dispose()
     {
         _sibling.Dispose();
