@@ -20,6 +20,7 @@ internal sealed class TestClient(TestCluster cluster) : IDisposable
     public CallInvoker Etcd { get; private set; } = cluster.OpenChannel().CreateCallInvoker();
     public Labels Labels { get; } = new();
     public List<Mark> Marks { get; } = [];
+    public List<Mark> Compactions { get; } = [];
     public List<Watcher> Watchers { get; } = [];
     public List<HeldSnapshot> Holds { get; } = [];
     public List<KvLeaseId> Leases { get; } = [];

@@ -71,6 +71,7 @@ internal static class HistoryCommands
                 continue;
             }
         }
+        step.Client.Compactions.Add(mark);
         await step.Client.Time.SettleAsync();
         return "compacted";
     }
@@ -100,14 +101,40 @@ internal static class HistoryCommands
     {
         if (step.Recent(step.Client.Holds) is not { } index) return Step.Skipped;
         var (history, hold) = (step.Sdk.Cluster.History, step.Client.Holds[index]);
-        List<KvEntry> entries = [];
-        foreach (var part in hold.Parts) entries.AddRange(await history.ScanAsync(part, KvRange.All).ToListAsync());
+        var entries = await ReadAsync(step, hold);
         if (step.OneOf("keep", "keep", "release") == "release")
         {
             step.Client.Holds.RemoveAt(index);
             await history.HoldSnapshotAsync(hold.Scope, hold.Id, TimeSpan.Zero);
         }
+        return entries;
+    }
+
+    public static async Task<string> ReadAsync(Step step, HeldSnapshot hold)
+    {
+        List<KvEntry> entries = [];
+        foreach (var part in hold.Parts)
+            entries.AddRange(await step.Sdk.Cluster.History.ScanAsync(part, KvRange.All).ToListAsync());
         return step.Seen.Past(hold.Scope.Keyspaces[0], entries);
+    }
+
+    /// <summary>Tries to read the revision before a compaction in each unit.</summary>
+    public static async Task<string> ProbeCompactionAsync(Step step, Mark mark)
+    {
+        List<string> results = [];
+        foreach (var (unit, revision) in mark.Revisions)
+        {
+            try
+            {
+                await step.Sdk.Keyspace(mark.Keyspace).GetAsync(unit, new KvReadOptions { Revision = revision - 1 });
+                results.Add($"{unit} is readable before {mark}");
+            }
+            catch (Exception e) when (Step.Refusal(e) is { } refusal)
+            {
+                results.Add($"{unit} {refusal}");
+            }
+        }
+        return Observations.List(results);
     }
 
     private static Mark FirstMarkOf(Step step, string keyspace) =>

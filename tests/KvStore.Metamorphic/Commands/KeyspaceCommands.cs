@@ -64,6 +64,9 @@ internal static class KeyspaceCommands
             results.Add($"{Describe(keyspace)}: {keys} keys, {bytes} bytes");
             results.Add(step.Seen.Current(keyspace.Name, entries));
         }
+        foreach (var hold in step.Client.Holds) results.Add(await HistoryCommands.ReadAsync(step, hold));
+        foreach (var mark in step.Client.Compactions.TakeLast(3))
+            results.Add(await HistoryCommands.ProbeCompactionAsync(step, mark));
         results.AddRange(step.Client.Watchers.ToList().Select(watcher => WatchCommands.Poll(step, watcher)));
         return Observations.List(results);
     }
