@@ -12,9 +12,15 @@ namespace KvStore.Node.Leases;
 /// </summary>
 internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
 {
-    /// <summary>Null: the group knows nothing of it.</summary>
-    public Task<LeaseView?> FindAsync(GroupId group, LeaseId id, int keysMax, CancellationToken cancellationToken) =>
-        ReadAsync(group, (table, groupTime) =>
+    /// <summary>Returns null if the group knows nothing of the lease.</summary>
+    public async Task<LeaseView?> FindAsync(GroupId group, LeaseId id, int keysMax, CancellationToken cancellationToken)
+    {
+        // A transaction across groups is acknowledged before its parts have attached and detached their keys.
+        if (keysMax > 0) await reads.AwaitWritersAsync(group, cancellationToken);
+        return await ReadAsync(group, (table, groupTime) => Describe(table, id, keysMax, groupTime), cancellationToken);
+    }
+
+    private static LeaseView? Describe(LeaseTable table, LeaseId id, int keysMax, ulong groupTime)
     {
         if (table.Find(id) is not { } lease) return null;
         var remaining = lease is { IsOwn: true, Phase: LeasePhase.Live } && lease.Deadline > groupTime
@@ -25,7 +31,7 @@ internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
         {
             Granter = lease.Granter, Keyspace = lease.Keyspace,
         };
-    }, cancellationToken);
+    }
 
     /// <summary>A keyspace's live leases with greater ids, in order; with a granter, only that one's.</summary>
     public Task<IReadOnlyList<LeaseId>> ListAsync(GroupId group, LeaseId after, int limit, uint? granter,

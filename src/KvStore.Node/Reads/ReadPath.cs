@@ -207,6 +207,23 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
             static (path, replica, asked) => path.InspectAsync(replica, asked.inspect, asked.cancellationToken),
             keysOf: null, cancellationToken);
 
+    /// <summary>
+    /// Waits until the group has applied the writes of every acknowledged transaction, for a read that may depend on
+    /// any of its keys.
+    /// </summary>
+    /// <exception cref="NodeException">The replica cannot serve reads, or a key stays locked.</exception>
+    public async Task AwaitWritersAsync(GroupId group, CancellationToken cancellationToken)
+    {
+        var waiters = await InspectAsync(group, ReadConsistency.Linearizable, FindWriters, cancellationToken);
+        foreach (var waiter in waiters)
+            if (await waiter.WaitAsync(cancellationToken) is { } refusal)
+                throw new NodeException(refusal);
+
+        List<ReadWaiter> FindWriters(GroupStateMachine machine, GroupReplica _) => machine.Parts.Open is not { } open
+            ? [] : [.. machine.Owned.All.Select(range => lockedReads.Find(open, range.Descriptor, WholeRange))
+                .OfType<ReadWaiter>()];
+    }
+
     /// <summary>What this node has applied, as old as it may be.</summary>
     public OwnedRanges Applied(GroupId group) => Owned(Find(group));
 

@@ -1,10 +1,14 @@
 using System.Text;
 using Google.Protobuf;
+using KvStore.Node.Calls;
 using KvStore.Node.Tests.Watches;
 using KvStore.Node.Transactions;
 using KvStore.Node.Watches;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Leases;
+using GrantLease = KvStore.StateMachine.Protos.Commands.GrantLease;
+using GroupCommand = KvStore.StateMachine.Protos.Commands.GroupCommand;
 using static KvStore.Node.Tests.StateMachine.Transactions.Txn;
 
 namespace KvStore.Node.Tests.Transactions;
@@ -32,6 +36,26 @@ public class KeyLockTests
         Assert.Equal(written.Modified, world.Run(scan).Values[0].Modified);
         using var range = world.Run(pinned);
         Assert.Equal(written.Modified, range.Revision);
+    }
+
+    [Fact]
+    public void The_keys_of_a_lease_include_the_acknowledged_write()
+    {
+        using var cluster = new TransactionCluster(30);
+        var (world, node, group) = (cluster.World, cluster.LeaderOf(cluster.B).Node, cluster.GroupOf(cluster.B));
+        var granted = new TaskCompletionSource<ulong>();
+        node.Propose(group, new GroupCommand { GrantLease = new GrantLease { TimeToLiveUs = 60_000_000 } },
+            world.SoonEnough, CallRetry.UntilAnswered, (_, result, _) => granted.SetResult((ulong)result.Number));
+        var leased = Put(cluster.B, "1");
+        leased.Put.Lease = world.Run(granted.Task);
+        cluster.Drop(command => command.FinishPart is not null || command.ResolvePart is not null);
+        world.Run(cluster.Submit(cluster.A, Of(Put(cluster.A, "1"), leased)))[0].Response();
+
+        var found = node.FindLeaseAsync(group, new LeaseId(leased.Put.Lease), keysMax: 10, CancellationToken.None);
+        world.RunFor(TimeSpan.FromMilliseconds(300));
+        cluster.DropNothing();
+
+        Assert.Equal(cluster.B, Encoding.UTF8.GetString(Assert.Single(world.Run(found)!.Keys).Key.Span));
     }
 
     [Theory]
