@@ -20,6 +20,8 @@ internal static class LockCommands
     {
         if (step.Recent(step.Client.Locks) is not { } index) return Step.Skipped;
         await step.Client.Locks[index].ReleaseAsync();
+        // Only the next acquisition waits until all groups refuse the token.
+        await step.Client.Time.SettleAsync();
         return "released";
     }
 
@@ -46,6 +48,7 @@ internal static class LockCommands
         var leadership = step.Client.Leaderships[index];
         if (step.OneOf("proclaim", "resign") == "resign") await leadership.ResignAsync();
         else await leadership.ProclaimAsync(step.Value);
+        await step.Client.Time.SettleAsync();
         return $"led by {(await step.Sdk.Elections.LeaderAsync(Election))?.Value}";
     }
 
