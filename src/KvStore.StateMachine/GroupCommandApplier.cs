@@ -20,15 +20,12 @@ using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine;
 
-/// <summary>
-/// Applies the commands that no range owns. <see cref="CommandResult.Flag"/>: it changed something;
-/// <see cref="CommandResult.Number"/>: the log index of a session that was opened.
-/// </summary>
+/// <summary>Applies the commands that no range owns.</summary>
 internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, SessionTable sessions, LeaseCommands leases,
     LockCommands locks, EffectHash hash, ClusterMap? map, ulong sessionBase, UserTable users, ExpiryCommands expiry)
 {
     private static readonly CommandResult Unchanged = new(CommandStatus.Ok, default);
-    private static readonly CommandResult Changed = new(CommandStatus.Ok, default, Flag: true);
+    private static readonly CommandResult Changed = new(CommandStatus.Ok, default) { HasChanged = true };
     private static readonly CommandResult Refused = new(CommandStatus.InvalidArgument, default);
 
     private ClusterMap? _map = map;
@@ -132,7 +129,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         _sessionOpened = true;
         var id = SessionId.Of(group, SessionBase + _index.Value, command.User);
         sessions.Open(id, command.TimeToLiveUs, command.TableBytesMax, _groupTime);
-        return Changed with { Number = (long)id.Index };
+        return Changed with { Id = id.Index };
     }
 
     /// <summary>The first one wins; a later one, of another founder that led meanwhile, changes nothing.</summary>
@@ -155,10 +152,10 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
             return new CommandResult(
                 CommandStatus.FailedPrecondition, default) { Response = Encoding.UTF8.GetBytes(reason) };
         var response = change.Node is { } node ? ClusterMapRecords.ToRecord(node).ToByteArray() : null;
-        if (change.Map is not { } changed) return Unchanged with { Number = (long)change.Number, Response = response };
+        if (change.Map is not { } changed) return Unchanged with { Id = change.Number, Response = response };
         Volatile.Write(ref _map, changed);
         hash.Change(EffectKind.MapChanged, changed.Revision, (ulong)command.ChangeCase, change.Number);
-        return Changed with { Number = (long)change.Number, Response = response };
+        return Changed with { Id = change.Number, Response = response };
     }
 
     private CommandResult ChangeUsers(ChangeUsers command)
@@ -204,7 +201,7 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         range.Store.Compact(revision);
         ranges.Set(range, range.Properties.CompactTo(revision));
         hash.Change(EffectKind.RangeCompacted, range.Store.Stay.Value, revision.Value, 0);
-        return new CommandResult(CommandStatus.Ok, range.Revision, Flag: true);
+        return new CommandResult(CommandStatus.Ok, range.Revision) { HasChanged = true };
     }
 
     private CommandResult StartAbove(StartAbove command)

@@ -29,9 +29,9 @@ internal sealed class NodeBackups(KvNode node)
         {
             CommandStatus.Ok => new HoldPosition(result.Revision, HoldCommands.CoveredSecond(result))
             {
-                LatestSecond = (ulong)result.Number,
+                LatestSecond = result.HeldSecond,
             },
-            CommandStatus.FailedPrecondition => throw Refusal((HoldRefusal)result.Number, hold.Name),
+            CommandStatus.FailedPrecondition => throw Refusal(result.HoldRefusal, hold.Name),
             CommandStatus.EpochNotMatch when node.Map is { } map
                 && map.Find(new RangeId(hold.Route.RangeId)) is { } range
                 && map.Find(range.Keyspace) is { Drop: not null } dropped =>
@@ -63,7 +63,7 @@ internal sealed class NodeBackups(KvNode node)
             results.AddRange(repeated);
         }
         if (isRefused) throw Error(NodeErrorCode.Unavailable, "a range is being split, moved or merged; try again");
-        return results.Any(result => result.Flag);
+        return results.Any(result => result.HasChanged);
 
         static bool IsRefused(CommandResult result) => result.Status == CommandStatus.EpochNotMatch;
     }

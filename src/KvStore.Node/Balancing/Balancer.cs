@@ -136,7 +136,7 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
             {
                 if (error is null && result.Status == CommandStatus.Ok)
                     BalancingLog.Begun(
-                        services.Logger, result.Number, step.Range.Id, step.Range.Group, step.Target, step.Reason);
+                        services.Logger, (long)result.Id, step.Range.Id, step.Range.Group, step.Target, step.Reason);
                 else BalancingLog.NotBegun(
                     services.Logger, step.Range.Id, error?.Message ?? Encoding.UTF8.GetString(result.Response ?? []));
                 BeginSteps(tenure, report, index + 1);

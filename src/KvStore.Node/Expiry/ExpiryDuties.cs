@@ -58,7 +58,7 @@ internal sealed class ExpiryDuties(GroupReplica replica)
         {
             Volatile.Write(ref _inFlightUntil, 0);
             // A backlog continues at once. Otherwise the loop checks again with its next input or tick.
-            if (error is null && result.Flag) replica.Loop.Post(LoopInput.Applied(replica, index));
+            if (error is null && result.HasMoreDue) replica.Loop.Post(LoopInput.Applied(replica, index));
         }));
     }
 }

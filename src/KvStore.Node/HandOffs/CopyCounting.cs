@@ -38,6 +38,7 @@ internal sealed class CopyCounting(LogIndex index, Action<CommandResult, NodeErr
                 count.LaggingNodes.Add(nodeOf(voter).Value);
             else count.UnresponsiveNodes.Add(nodeOf(voter).Value);
         }
-        completed(new CommandResult(CommandStatus.Ok, default, Flag: true) { Response = count.ToByteArray() }, null);
+        completed(
+            new CommandResult(CommandStatus.Ok, default) { Succeeded = true, Response = count.ToByteArray() }, null);
     }
 }

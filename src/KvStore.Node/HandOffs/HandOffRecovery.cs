@@ -96,6 +96,6 @@ internal sealed class HandOffRecovery(GroupReplica replica, HandOffServices serv
         var adopt = new RangeList { Ranges = { newer.Select(RangeRecords.ToRecord) } };
         var result = await _steps.RunAsync(
             GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { AdoptRanges = adopt } }, _patience);
-        if (result.Number > 0) HandOffLog.Adopted(services.Logger, string.Join(", ", newer.Select(range => range.Id)));
+        if (result.Count > 0) HandOffLog.Adopted(services.Logger, string.Join(", ", newer.Select(range => range.Id)));
     }
 }

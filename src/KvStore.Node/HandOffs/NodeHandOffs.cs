@@ -39,7 +39,7 @@ public sealed class NodeHandOffs
         _services.Calls.Call(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, deadline,
             CallRetry.UntilAnswered, (_, result, error) =>
             {
-                if (error is null && result.Status == CommandStatus.Ok) done.SetResult((ulong)result.Number);
+                if (error is null && result.Status == CommandStatus.Ok) done.SetResult(result.Id);
                 else done.SetException(new NodeException(error ?? new NodeError(
                     NodeErrorCode.FailedPrecondition, Encoding.UTF8.GetString(result.Response ?? []))));
             });

@@ -75,7 +75,7 @@ internal sealed class StepCalls(GroupReplica leader, HandOffWorker worker, Group
         var check = new RangeCheck { CopiesOfEntry = index.Value, RangesOfGroup = group.Value };
         var (result, _) =
             await AskAsync(group, until, (deadline, completed) => calls.Check(group, check, deadline, completed));
-        return result.Flag ? CopyCount.Parser.ParseFrom(result.Response ?? []) : null;
+        return result.Succeeded ? CopyCount.Parser.ParseFrom(result.Response ?? []) : null;
     }
 
     private async Task<(CommandResult Result, LogIndex Index)> AskAsync(GroupId group, MonotonicTime until,

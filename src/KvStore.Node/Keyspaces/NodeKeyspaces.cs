@@ -110,7 +110,7 @@ public sealed class NodeKeyspaces
         var revision = (await AskAsync(completed =>
             _calls.Check(GroupId.Meta, new RangeCheck { MapRevisionOfLeader = true }, deadline, completed))).Revision;
         return await _waits.WaitAsync(() => _view().Map?.Revision >= revision.Value, deadline)
-            ? new KeyspaceId((ulong)result.Number)
+            ? new KeyspaceId(result.Id)
             : throw new NodeException(
                 new NodeError(NodeErrorCode.Unavailable, "this node has not received the new cluster map in time")
                 {

@@ -80,8 +80,8 @@ internal sealed class LeaseAdmissions(GroupCalls calls, Func<ClusterMap?> map)
                     {
                         Reason = NodeErrorReason.LeaseTableFull, RetryAfter = TimeSpan.FromSeconds(1),
                     });
-            else if (result.Status != CommandStatus.Ok || result.Flag) Finish(group, lease, null);
-            else Register(group, lease, (ulong)result.Number, deadline);
+            else if (result.Status != CommandStatus.Ok || result.IsConfirmed) Finish(group, lease, null);
+            else Register(group, lease, result.Ticket, deadline);
         });
 
     private void Register(GroupId group, LeaseId lease, ulong ticket, MonotonicTime deadline) =>

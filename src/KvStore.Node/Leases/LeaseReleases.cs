@@ -16,7 +16,8 @@ internal sealed class LeaseReleases(GroupReplica replica, GroupCalls calls)
     protected override GroupCommand CommandFor(LeaseRelease task) =>
         new() { EndLeases = new EndLeases { Leases = { Ids(task) } } };
     /// <summary>It goes on until the last key is deleted.</summary>
-    protected override bool IsDone(in CommandResult answer) => answer is { Status: CommandStatus.Ok, Flag: true };
+    protected override bool IsDone(in CommandResult answer) =>
+        answer is { Status: CommandStatus.Ok, AreAllGone: true };
     protected override GroupCommand Confirmation(LeaseRelease task) =>
         new() { ReleaseLeases = new ReleaseLeases { Leases = { Ids(task) }, Group = task.User.Value } };
 

@@ -67,7 +67,8 @@ internal sealed class LeaseRenewals
             own.Leases.AddRange(Leases(caller).Leases.Where(ended.Contains));
             caller.Completed(index,
                 own.Leases.Count == 0
-                    ? result with { Flag = true, Response = null } : result with { Response = own.ToByteArray() },
+                    ? result with { AreAllAlive = true, Response = null }
+                    : result with { Response = own.ToByteArray() },
                     null);
         }
     }

@@ -41,12 +41,12 @@ public sealed class LockWait
     /// <summary>The claim's entry was applied, with this result.</summary>
     internal void Claimed(LogIndex index, in CommandResult result)
     {
-        if (result.Flag)
+        if (result.IsGranted)
         {
-            Complete(new LockAnswer(LockOutcome.Held, (ulong)result.Number), null);
+            Complete(new LockAnswer(LockOutcome.Held, result.Token), null);
             return;
         }
-        if (result.Number == 0)
+        if (result.QueuePosition == 0)
         {
             Complete(new LockAnswer(LockOutcome.NotHeld), null);
             return;

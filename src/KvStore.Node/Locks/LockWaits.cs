@@ -81,8 +81,8 @@ internal sealed class LockWaits
         foreach (var wait in waiting)
         {
             var result = locks.ResultFor(wait.Lock, wait.Lease);
-            if (result is { Flag: true } held)
-                wait.Happened(index, new LockEvent(LockEventKind.Granted, wait.Lock, wait.Lease, (ulong)held.Number));
+            if (result is { IsGranted: true } held)
+                wait.Happened(index, new LockEvent(LockEventKind.Granted, wait.Lock, wait.Lease, held.Token));
             else if (result is null)
                 wait.Happened(index, new LockEvent(LockEventKind.Dropped, wait.Lock, wait.Lease, 0));
         }

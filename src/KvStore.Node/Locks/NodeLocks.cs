@@ -56,7 +56,7 @@ public sealed class NodeLocks
         {
             failure ??= LockErrors.Of(result, acquisition.Lock);
             if (failure is not null) wait.Complete(default, failure);
-            else if (acquisition.Patience == LockPatience.OnlyIfFree && result is { Flag: false, Number: > 0 })
+            else if (acquisition.Patience == LockPatience.OnlyIfFree && result.QueuePosition > 0)
                 wait.Complete(new LockAnswer(LockOutcome.Waiting), null);
             else wait.Claimed(index, result);
         });
@@ -66,7 +66,7 @@ public sealed class NodeLocks
     /// <summary>Gives up a lock; the callback gets whether the token held it until now.</summary>
     public void Release(string name, ulong token, MonotonicTime deadline, Action<bool, NodeError?> completed) =>
         Call(name, new GroupCommand { ReleaseLock = new ReleaseLock { Lock = name, Token = token } }, deadline,
-            (result, error) => completed(result.Flag, error));
+            (result, error) => completed(result.HasChanged, error));
 
     /// <summary>
     /// Takes a waiting claim out of the queue; the callback gets the token if it holds the lock instead, else NotHeld.
@@ -77,8 +77,8 @@ public sealed class NodeLocks
         {
             WithdrawClaim = new WithdrawClaim { Lock = name, Lease = lease.Value },
         }, deadline, (result, error) =>
-            completed(result is { Flag: false, Number: > 0 }
-                ? new LockAnswer(LockOutcome.Held, (ulong)result.Number) : new LockAnswer(LockOutcome.NotHeld), error));
+            completed(result.Token != 0
+                ? new LockAnswer(LockOutcome.Held, result.Token) : new LockAnswer(LockOutcome.NotHeld), error));
 
     /// <summary>Replaces the value that the holder shows.</summary>
     /// <param name="name">The lock.</param>

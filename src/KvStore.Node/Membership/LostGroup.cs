@@ -53,7 +53,7 @@ internal static class LostGroup
             node.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, deadline, CallRetry.WhenRefused,
                 (_, result, error) =>
                 {
-                    if (error is null && result.Status == CommandStatus.Ok) done.SetResult((ulong)result.Number);
+                    if (error is null && result.Status == CommandStatus.Ok) done.SetResult(result.Id);
                     else done.SetException(new NodeException(error is null
                         ? new(NodeErrorCode.FailedPrecondition, Encoding.UTF8.GetString(result.Response ?? []))
                         : new NodeError(NodeErrorCode.Unavailable, $"{error.Message}; try again")));

@@ -33,7 +33,7 @@ internal sealed class CommitDelivery(Participants participants, TornTransactions
             participants.Call(group, command, (result, error) =>
             {
                 hasFailed |= error is not null;
-                if (error is null && !result.Flag) torn.PartMissing(replica, id, group);
+                if (error is null && !result.HasChanged) torn.PartMissing(replica, id, group);
                 if (--left == 0) Delivered();
             });
         }

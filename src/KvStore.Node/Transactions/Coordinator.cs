@@ -169,10 +169,10 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
             return;
         }
         if (result.Status == CommandStatus.Ok) counts.CountCommit();
-        if (result is { Status: CommandStatus.Ok, Flag: false }) counts.CountFailedCompare();
+        if (result is { Status: CommandStatus.Ok, Succeeded: false }) counts.CountFailedCompare();
         request.Replica.Unqueue(request.Batch);
         if (result.Status == CommandStatus.EpochNotMatch && moving.TryRepeat(request.Batch)) return;
-        request.Batch.Applied([result with { Number = 0 }]);
+        request.Batch.Applied([result with { CommitSecond = null }]);
     }
 
     private static void Fail(CrossRangeRequest request, NodeError error)

@@ -184,7 +184,7 @@ public sealed class NodeKeyLocks
         {
             _participants.Call(step.Group, step.Attempt.Release(step.Part), (result, error) =>
             {
-                wereHeld &= error is null && result.Flag;
+                wereHeld &= error is null && result.HasChanged;
                 if (--left == 0) completed(wereHeld);
             });
         }

@@ -167,7 +167,8 @@ internal sealed class NodeTransactions : ICallInterceptor
         replica.Loop.Post(LoopInput.Propose(replica, proposal with
         {
             Completed = (index, result, error) => proposal.Completed(index, result,
-                error is null && !result.Flag && replica.Machine?.Reconciliation.AwaitedGroups.Contains(other) == true
+                error is null && result is { HasChanged: false, IsCommitted: false }
+                && replica.Machine?.Reconciliation.AwaitedGroups.Contains(other) == true
                     ? replica.ReconcilingError() with { OutcomeUnknown = true } : error),
         }));
 

@@ -72,9 +72,9 @@ internal sealed class PartResolver(GroupReplica replica, Participants participan
         participants.Call(replica.Group, OpenPart.FinishFor(outcome), (finished, error) =>
         {
             _notBefore.Remove(part.Id);
-            var isCommitted = outcome.Flag;
+            var isCommitted = outcome.IsCommitted;
             // After an error, the abort may have been applied all the same.
-            if (!isCommitted && (error is not null || finished.Flag)) torn.PartAborted(replica, part);
+            if (!isCommitted && (error is not null || finished.HasChanged)) torn.PartAborted(replica, part);
         });
 
     private void Warn(OpenPart part, TimeSpan age, MonotonicTime now)

@@ -38,7 +38,7 @@ internal sealed class Participants(GroupCalls calls, ITimeSource time)
         return new NodeError(code, $"the keys in group {group} could not be locked, and nothing changed: {reason}")
         {
             Reason = error?.Reason ?? (result.Status == CommandStatus.ResourceExhausted
-                ? (NodeErrorReason)result.Number : NodeErrorReason.Other),
+                ? (NodeErrorReason)result.NodeReason : NodeErrorReason.Other),
             RetryAfter = code == NodeErrorCode.DeadlineExceeded ? default : TimeSpan.FromMilliseconds(100),
         };
     }

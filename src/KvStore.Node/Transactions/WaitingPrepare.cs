@@ -42,9 +42,9 @@ internal sealed class WaitingPrepare(GroupProposal proposal, MonotonicTime arriv
             Proposal.Completed(LogIndex.None, default, error);
             return;
         }
-        Answer(LogIndex.None, new CommandResult(CommandStatus.ResourceExhausted, default, Number: (long)error.Reason)
+        Answer(LogIndex.None, new CommandResult(CommandStatus.ResourceExhausted, default)
         {
-            Response = System.Text.Encoding.UTF8.GetBytes(error.Message),
+            NodeReason = (int)error.Reason, Response = System.Text.Encoding.UTF8.GetBytes(error.Message),
         });
     }
 }

@@ -125,18 +125,18 @@ internal static class CommandResponses
         new() { Header = header, Revision = result.Revision.Value };
 
     public static DeleteResponse Delete(in CommandResult result, ResponseHeader? header = null) =>
-        new() { Header = header, Revision = result.Revision.Value, Existed = result.Flag };
+        new() { Header = header, Revision = result.Revision.Value, Existed = result.Existed };
 
     public static CompareAndSwapResponse CompareAndSwap(in CommandResult result, ResponseHeader? header = null) => new()
     {
         Header = header,
         Revision = result.Revision.Value,
-        Swapped = result.Flag,
-        Current = result.Current is { } current ? ToProto(current, ttlMilliseconds: (ulong)result.Number) : null,
+        Swapped = result.Succeeded,
+        Current = result.Current is { } current ? ToProto(current, result.RemainingTtlMilliseconds) : null,
     };
 
     public static IncrementResponse Increment(in CommandResult result, ResponseHeader? header = null) =>
-        new() { Header = header, Revision = result.Revision.Value, Value = result.Number };
+        new() { Header = header, Revision = result.Revision.Value, Value = result.Sum };
 
     public static TransactionResponse Transaction(in CommandResult result, ResponseHeader? header = null)
     {

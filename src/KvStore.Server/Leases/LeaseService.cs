@@ -54,8 +54,8 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
                 },
             };
             var result = await CallAsync(group, command, context).ConfigureAwait(false);
-            if (keyspace is null) access.Remember((ulong)result.Number, command.GrantLease.Granter);
-            return new LeaseGrantResponse { Lease = (ulong)result.Number, TtlMs = request.TtlMs };
+            if (keyspace is null) access.Remember(result.Id, command.GrantLease.Granter);
+            return new LeaseGrantResponse { Lease = result.Id, TtlMs = request.TtlMs };
         }
         catch (NodeException e)
         {
@@ -209,9 +209,9 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             if (applied.Status == CommandStatus.EpochNotMatch)
                 throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
                     "the keyspace is being created or dropped, so no lease was granted; try again"));
-            if (command.RevokeLease is { } revoke && applied is { Status: CommandStatus.Ok, Number: > 0 })
+            if (command.RevokeLease is { } revoke && applied is { Status: CommandStatus.Ok, KeysLeft: > 0 })
                 command = new() { RevokeLease = new RevokeLease(revoke) { Continues = true } };
-            else if (applied is not { Status: CommandStatus.LeaseExists, Flag: true })
+            else if (applied is not { Status: CommandStatus.LeaseExists, IsIdStillEnding: true })
                 return CommandResponses.ErrorOf(applied) is { } refused ? throw new NodeException(refused) : applied;
         }
     }

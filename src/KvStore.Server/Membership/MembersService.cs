@@ -149,7 +149,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
                 new NodeError(NodeErrorCode.NotFound, $"node {on} has no replica of group {group}"));
         var reseed = new ReseedReplica { GroupId = group.Value, ReplicaId = replica.Id.Value };
         var result = await ChangeAsync(new ChangeClusterMap { ReseedReplica = reseed }, context).ConfigureAwait(false);
-        return new ReseedReplicaResponse { ReplicaId = (ulong)result.Number };
+        return new ReseedReplicaResponse { ReplicaId = result.Id };
     }, (leader, options) => leader.ReseedReplicaAsync(request, options));
 
     public override Task<RaiseClusterVersionResponse> RaiseClusterVersion(RaiseClusterVersionRequest request,

@@ -49,7 +49,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
     }
 
     private CommandResult Put(HostedRange range, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, TtlRequest ttl,
-        ulong lease = LeaseAttachments.None, bool flag = false, long number = 0, ulong version = 0)
+        ulong lease = LeaseAttachments.None, ulong version = 0, CommandResult success = default)
     {
         if (!entry.Keyspaces.AllowsPut(range, key, value.Length))
             return new CommandResult(CommandStatus.QuotaExceeded, range.Revision);
@@ -57,17 +57,16 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         var before = ttl.Keep && range.Store.TryGetNewest(key, out var state) ? state.Deadline : 0;
         records.Put(range, key, value, revision, OnlyRecord, lease, version, ttl.Deadline(before, entry.Now));
         range.Advance(revision);
-        return new CommandResult(CommandStatus.Ok, revision, flag, number);
+        return success with { Status = CommandStatus.Ok, Revision = revision };
     }
 
-    /// <summary><see cref="CommandResult.Flag"/>: the key existed.</summary>
     private CommandResult Delete(HostedRange range, ReadOnlySpan<byte> key)
     {
         var revision = range.Revision.Next;
         if (!records.Delete(range, key, revision, OnlyRecord))
             return new CommandResult(CommandStatus.Ok, range.Revision);
         range.Advance(revision);
-        return new CommandResult(CommandStatus.Ok, revision, Flag: true);
+        return new CommandResult(CommandStatus.Ok, revision) { Existed = true };
     }
 
     private CommandResult CompareAndSwap(HostedRange range, in CommandView command)
@@ -78,14 +77,15 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         {
             KeyValue? current = range.Store.TryReadNewest(command.Key, out var found) ? found : null;
             var remaining = KeyTtl.RemainingMilliseconds(current?.Deadline ?? 0, entry.Now);
-            return new CommandResult(CommandStatus.Mismatch, range.Revision, Number: (long)remaining)
+            return new CommandResult(CommandStatus.Mismatch, range.Revision)
             {
-                Current = current,
+                Current = current, RemainingTtlMilliseconds = remaining,
             };
         }
-        if (command.HasValue) return Put(range, command.Key, command.Value, command.Ttl, flag: true);
+        if (command.HasValue)
+            return Put(range, command.Key, command.Value, command.Ttl, success: new() { Succeeded = true });
         var deleted = Delete(range, command.Key);
-        return deleted with { Flag = true };
+        return deleted with { Succeeded = true };
     }
 
     private static bool Matches(HostedRange range, in CommandView command)
@@ -108,7 +108,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
             return new CommandResult(CommandStatus.NotANumber, range.Revision) { Current = found };
         Span<byte> digits = stackalloc byte[LongBytesMax];
         Invariant.That(Utf8Formatter.TryFormat(after, digits, out var length));
-        return Put(range, key, digits[..length], ttl, number: after);
+        return Put(range, key, digits[..length], ttl, success: new() { Sum = after });
     }
 
     /// <summary>An optional minus and decimal digits, nothing else, within a long.</summary>

@@ -1,72 +1,13 @@
+using KvStore.StateMachine.History;
 using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Commands;
 
-/// <summary>Persisted numbers (stored results).</summary>
-public enum CommandStatus : byte
-{
-    Ok = 0,
-    /// <summary>CompareAndSwap: what was expected is not there; <see cref="CommandResult.Current"/> is.</summary>
-    Mismatch = 1,
-    /// <summary>The range is not owned by this group at that epoch: not applied.</summary>
-    EpochNotMatch = 2,
-    /// <summary>
-    /// The client session has ended, or the sequence lies below what the client said it no longer awaits: outcome
-    /// unknown.
-    /// </summary>
-    SessionExpired = 3,
-    /// <summary>
-    /// Increment of something that is not a decimal number, or overflow; <see cref="CommandResult.Current"/> is what is
-    /// there.
-    /// </summary>
-    NotANumber = 4,
-    Fenced = 5,
-    InvalidArgument = 6,
-    /// <summary>The lease of a put is unknown or has ended: nothing was applied.</summary>
-    LeaseNotFound = 7,
-    /// <summary>A transaction crosses colocation units: nothing was applied.</summary>
-    NotColocated = 8,
-    /// <summary>A transaction needs a key that is not there: nothing was applied.</summary>
-    FailedPrecondition = 9,
-    /// <summary>A lease of the chosen id is there already: nothing was applied.</summary>
-    LeaseExists = 15,
-    /// <summary>
-    /// A table of the group is full (leases and their keys, locks and their queues): not applied and not kept, so that
-    /// the same command may be tried again.
-    /// </summary>
-    ResourceExhausted = 16,
-    /// <summary>A token that no lock was ever given. Nothing was applied.</summary>
-    LockNotFound = 20,
-    /// <summary>
-    /// The group has not been registered at the lock's home for this token: not applied and not kept; the same command
-    /// may be tried again after registering.
-    /// </summary>
-    FenceUnregistered = 22,
-    /// <summary>
-    /// The lock's group grants no lock until it has been reconciled after a recovery: not applied and not kept.
-    /// </summary>
-    Reconciling = 23,
-    /// <summary>The write would enlarge the keyspace beyond its storage quota: nothing was applied.</summary>
-    QuotaExceeded = 30,
-    /// <summary>
-    /// A prepared part holds a conflicting key lock. The command is not applied and not kept, and can be proposed again
-    /// when the part numbered <see cref="CommandResult.Number"/> has been released.
-    /// </summary>
-    KeyLocked = 70,
-    /// <summary>An attempt of a transaction across groups was aborted. It is not kept, so another may follow.</summary>
-    Aborted = 71,
-    /// <summary>The command names a revision that has been compacted: nothing was applied.</summary>
-    Compacted = 130,
-    /// <summary>The command names a revision that the range has not reached: nothing was applied.</summary>
-    FutureRevision = 131,
-}
-
-/// <summary>
-/// What one command did. <see cref="Flag"/>: CompareAndSwap swapped, Delete existed, a transaction's compares held.
-/// <see cref="Number"/>: the incremented value, or after a mismatch the current value's remaining TTL in ms.
-/// </summary>
+/// <summary>What one command did.</summary>
 /// <remarks>
-/// What is rare is behind one reference: a result is copied several times on its way to its caller, and kept.
+/// <see cref="Flag"/> and <see cref="Number"/> are the form that is stored, hashed and sent between nodes. Their
+/// meaning depends on the command, so all other code uses the named accessors. Rare content is behind one reference,
+/// because a result is copied several times on its way to the caller.
 /// </remarks>
 public readonly record struct CommandResult(CommandStatus Status, Revision Revision, bool Flag = false, long Number = 0)
 {
@@ -112,4 +53,87 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
         byte[] response => response.Length,
         _ => 0,
     };
+
+    // Commands on keys
+
+    /// <summary>Delete: the key existed.</summary>
+    internal bool Existed { get => Flag; init => Flag = value; }
+
+    /// <summary>CompareAndSwap, a transaction or the check of a snapshot: the conditions held.</summary>
+    internal bool Succeeded { get => Flag; init => Flag = value; }
+
+    /// <summary>Increment: the new value.</summary>
+    internal long Sum { get => Number; init => Number = value; }
+
+    /// <summary>CompareAndSwap after a mismatch: the remaining TTL of <see cref="Current"/>.</summary>
+    internal ulong RemainingTtlMilliseconds { get => (ulong)Number; init => Number = (long)value; }
+
+    // Group commands
+
+    /// <summary>The command has changed something. This is the meaning where no other is listed.</summary>
+    internal bool HasChanged { get => Flag; init => Flag = value; }
+
+    /// <summary>The id of what the command has created or found, such as a session, a lease or a hand-off.</summary>
+    internal ulong Id { get => (ulong)Number; init => Number = (long)value; }
+
+    /// <summary>How many keys have expired, commit records were forgotten, or ranges were adopted.</summary>
+    internal long Count { get => Number; init => Number = value; }
+
+    /// <summary>ExpireKeys: more keys are due.</summary>
+    internal bool HasMoreDue { get => Flag; init => Flag = value; }
+
+    /// <summary>HoldHistory: the Unix second of the range's newest writes, or 0 if it is not known yet.</summary>
+    internal ulong HeldSecond { get => (ulong)Number; init => Number = (long)value; }
+
+    /// <summary>HoldHistory with FailedPrecondition: the reason.</summary>
+    internal HoldRefusal HoldRefusal { get => (HoldRefusal)Number; init => Number = (long)value; }
+
+    // Leases
+
+    /// <summary>GrantLease with LeaseExists: the earlier lease has ended, but still has keys.</summary>
+    internal bool IsIdStillEnding { get => Flag; init => Flag = value; }
+
+    /// <summary>KeepLeasesAlive: every lease was renewed.</summary>
+    internal bool AreAllAlive { get => Flag; init => Flag = value; }
+
+    /// <summary>RevokeLease in an etcd keyspace: how many keys remain to be deleted.</summary>
+    internal long KeysLeft { get => Number; init => Number = value; }
+
+    /// <summary>AnnounceLease: the owner has already confirmed the lease.</summary>
+    internal bool IsConfirmed { get => Flag; init => Flag = value; }
+
+    /// <summary>AnnounceLease: the ticket that the confirmation must name.</summary>
+    internal ulong Ticket { get => (ulong)Number; init => Number = (long)value; }
+
+    /// <summary>EndLeases: the leases have no keys left in the group.</summary>
+    internal bool AreAllGone => Flag;
+
+    // Locks
+
+    /// <summary>AcquireLock: the lease holds the lock with <see cref="Token"/>.</summary>
+    internal bool IsGranted => Flag;
+
+    /// <summary>AcquireLock and WithdrawClaim: the fencing token with which the lease holds the lock.</summary>
+    internal ulong Token { get => (ulong)Number; init => Number = (long)value; }
+
+    /// <summary>AcquireLock: the lease's place in the queue from 1 on, or 0 if it does not wait.</summary>
+    internal long QueuePosition { get => IsGranted ? 0 : Number; init => Number = value; }
+
+    // Transactions across ranges
+
+    /// <summary>KeyLocked: the command met the lock itself, and is not merely behind one that did.</summary>
+    internal bool IsFirstLocked { get => Flag; init => Flag = value; }
+
+    /// <summary>ResolvePart: the transaction has committed.</summary>
+    internal bool IsCommitted { get => Flag; init => Flag = value; }
+
+    /// <summary>DecideTransaction: the timestamp of the commit record, or null if there is none.</summary>
+    internal ulong? CommitSecond
+    {
+        get => Number == 0 ? null : (ulong)(Number - 1);
+        init => Number = value is { } second ? (long)second + 1 : 0;
+    }
+
+    /// <summary>A prepare that a node has refused with ResourceExhausted: its NodeErrorReason.</summary>
+    internal int NodeReason { get => (int)Number; init => Number = value; }
 }

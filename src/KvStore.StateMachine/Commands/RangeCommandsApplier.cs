@@ -87,7 +87,7 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
         {
             Invariant.That(!command.Malformed, "the command can be read");
             // The commands of a batch apply in order, so those behind a locked key wait as well.
-            if (result.Status == CommandStatus.KeyLocked) result = result with { Flag = false };
+            if (result.Status == CommandStatus.KeyLocked) result = result with { IsFirstLocked = false };
             else result = command.Sequence == 0 ? Execute(range, command) : ExecuteOnce(range, session, command);
             Answer(command, result, results);
         }

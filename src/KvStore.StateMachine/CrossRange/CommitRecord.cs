@@ -9,9 +9,6 @@ internal sealed class CommitRecord(CommitState state)
 {
     public AttemptId Id { get; } = AttemptId.From(state.Attempt);
 
-    /// <summary>In group time.</summary>
-    public ulong DecidedAt => state.DecidedAtUs;
-
     /// <summary>The entry that committed the transaction.</summary>
     public LogIndex Index => new(state.Index);
 

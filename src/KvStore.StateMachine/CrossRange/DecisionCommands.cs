@@ -16,9 +16,6 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
 {
     private static readonly CommandResult Aborted = new(CommandStatus.Aborted, default);
 
-    /// <summary>The timestamp of a committed transaction, from the result of its Decide.</summary>
-    public static ulong SecondOf(in CommandResult decided) => (ulong)(decided.Number - 1);
-
     /// <summary>Returns null for any other command.</summary>
     public CommandResult? Apply(GroupCommand command) => command.CommandCase switch
     {
@@ -35,7 +32,7 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
         var own = parts.Find(id);
         var result = command.Abandon ? Aborted : DecideOnce(command, own);
         if (own is not null) parts.Release(own);
-        return commits.Find(id) is { } record ? result with { Number = (long)record.Second + 1 } : result;
+        return commits.Find(id) is { } record ? result with { CommitSecond = record.Second } : result;
     }
 
     private CommandResult DecideOnce(DecideTransaction command, OpenPart? own)
@@ -99,9 +96,12 @@ internal sealed class DecisionCommands(RangeTable ranges, PartTable parts, Commi
         var finish = isCommitted
             ? record!.Finish(group).FinishPart
             : new FinishPart { Attempt = command.Attempt, Ticket = command.Ticket };
-        return new CommandResult(CommandStatus.Ok, default, isCommitted) { Response = finish.ToByteArray() };
+        return new CommandResult(CommandStatus.Ok, default)
+        {
+            IsCommitted = isCommitted, Response = finish.ToByteArray(),
+        };
     }
 
     private CommandResult Forget(ForgetCommits command) =>
-        new(CommandStatus.Ok, default, Number: command.Attempts.Count(id => commits.Forget(AttemptId.From(id))));
+        new(CommandStatus.Ok, default) { Count = command.Attempts.Count(id => commits.Forget(AttemptId.From(id))) };
 }

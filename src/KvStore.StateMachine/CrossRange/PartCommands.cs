@@ -33,7 +33,7 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunn
         GroupCommand.CommandOneofCase.RerunPart => Rerun(command.RerunPart),
         GroupCommand.CommandOneofCase.FinishPart => Finish(command.FinishPart),
         GroupCommand.CommandOneofCase.ReleaseReservation =>
-            Done with { Flag = parts.ReleaseReservation(command.ReleaseReservation.Token) },
+            Done with { HasChanged = parts.ReleaseReservation(command.ReleaseReservation.Token) },
         _ => null,
     };
 
@@ -96,7 +96,7 @@ internal sealed class PartCommands(RangeTable ranges, PartTable parts, ShareRunn
         if ((command.Commit || command.Ticket is not null) && !part.Ticket.Equals(command.Ticket)) return Done;
         if (command.Commit) runner.Write(runner.Locate(part), command.Path, command.UnixSecond);
         parts.Release(part);
-        return Done with { Flag = true };
+        return Done with { HasChanged = true };
     }
 
     private CommandResult Answer(IMessage message)

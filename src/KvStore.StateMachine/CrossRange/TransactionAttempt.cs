@@ -29,7 +29,7 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
     /// Whether a Decide has committed writes. Its commit record is then kept until it is forgotten. A transaction that
     /// only reads leaves no record, because its parts do the same on commit and on abort.
     /// </summary>
-    public static bool HasCommitRecord(in CommandResult decided) => decided.Number != 0;
+    public static bool HasCommitRecord(in CommandResult decided) => decided.CommitSecond is not null;
 
     /// <summary>The leases that the group must know before it applies the command.</summary>
     public static IReadOnlyList<LeaseId> LeasesOf(PreparePart command) =>
@@ -134,7 +134,7 @@ internal sealed class TransactionAttempt(TransactionPlan plan, AttemptId id)
             ? new FinishPart
             {
                 Attempt = id.ToRecord(), Ticket = ResultOf(part).Ticket, Commit = true,
-                Path = PathEncoding.Encode(Path), UnixSecond = DecisionCommands.SecondOf(decided),
+                Path = PathEncoding.Encode(Path), UnixSecond = decided.CommitSecond!.Value,
                 IsLong = plan.Parts[part].IsLong,
             }
             : new FinishPart { Attempt = id.ToRecord() },

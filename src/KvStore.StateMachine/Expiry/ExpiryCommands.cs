@@ -21,7 +21,7 @@ internal sealed class ExpiryCommands(RangeTable ranges, RecordWriter records, Ex
         var deleted = 0U;
         while (deleted < command.KeysMax && NextDue(now) is { } range)
             deleted += DeleteDue(range, command.KeysMax - deleted, now);
-        return new CommandResult(CommandStatus.Ok, default, Flag: NextDue(now) is not null, Number: deleted);
+        return new CommandResult(CommandStatus.Ok, default) { HasMoreDue = NextDue(now) is not null, Count = deleted };
     }
 
     /// <summary>Deletes the keys that have been due for the longest time. It costs little if there are none.</summary>

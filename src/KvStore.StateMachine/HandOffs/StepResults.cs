@@ -7,7 +7,7 @@ namespace KvStore.StateMachine.HandOffs;
 internal static class StepResults
 {
     public static readonly CommandResult Unchanged = new(CommandStatus.Ok, default);
-    public static readonly CommandResult Changed = new(CommandStatus.Ok, default, Flag: true);
+    public static readonly CommandResult Changed = new(CommandStatus.Ok, default) { HasChanged = true };
     public static readonly CommandResult Invalid = new(CommandStatus.InvalidArgument, default);
     public static readonly CommandResult Late = new(CommandStatus.Aborted, default);
     public static readonly CommandResult NotOwned = new(CommandStatus.EpochNotMatch, default);

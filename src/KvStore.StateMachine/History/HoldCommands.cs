@@ -37,10 +37,9 @@ internal static class HoldCommands
         ranges.Hold(range, range.Held.With(hold));
         hash.Change(EffectKind.HistoryHeld, range.Store.Stay.Value, hold.Log, hold.Saved.Value);
         var second = range.Held.Present;
-        return new CommandResult(CommandStatus.Ok, second == HeldHistory.Undated ? hold.Saved : range.Revision,
-            Flag: true, Number: (long)second)
+        return new CommandResult(CommandStatus.Ok, second == HeldHistory.Undated ? hold.Saved : range.Revision)
         {
-            Response = EncodeOldestPart(parts, range, second),
+            HasChanged = true, HeldSecond = second, Response = EncodeOldestPart(parts, range, second),
         };
     }
 
@@ -49,7 +48,7 @@ internal static class HoldCommands
     /// than the result's own second only while a prepared part may still write to the range.
     /// </summary>
     public static ulong CoveredSecond(in CommandResult held) =>
-        held.Response is { } oldestPart ? BinaryPrimitives.ReadUInt64LittleEndian(oldestPart) : (ulong)held.Number;
+        held.Response is { } oldestPart ? BinaryPrimitives.ReadUInt64LittleEndian(oldestPart) : held.HeldSecond;
 
     /// <summary>
     /// A closed range keeps the hold, because Close has captured it for the target. The result is then
@@ -61,7 +60,7 @@ internal static class HoldCommands
         foreach (var range in held.Where(range => !range.IsClosed))
             ranges.Hold(range, range.Held.Without(command.Name));
         var status = held.Exists(range => range.IsClosed) ? CommandStatus.EpochNotMatch : CommandStatus.Ok;
-        return new CommandResult(status, default, Flag: held.Count > 0);
+        return new CommandResult(status, default) { HasChanged = held.Count > 0 };
     }
 
     private static byte[]? EncodeOldestPart(PartTable parts, HostedRange range, ulong present)
@@ -77,5 +76,5 @@ internal static class HoldCommands
     }
 
     private static CommandResult Refused(HoldRefusal why) =>
-        new(CommandStatus.FailedPrecondition, default, Number: (long)why);
+        new(CommandStatus.FailedPrecondition, default) { HoldRefusal = why };
 }

@@ -23,7 +23,7 @@ internal static class RequestedCompaction
                 $"the history has already been compacted up to revision {range.OldestRevision}");
         ranges.Set(range, range.Properties.RequestCompaction(revision));
         hash.Change(EffectKind.CompactionRequested, range.Store.Stay.Value, revision.Value, 0);
-        return new CommandResult(CommandStatus.Ok, range.Revision, Flag: true);
+        return new CommandResult(CommandStatus.Ok, range.Revision) { HasChanged = true };
 
         CommandResult Refused(CommandStatus status, string reason) =>
             new(status, range.Revision) { Response = Encoding.UTF8.GetBytes(reason) };

@@ -45,7 +45,7 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
         hash.Change(EffectKind.KeyspaceBegun, origin.RevisionFloor, (ulong)origin.Holds.Count, range.SessionFloor);
     }
 
-    public CommandResult SetQuota(KeyspaceQuota quota) => Done with { Flag = table.Adopt(quota, hash) };
+    public CommandResult SetQuota(KeyspaceQuota quota) => Done with { HasChanged = table.Adopt(quota, hash) };
 
     public CommandResult Drop(DropRanges command)
     {
@@ -62,7 +62,7 @@ internal sealed class KeyspaceCommands(GroupId group, KeyspaceTable table, Range
         Remove(id, owned);
         table.Set(dropped);
         hash.Change(EffectKind.KeyspaceDropped, id.Value, dropped.LastRevision, (ulong)owned.Length);
-        return Done with { Flag = owned.Length > 0, Response = dropped.ToByteArray() };
+        return Done with { HasChanged = owned.Length > 0, Response = dropped.ToByteArray() };
     }
 
     /// <summary>The holds whose backups may lack a write from before the given second.</summary>

@@ -8,15 +8,12 @@ using KvStore.StateMachine.Ranges;
 
 namespace KvStore.StateMachine.Leases;
 
-/// <summary>
-/// Applies the group commands about leases. <see cref="CommandResult.Number"/> and <see cref="CommandResult.Flag"/>
-/// mean what commands.proto says of each.
-/// </summary>
+/// <summary>Applies the group commands about leases.</summary>
 internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable leases, RecordWriter records,
     PartTable parts)
 {
     private static readonly CommandResult Done = new(CommandStatus.Ok, default);
-    private static readonly CommandResult Changed = new(CommandStatus.Ok, default, Flag: true);
+    private static readonly CommandResult Changed = new(CommandStatus.Ok, default) { HasChanged = true };
     private static readonly CommandResult NotFound = new(CommandStatus.LeaseNotFound, default);
     private static readonly CommandResult Full = new(CommandStatus.ResourceExhausted, default);
     private static readonly CommandResult Refused = new(CommandStatus.InvalidArgument, default);
@@ -61,7 +58,8 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         {
             if (ranges.Find(keyspace, []) is null) return new CommandResult(CommandStatus.EpochNotMatch, default);
             if (ranges.Find(keyspace, []) is { IsMigrating: true }) return MigrationCommands.Closed;
-            if (!TryVacate(chosen)) return new CommandResult(CommandStatus.LeaseExists, default, Flag: true);
+            if (!TryVacate(chosen))
+                return new CommandResult(CommandStatus.LeaseExists, default) { IsIdStillEnding = true };
         }
         // The id of an ordinary lease never comes twice, so it cannot be one that this group assigns.
         else if (!chosen.IsNone && (chosen.Value > long.MaxValue || chosen.Owner == group))
@@ -76,7 +74,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         leases.SkipChosenNumbers();
         if (chosen.IsNone && !leases.HasNumbersLeft) return OutOfIds;
         var lease = leases.Grant(chosen, command.TimeToLiveUs, command.Granter, command.EndsWithKeys, keyspace);
-        return Changed with { Number = (long)lease.Id.Value };
+        return Changed with { Id = lease.Id.Value };
     }
 
     /// <summary>
@@ -118,7 +116,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         }
         leases.End(lease);
         DeleteKeys();
-        return command.KeyspaceId == 0 ? Changed : Changed with { Number = lease.Keys.Count };
+        return command.KeyspaceId == 0 ? Changed : Changed with { KeysLeft = lease.Keys.Count };
     }
 
     private CommandResult Advance()
@@ -135,8 +133,7 @@ internal sealed class LeaseCommands(GroupId group, RangeTable ranges, LeaseTable
         if (leases.Announce(id) is not { } lease) return leases.Find(id) is null ? Full : Refused;
         return lease.Phase == LeasePhase.Ending
             ? NotFound
-            : new CommandResult(CommandStatus.Ok, default, Flag: lease.Phase == LeasePhase.Live,
-                Number: (long)lease.Ticket);
+            : Done with { IsConfirmed = lease.Phase == LeasePhase.Live, Ticket = lease.Ticket };
     }
 
     private CommandResult Register(RegisterLeaseUser command)

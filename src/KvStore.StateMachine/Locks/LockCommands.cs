@@ -7,10 +7,7 @@ using KvStore.StateMachine.Sessions;
 
 namespace KvStore.StateMachine.Locks;
 
-/// <summary>
-/// Applies the group commands about locks and fences. <see cref="CommandResult.Flag"/> and
-/// <see cref="CommandResult.Number"/> mean what <see cref="LockTable"/> says of each.
-/// </summary>
+/// <summary>Applies the group commands about locks and fences.</summary>
 internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, LeaseTable leases, LockTable locks,
     FenceTable fences)
 {
@@ -56,7 +53,7 @@ internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, Lea
         if (LockLimits.ValidateName(command.Lock) is not null)
             return new CommandResult(CommandStatus.InvalidArgument, default);
         fences.Remove(command.Lock, command.Token, _index);
-        return new CommandResult(CommandStatus.Ok, default, Flag: true);
+        return new CommandResult(CommandStatus.Ok, default) { HasChanged = true };
     }
 
     private HostedRange? HomeRange(string name) => ranges.Find(KeyspaceId.System, LockKeys.KeyOf(name));
@@ -89,7 +86,7 @@ internal sealed class LockCommands(RangeTable ranges, SessionTable sessions, Lea
 
     /// <summary>The first result; of a claim that waited then, what it has come to.</summary>
     private CommandResult Repeat(AcquireLock command, in CommandResult first) =>
-        first is { Status: CommandStatus.Ok, Flag: false, Number: > 0 }
+        first is { Status: CommandStatus.Ok, QueuePosition: > 0 }
             ? locks.ResultFor(command.Lock, command.Lease) ?? new CommandResult(CommandStatus.Ok, default) : first;
 
     private CommandResult Acquire(AcquireLock command)

@@ -20,7 +20,7 @@ namespace KvStore.StateMachine.Locks;
 internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
 {
     private static readonly CommandResult Unchanged = new(CommandStatus.Ok, default);
-    private static readonly CommandResult Changed = new(CommandStatus.Ok, default, Flag: true);
+    private static readonly CommandResult Changed = new(CommandStatus.Ok, default) { HasChanged = true };
 
     private readonly Dictionary<string, LockRecord> _locks = new(StringComparer.Ordinal);
     /// <summary>
@@ -79,9 +79,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
 
     /// <param name="index">Of the entry. A token is made of it where it is greater than the last one, so that it tells
     /// where in the log to look.</param>
-    /// <returns>
-    /// Ok with Flag: Number is the token. Ok without: Number is the place in the queue, 0 when it does not wait.
-    /// </returns>
+    /// <returns>The token if the lock is granted, and otherwise the position in the queue.</returns>
     public CommandResult Acquire(string name, ulong lease, ReadOnlyMemory<byte> value, LockWaiting waiting,
         LogIndex index)
     {
@@ -107,11 +105,11 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
     public CommandResult? ResultFor(string name, ulong lease)
     {
         if (Find(name) is not { } record) return null;
-        if (record.Holder?.Lease == lease) return Changed with { Number = (long)record.Token };
-        return record.PlaceOf(lease) is var place and > 0 ? Unchanged with { Number = place } : null;
+        if (record.Holder?.Lease == lease) return Changed with { Token = record.Token };
+        return record.PlaceOf(lease) is var place and > 0 ? Unchanged with { QueuePosition = place } : null;
     }
 
-    /// <summary>Ok with Flag: released. Ok without: the token held it no longer.</summary>
+    /// <summary>Changes nothing if the token no longer holds the lock.</summary>
     public CommandResult Release(string name, ulong token, LogIndex index)
     {
         if (Find(name) is not { Holder: not null } record || record.Token != token)
@@ -120,14 +118,11 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
         return Changed;
     }
 
-    /// <summary>
-    /// Ok with Flag: it waits no longer. Ok without: Number is the token with which it holds the lock; 0: it neither
-    /// waited nor held.
-    /// </summary>
+    /// <summary>Removes a waiting claim. If the lease already holds the lock, the result has its token.</summary>
     public CommandResult Withdraw(string name, ulong lease, LogIndex index)
     {
         if (Find(name) is not { } record) return Unchanged;
-        if (record.Holder?.Lease == lease) return Unchanged with { Number = (long)record.Token };
+        if (record.Holder?.Lease == lease) return Unchanged with { Token = record.Token };
         if (record.FindWaiting(lease) is null) return Unchanged;
         Drop(record, lease);
         Settle(record, index);
@@ -135,9 +130,7 @@ internal sealed class LockTable(EffectHash hash, Func<ulong, bool> isLive)
     }
 
     /// <param name="number">Which one of the token's it is; 0: it is not counted.</param>
-    /// <returns>
-    /// Ok with Flag: the holder shows the value. Ok without: it has shown it before, and may show a later one now.
-    /// </returns>
+    /// <returns>An unchanged result if this value or a later one has already been proclaimed.</returns>
     public CommandResult Proclaim(string name, ulong token, ulong number, ReadOnlyMemory<byte> value)
     {
         if (value.Length > LockLimits.ValueBytesMax) return new CommandResult(CommandStatus.InvalidArgument, default);

@@ -37,8 +37,9 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
             }
             var response = transaction.AcrossRanges && !TransactionReach.LiesIn(transaction, range.Descriptor)
                 ? acrossRanges.Execute(keyspace, transaction) : ExecuteInRange(range, transaction);
-            return new CommandResult(CommandStatus.Ok, range.Revision, response.Succeeded)
+            return new CommandResult(CommandStatus.Ok, range.Revision)
             {
+                Succeeded = response.Succeeded,
                 Response = response.ToByteArray(),
             };
         }

@@ -135,7 +135,7 @@ internal sealed class NodeSnapshots(KvNode node)
         var done = new TaskCompletionSource<(Revision, bool)>(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Calls.Check(part.Range.Group, check, deadline, (_, result, error) =>
         {
-            if (error is null) done.SetResult((result.Revision, result.Flag));
+            if (error is null) done.SetResult((result.Revision, result.Succeeded));
             else done.SetException(new NodeException(error));
         });
         return await done.Task;

@@ -62,6 +62,6 @@ internal sealed class RangeChecks(KvNode node, ReadPath reads)
         var isUnchanged = check.HasSince && check.Intervals
             .Select(interval => new KeyBounds(interval.Start.Memory, interval.End.Memory))
             .All(keys => owned.Store.IsUnchanged(keys.Start, keys.End, owned.StoredRevision(keys, since), revision));
-        return new CommandResult(CommandStatus.Ok, revision, isUnchanged);
+        return new CommandResult(CommandStatus.Ok, revision) { Succeeded = isUnchanged };
     }
 }
