@@ -29,8 +29,6 @@ internal readonly record struct RangePart(RangeDescriptor Range, HandOffPart Par
     {
         var start = Part == HandOffPart.Upper ? SplitKey : Range.Start;
         var end = Part == HandOffPart.Lower ? SplitKey : Range.End;
-        return other.Keyspace == Range.Keyspace
-            && (other.End.IsEmpty || start.Span.SequenceCompareTo(other.End.Span) < 0)
-            && (end.IsEmpty || other.Start.Span.SequenceCompareTo(end.Span) < 0);
+        return other.Keyspace == Range.Keyspace && other.Keys.Overlaps(new(start, end));
     }
 }

@@ -97,8 +97,10 @@ public sealed class NodeKeyspaces
         .ToDictionary(ranges => ranges.Key, ranges => ranges.Sum(range => range.Store.Bytes));
 
     /// <summary>Answers another node when this node's map has reached a revision.</summary>
-    internal async ValueTask<CommandResult> ConfirmMapAsync(ulong revision) => new(CommandStatus.Ok, default,
-        await _waits.WaitAsync(() => _view().Map?.Revision >= revision, _time.Now + NodePatience));
+    internal async ValueTask<CommandResult> ConfirmMapAsync(ulong revision) => new(CommandStatus.Ok, default)
+    {
+        Succeeded = await _waits.WaitAsync(() => _view().Map?.Revision >= revision, _time.Now + NodePatience),
+    };
 
     /// <summary>Returns when this node's map has the change.</summary>
     private async Task<KeyspaceId> ChangeAsync(ChangeClusterMap change, MonotonicTime deadline)

@@ -1,12 +1,13 @@
 using Google.Protobuf;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Transactions;
 
 /// <summary>
 /// One key if <paramref name="End"/> is null, and otherwise the keys in [Key, End). An empty end means the end of the
-/// keyspace.
+/// keyspace. Unlike <see cref="KeyBounds"/>, it names a single key without copying it.
 /// </summary>
 public readonly record struct KeySpan(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? End = null)
 {
@@ -19,9 +20,8 @@ public readonly record struct KeySpan(ReadOnlyMemory<byte> Key, ReadOnlyMemory<b
     internal KeySpan Within(RangeDescriptor range)
     {
         if (End is not { } end) return this;
-        var endsLater = end.IsEmpty || (!range.End.IsEmpty && range.End.Span.SequenceCompareTo(end.Span) < 0);
-        var startsEarlier = Key.Span.SequenceCompareTo(range.Start.Span) < 0;
-        return Interval(startsEarlier ? range.Start : Key, endsLater ? range.End : end);
+        var clipped = new KeyBounds(Key, end).Within(range.Keys);
+        return Interval(clipped.Start, clipped.End);
     }
 
     internal TransactionGet ToGet()

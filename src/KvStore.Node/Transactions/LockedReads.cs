@@ -4,6 +4,7 @@ using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Placement;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Transactions;
 
@@ -55,10 +56,8 @@ internal sealed class LockedReads
     /// </summary>
     public static List<OpenPart>? FindWriters(OpenParts open, RangeDescriptor range, KeySpan interval)
     {
-        var clipped = interval.Within(range);
-        var end = clipped.End!.Value.Span;
-        return end.IsEmpty || clipped.Key.Span.SequenceCompareTo(end) < 0
-            ? open.FindWriters(range.Keyspace, clipped.Key.Span, end) : null;
+        var keys = new KeyBounds(interval.Key, interval.End!.Value).Within(range.Keys);
+        return keys.IsEmpty ? null : open.FindWriters(range.Keyspace, keys.Start.Span, keys.End.Span);
     }
 
     /// <summary>Fails the reads whose patience has run out.</summary>

@@ -1,4 +1,5 @@
 using KvStore.StateMachine.Placement;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Watches;
 
@@ -40,7 +41,7 @@ internal sealed class IntervalTree<T> where T : class
     }
 
     private static bool EndsBehind(ReadOnlyMemory<byte> end, ReadOnlySpan<byte> key) =>
-        end.IsEmpty || key.SequenceCompareTo(end.Span) < 0;
+        KeyBounds.IsBefore(key, end.Span);
 
     private static int Compare(Node node, ReadOnlySpan<byte> start, ulong number)
     {

@@ -19,8 +19,7 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
         if (query.From is { Value: 0 }) throw Bad("from_revision: revisions begin at 1");
         if (query is { Kinds: WatchKinds.None, AllowsNoEvents: false })
             throw Bad("filter: puts and deletes are both excluded, so there is nothing to watch");
-        if (!query.End.IsEmpty && query.Start.Span.SequenceCompareTo(query.End.Span) >= 0)
-            throw Bad("end: must be greater than start");
+        if (query.Keys.IsEmpty) throw Bad("end: must be greater than start");
         var owned = await OwnedAsync(query.Route, query.From is null ? KeysOf(query) : AwaitedKeys.None,
             cancellationToken);
         if (!Lies(query, owned.Descriptor))
@@ -49,9 +48,7 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
             static (owned, _) => ValueTask.FromResult(owned.ForClients()), keys, cancellationToken);
 
     private static bool Lies(WatchQuery query, RangeDescriptor range) =>
-        query.Start.Span.SequenceCompareTo(range.Start.Span) >= 0
-        && (range.End.IsEmpty || query.End.IsEmpty || query.End.Span.SequenceCompareTo(range.End.Span) <= 0)
-        && (range.End.IsEmpty || query.Start.Span.SequenceCompareTo(range.End.Span) < 0);
+        range.Contains(query.Start.Span) && (query.End.IsEmpty || range.Keys.Covers(query.Keys));
 
     private static NodeException Bad(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));
 }

@@ -22,8 +22,9 @@ public sealed record WatchQuery(RangeRoute Route, ReadOnlyMemory<byte> Start, Re
 
     internal bool IsSingleKey => End.Length == Start.Length + 1 && End.Span[^1] == 0 && End.Span.StartsWith(Start.Span);
 
-    internal bool Covers(ReadOnlySpan<byte> key) =>
-        key.SequenceCompareTo(Start.Span) >= 0 && (End.IsEmpty || key.SequenceCompareTo(End.Span) < 0);
+    internal KeyBounds Keys => new(Start, End);
+
+    internal bool Covers(ReadOnlySpan<byte> key) => Keys.Contains(key);
 
     internal bool Wants(bool isTombstone) => (Kinds & (isTombstone ? WatchKinds.Deletes : WatchKinds.Puts)) != 0;
 }

@@ -50,8 +50,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
             throw Bad($"{(isSorted ? "sort_by" : "total_count")}: the interval extends beyond range {range.Id}. "
                 + "Scan each range's part separately");
         var (start, end) = position.RestOf(request);
-        if (start.Span.SequenceCompareTo(range.Start.Span) < 0) start = range.Start;
-        if (!range.End.IsEmpty && (end.IsEmpty || end.Span.SequenceCompareTo(range.End.Span) > 0)) end = range.End;
+        (start, end) = new KeyBounds(start, end).Within(range.Keys);
         var revision = request.Revision == 0 ? position.Revision : request.Revision;
         var at = revision == 0 ? (Revision?)null : new Revision(revision);
         var answer = await node.ScanAsync(new ScanQuery(new RangeRoute(range.Id, range.Epoch), start, end,
@@ -92,8 +91,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     }
 
     private static bool Covers(RangeDescriptor range, ScanRequest request) =>
-        request.Start.Span.SequenceCompareTo(range.Start.Span) >= 0
-        && (range.End.IsEmpty || (!request.End.IsEmpty && request.End.Span.SequenceCompareTo(range.End.Span) <= 0));
+        range.Keys.Covers(new KeyBounds(request.Start.Memory, request.End.Memory));
 
     private ByteString Next(RangeDescriptor range, ScanRequest request, ScanAnswer answer, ulong origin)
     {
@@ -109,8 +107,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         if (request.Descending)
             return range.Start.IsEmpty || range.Start.Span.SequenceCompareTo(request.Start.Span) <= 0
                 ? ByteString.Empty : At(range.Start);
-        return range.End.IsEmpty || (!request.End.IsEmpty && range.End.Span.SequenceCompareTo(request.End.Span) >= 0)
-            ? ByteString.Empty : At(range.End);
+        return KeyBounds.Reaches(range.End.Span, request.End.Span) ? ByteString.Empty : At(range.End);
 
         ByteString At(ReadOnlyMemory<byte> boundary) =>
             (request.Revision != 0 || (origin != range.Id.Value && WasSplitAt(origin, boundary.Span))
@@ -128,7 +125,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
     {
         var first = ranges.Resolve(keyspace, default, null);
         var candidates = ranges.Map.Ranges.Where(r => r.Keyspace == first.Keyspace);
-        return candidates.Last(r => end.IsEmpty || r.Start.IsEmpty || r.Start.Span.SequenceCompareTo(end.Span) < 0);
+        return candidates.Last(r => KeyBounds.IsBefore(r.Start.Span, end.Span));
     }
 
     private static NodeException Bad(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization.Metadata;
+using KvStore.Storage.Engine;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.WebConsole;
@@ -10,7 +11,7 @@ internal sealed record ConsoleRequest(HttpContext Http, ConsoleQuery Query, Cons
     public KeyBrowser Keys => new(Calls, Query.Keyspace);
 
     /// <inheritdoc cref="ConsoleSessions.ReadableAsync"/>
-    public Task<IReadOnlyList<(byte[] Start, byte[] End)>> ReadableAsync() =>
+    public Task<IReadOnlyList<KeyBounds>> ReadableAsync() =>
         Sessions.ReadableAsync(Calls, Query.Keyspace);
 
     public async Task SendAsync<T>(Task<T> result, JsonTypeInfo<T> type) =>

@@ -2,6 +2,7 @@ using Grpc.Core;
 using KvStore.Node;
 using KvStore.Server.Access;
 using KvStore.StateMachine.Users;
+using KvStore.Storage.Engine;
 using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.WebConsole;
@@ -53,9 +54,9 @@ internal sealed class ConsoleSessions(KvNode node, AccessGate gate, ConsolePolic
     }
 
     /// <summary>The intervals that the caller may read, in order. An empty end is the end of the keyspace.</summary>
-    public async Task<IReadOnlyList<(byte[] Start, byte[] End)>> ReadableAsync(ConsoleCalls calls, string keyspace) =>
+    public async Task<IReadOnlyList<KeyBounds>> ReadableAsync(ConsoleCalls calls, string keyspace) =>
         !gate.LastUsers.IsEmpty && (await calls.Users.WhoAmIAsync(new(), ConsoleCalls.Options)).User is { } user
-            ? gate.LastUsers.RightsOf(user.Name)?.Readable(keyspace) ?? [] : [([], [])];
+            ? gate.LastUsers.RightsOf(user.Name)?.Readable(keyspace) ?? [] : [default];
 
     private static async Task<string?> NameAsync(ConsoleCalls calls)
     {

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Protocol.V1;
 using Microsoft.AspNetCore.Http;
+using KeyBounds = KvStore.Storage.Engine.KeyBounds;
 
 namespace KvStore.Server.WebConsole;
 
@@ -25,12 +26,13 @@ internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
 
     /// <summary>Lists one level of the tree. It skips each folder, so the number of keys does not matter.</summary>
     public async Task<KeyPage> ListAsync(ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> from,
-        IReadOnlyList<(byte[] Start, byte[] End)> readable)
+        IReadOnlyList<KeyBounds> readable)
     {
         var items = new List<KeyItem>();
-        var position = from.ToArray();
-        while (readable.Within(KeyIntervals.OfPrefix(prefix.Span)).Within((position, [])).FirstOrDefault()
-            is ({ } start, { } end))
+        var position = from;
+        var folder = KeyBounds.Prefix(prefix.Span);
+        while (readable.Select(keys => keys.Within(folder).Within(new KeyBounds(position, default)))
+            .Where(keys => !keys.IsEmpty).Take(1).ToList() is [var (start, end)])
         {
             var keys = await FirstKeysAsync(start, end).ConfigureAwait(false);
             if (keys.Count == 0 && end.Length == 0) break;
@@ -43,7 +45,7 @@ internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
                 if (items is [.., var last] && last.Key.AsSpan().SequenceEqual(item.Key)) continue;
                 if (items.Count == PageItems) return new KeyPage(items, item.Key);
                 items.Add(item);
-                position = item.IsFolder ? KeyIntervals.OfPrefix(item.Key).End : [.. item.Key, 0];
+                position = item.IsFolder ? KeyBounds.Prefix(item.Key).End : KeyBounds.Single(item.Key).End;
             }
         }
         return new KeyPage(items, null);
@@ -74,7 +76,7 @@ internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
 
     public async Task<long> CountAsync(ReadOnlyMemory<byte> prefix)
     {
-        var (start, end) = KeyIntervals.OfPrefix(prefix.Span);
+        var (start, end) = KeyBounds.Prefix(prefix.Span);
         var request = new ScanRequest { Keyspace = keyspace, Start = Bytes(start), End = Bytes(end), CountOnly = true };
         var count = 0L;
         do
@@ -115,7 +117,7 @@ internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
     {
         if (prefix.Span is not [.., (byte)'/'])
             throw new ConsoleRefusedException(StatusCodes.Status400BadRequest, "The prefix must end with '/'.");
-        var (start, end) = KeyIntervals.OfPrefix(prefix.Span);
+        var (start, end) = KeyBounds.Prefix(prefix.Span);
         var request = new TransactionRequest
         {
             Keyspace = keyspace,
@@ -125,7 +127,7 @@ internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
     }
 
     /// <summary>Returns the first keys of an interval. The result is empty only if the interval is.</summary>
-    private async Task<List<ByteString>> FirstKeysAsync(byte[] start, byte[] end)
+    private async Task<List<ByteString>> FirstKeysAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
     {
         var request = new ScanRequest
         {

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Protocol.V1;
 using Microsoft.AspNetCore.Http;
+using KeyBounds = KvStore.Storage.Engine.KeyBounds;
 
 namespace KvStore.Server.WebConsole;
 
@@ -15,20 +16,21 @@ internal static class PrefixFollower
 
     /// <summary>Returns when a watch ends, for example after a range has moved. The browser then calls again.</summary>
     public static async Task RunAsync(HttpContext http, ConsoleCalls calls, string keyspace,
-        ReadOnlyMemory<byte> prefix, IReadOnlyList<(byte[] Start, byte[] End)> readable)
+        ReadOnlyMemory<byte> prefix, IReadOnlyList<KeyBounds> readable)
     {
         var map = await calls.MapAsync().ConfigureAwait(false);
         using var stream = calls.Watch.Watch(cancellationToken: http.RequestAborted);
-        var starting = 0UL;
+        var (folder, starting) = (KeyBounds.Prefix(prefix.Span), 0UL);
         foreach (var range in map.Ranges.Where(range => range.Keyspace == keyspace))
-            foreach (var (start, end) in readable.Within(KeyIntervals.OfPrefix(prefix.Span))
-                .Within((range.Start.ToByteArray(), range.End.ToByteArray())))
+            foreach (var (start, end) in readable
+                .Select(keys => keys.Within(folder).Within(new KeyBounds(range.Start.Memory, range.End.Memory)))
+                .Where(keys => !keys.IsEmpty))
                 await stream.RequestStream.WriteAsync(new WatchRequest
                 {
                     Create = new()
                     {
-                        WatchId = ++starting, Keyspace = keyspace, Start = ByteString.CopyFrom(start),
-                        End = ByteString.CopyFrom(end),
+                        WatchId = ++starting, Keyspace = keyspace, Start = ByteString.CopyFrom(start.Span),
+                        End = ByteString.CopyFrom(end.Span),
                     },
                 }).ConfigureAwait(false);
         if (starting == 0) throw ConsolePolicy.Forbidden("You may not read any key under this prefix.");

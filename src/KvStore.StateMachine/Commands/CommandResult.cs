@@ -59,7 +59,7 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     /// <summary>Delete: the key existed.</summary>
     internal bool Existed { get => Flag; init => Flag = value; }
 
-    /// <summary>CompareAndSwap, a transaction or the check of a snapshot: the conditions held.</summary>
+    /// <summary>CompareAndSwap, a transaction or a range check: the conditions held.</summary>
     internal bool Succeeded { get => Flag; init => Flag = value; }
 
     /// <summary>Increment: the new value.</summary>

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Transactions;
+using KeyBounds = KvStore.Storage.Engine.KeyBounds;
 
 namespace KvStore.StateMachine.CrossRange;
 
@@ -61,7 +62,7 @@ internal sealed class ShareCutter(RangeDescriptor range)
     {
         if (use.End is not { } end) return range.Contains(use.Key.Span) ? use : null;
         var start = use.Key.Span.SequenceCompareTo(_start.Span) >= 0 ? use.Key : _start;
-        if (end.IsEmpty || (!_end.IsEmpty && _end.Span.SequenceCompareTo(end.Span) < 0)) end = _end;
-        return end.IsEmpty || start.Span.SequenceCompareTo(end.Span) < 0 ? use with { Key = start, End = end } : null;
+        if (!KeyBounds.Reaches(_end.Span, end.Span)) end = _end;
+        return KeyBounds.IsBefore(start.Span, end.Span) ? use with { Key = start, End = end } : null;
     }
 }

@@ -1,6 +1,7 @@
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Transactions;
 
@@ -9,8 +10,7 @@ internal static class TransactionReach
 {
     /// <summary>Whether all keys of the transaction lie in the range.</summary>
     public static bool LiesIn(Transaction transaction, RangeDescriptor range) => KeyUse.AllOf(transaction).TrueForAll(
-        use => range.Contains(use.Key.Span) && (use.End is null || range.End.IsEmpty
-            || (!use.End.IsEmpty && use.End.Span.SequenceCompareTo(range.End.Span) <= 0)));
+        use => range.Contains(use.Key.Span) && (use.End is null || KeyBounds.Reaches(range.End.Span, use.End.Span)));
 
     /// <summary>Whether a bound of the range divides keys that a transaction without the field may combine.</summary>
     public static bool CanCrossImplicitly(RangeDescriptor range) => range.Colocation == Colocation.Anywhere

@@ -1,4 +1,5 @@
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Users;
 
@@ -6,8 +7,8 @@ namespace KvStore.StateMachine.Users;
 internal sealed class UserRights
 {
     /// <summary>Each with what is given for all keyspaces.</summary>
-    private readonly Dictionary<string, (KeySet Read, KeySet Write)> _named = [];
-    private readonly (KeySet Read, KeySet Write) _others;
+    private readonly Dictionary<string, (KeyIntervalSet Read, KeyIntervalSet Write)> _named = [];
+    private readonly (KeyIntervalSet Read, KeyIntervalSet Write) _others;
 
     public UserRights(UserRecord user, IReadOnlyList<RoleRecord> roles)
     {
@@ -22,11 +23,18 @@ internal sealed class UserRights
         foreach (var keyspace in permissions.Select(each => each.Keyspace).Distinct())
             _named[keyspace] = SetsOf(keyspace);
 
-        (KeySet, KeySet) SetsOf(string keyspace) => (SetOf(keyspace, KeyRights.Read), SetOf(keyspace, KeyRights.Write));
+        (KeyIntervalSet, KeyIntervalSet) SetsOf(string keyspace) =>
+            (SetOf(keyspace, KeyRights.Read), SetOf(keyspace, KeyRights.Write));
 
-        KeySet SetOf(string keyspace, KeyRights right) => new(permissions.Where(each =>
-            (each.Keyspace == keyspace || each.Keyspace == UserTable.AllKeyspaces)
-            && ((KeyRights)each.Rights).HasFlag(right)));
+        KeyIntervalSet SetOf(string keyspace, KeyRights right)
+        {
+            var keys = new KeyIntervalSet.Builder();
+            foreach (var each in permissions)
+                if ((each.Keyspace == keyspace || each.Keyspace == UserTable.AllKeyspaces)
+                    && ((KeyRights)each.Rights).HasFlag(right))
+                    keys.Add(each.Start.Memory, each.End.Memory);
+            return keys.Build();
+        }
     }
 
     public UserRecord User { get; }
@@ -41,7 +49,7 @@ internal sealed class UserRights
 
     /// <summary>Whether some key of the keyspace may be read or written.</summary>
     public bool HasKeysIn(string keyspace) => _named.GetValueOrDefault(keyspace, _others) is var (read, write)
-        && (read.Intervals.Count > 0 || write.Intervals.Count > 0);
+        && (read.Count > 0 || write.Count > 0);
 
     /// <param name="end">Null: the one key; else all of [key, end), and empty: to the end of the keyspace.</param>
     public bool May(KeyRights rights, string keyspace, ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? end)
@@ -51,10 +59,10 @@ internal sealed class UserRights
             && ((rights & KeyRights.Write) == 0 || Has(write, key, end));
     }
 
-    /// <summary>The intervals that the user may read, in order. An empty end is the end of the keyspace.</summary>
-    public IReadOnlyList<(byte[] Start, byte[] End)> Readable(string keyspace) =>
+    /// <summary>The intervals that the user may read, in order.</summary>
+    public IReadOnlyList<KeyBounds> Readable(string keyspace) =>
         _named.GetValueOrDefault(keyspace, _others).Read.Intervals;
 
-    private static bool Has(KeySet keys, ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? end) =>
-        end is { } border ? keys.Contains(key, border.Span) : keys.Contains(key);
+    private static bool Has(KeyIntervalSet keys, ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? end) =>
+        end is { } border ? keys.Covers(key, border.Span) : keys.Contains(key);
 }

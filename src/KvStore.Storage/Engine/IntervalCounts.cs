@@ -22,7 +22,7 @@ internal sealed class IntervalCounts
     /// <param name="snapshot">Of a published revision, whose keys never change.</param>
     public long Count(RangeSnapshot snapshot, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
     {
-        if (!end.IsEmpty && start.SequenceCompareTo(end) >= 0) return 0;
+        if (!KeyBounds.IsBefore(start, end)) return 0;
         var (slot, earlier) = FindNearest(snapshot.Revision, start, end);
         if (earlier is not null && start.SequenceEqual(earlier.Start)) return earlier.Keys;
         var visited = earlier is null ? snapshot.Count(start, end) : snapshot.Count(earlier.Start, start);

@@ -11,6 +11,13 @@ public readonly record struct KeyBounds(ReadOnlyMemory<byte> Start, ReadOnlyMemo
         return new KeyBounds(successor.AsMemory(0, key.Length), successor);
     }
 
+    public static KeyBounds Prefix(ReadOnlySpan<byte> prefix)
+    {
+        var end = prefix.TrimEnd((byte)0xFF).ToArray();
+        if (end.Length > 0) end[^1]++;
+        return new KeyBounds(prefix.ToArray(), end);
+    }
+
     /// <summary>Whether a key lies before an end, which may be unbounded.</summary>
     public static bool IsBefore(ReadOnlySpan<byte> key, ReadOnlySpan<byte> end) =>
         end.IsEmpty || key.SequenceCompareTo(end) < 0;
@@ -31,4 +38,11 @@ public readonly record struct KeyBounds(ReadOnlyMemory<byte> Start, ReadOnlyMemo
     public KeyBounds Within(KeyBounds other) => new(
         Start.Span.SequenceCompareTo(other.Start.Span) >= 0 ? Start : other.Start,
         Reaches(other.End.Span, End.Span) ? End : other.End);
+
+    /// <summary>The later of this interval's start and another one.</summary>
+    public ReadOnlySpan<byte> ClipStart(ReadOnlySpan<byte> start) =>
+        start.SequenceCompareTo(Start.Span) < 0 ? Start.Span : start;
+
+    /// <summary>The earlier of this interval's end and another one.</summary>
+    public ReadOnlySpan<byte> ClipEnd(ReadOnlySpan<byte> end) => Reaches(End.Span, end) ? end : End.Span;
 }

@@ -17,9 +17,7 @@ public sealed record RangeDescription(Stay Stay, Revision Revision, Revision Com
     /// <summary>A new, empty and unbounded range.</summary>
     public static RangeDescription New(Stay stay) => new(stay, Revision.Zero, Revision.Zero, default, default, []);
 
-    internal bool Holds(ReadOnlySpan<byte> key) =>
-        (Start.Length == 0 || key.SequenceCompareTo(Start.Span) >= 0)
-            && (End.Length == 0 || key.SequenceCompareTo(End.Span) < 0);
+    internal bool Holds(ReadOnlySpan<byte> key) => new KeyBounds(Start, End).Contains(key);
 
     /// <summary>0 for the own stay, 1… for an ancestor, -1 when a record with this id cannot be the range's.</summary>
     internal int LineageOf(in RecordId id)

@@ -40,7 +40,7 @@ public sealed class SelectedScan(RangeSnapshot snapshot, ReadOnlyMemory<byte> st
     /// <summary>A key outside the interval is ignored, because the caller may lack permission to read it.</summary>
     private KeyValue? Find(ReadOnlyMemory<byte> key) =>
         key.IsEmpty || key.Span.SequenceCompareTo(start.Span) < 0
-        || (!end.IsEmpty && key.Span.SequenceCompareTo(end.Span) >= 0)
+        || !KeyBounds.IsBefore(key.Span, end.Span)
             ? null
             : Candidates(key, (byte[])[.. key.Span, 0], ScanOrder.Ascending)
                 .Select(found => (KeyValue?)found.Entry).FirstOrDefault();

@@ -1,11 +1,11 @@
 using KvStore.Storage.Engine;
 
-namespace KvStore.StateMachine.CrossRange;
+namespace KvStore.StateMachine;
 
 /// <summary>An immutable set of keys, stored as sorted and disjoint intervals. An empty end is unbounded.</summary>
 internal sealed class KeyIntervalSet
 {
-    private readonly Interval[] _intervals;
+    private readonly KeyBounds[] _intervals;
 
     /// <summary>
     /// A filter with one bit per single key, or all bits if the set has a wider interval. Sets with no common bit are
@@ -13,9 +13,10 @@ internal sealed class KeyIntervalSet
     /// </summary>
     private readonly ulong _filter;
 
-    private KeyIntervalSet(Interval[] intervals, ulong filter) => (_intervals, _filter) = (intervals, filter);
+    private KeyIntervalSet(KeyBounds[] intervals, ulong filter) => (_intervals, _filter) = (intervals, filter);
 
-    private readonly record struct Interval(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End);
+    /// <summary>In key order. They may touch, because their number decides the size of a prepared part.</summary>
+    public IReadOnlyList<KeyBounds> Intervals => _intervals;
 
     public int Count => _intervals.Length;
 
@@ -24,12 +25,25 @@ internal sealed class KeyIntervalSet
     /// <summary>Computed once by a caller that looks a key up in many sets.</summary>
     public static ulong FilterOf(ReadOnlySpan<byte> key) => 1UL << (int)(RangeStore.HashOf(key) & 63);
 
-    public bool Contains(ReadOnlySpan<byte> key, ulong filterOfKey) =>
-        (_filter & filterOfKey) != 0 && FirstEndingAfter(key) is var i && i < Count
-        && _intervals[i].Start.Span.SequenceCompareTo(key) <= 0;
+    public bool Contains(ReadOnlySpan<byte> key, ulong filterOfKey) => (_filter & filterOfKey) != 0 && Contains(key);
+
+    public bool Contains(ReadOnlySpan<byte> key) =>
+        FirstEndingAfter(key) is var i && i < Count && _intervals[i].Start.Span.SequenceCompareTo(key) <= 0;
+
+    /// <summary>Whether the set has every key of [start, end).</summary>
+    public bool Covers(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end)
+    {
+        var i = FirstEndingAfter(start);
+        // An empty interval may lie at the end of one of the set's.
+        if (i == Count || _intervals[i].Start.Span.SequenceCompareTo(start) > 0) i--;
+        if (i < 0) return false;
+        for (; !KeyBounds.Reaches(_intervals[i].End.Span, end); i++)
+            if (i + 1 == Count || !_intervals[i].End.Span.SequenceEqual(_intervals[i + 1].Start.Span)) return false;
+        return true;
+    }
 
     public bool Overlaps(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
-        FirstEndingAfter(start) is var i && i < Count && IsBefore(_intervals[i].Start.Span, end);
+        FirstEndingAfter(start) is var i && i < Count && KeyBounds.IsBefore(_intervals[i].Start.Span, end);
 
     public bool Overlaps(KeyIntervalSet other)
     {
@@ -40,16 +54,13 @@ internal sealed class KeyIntervalSet
         return false;
     }
 
-    private static bool IsBefore(ReadOnlySpan<byte> key, ReadOnlySpan<byte> end) =>
-        end.IsEmpty || key.SequenceCompareTo(end) < 0;
-
     private int FirstEndingAfter(ReadOnlySpan<byte> key)
     {
         int low = 0, high = Count;
         while (low < high)
         {
             var middle = (low + high) >>> 1;
-            if (IsBefore(key, _intervals[middle].End.Span)) high = middle;
+            if (KeyBounds.IsBefore(key, _intervals[middle].End.Span)) high = middle;
             else low = middle + 1;
         }
         return low;
@@ -58,30 +69,29 @@ internal sealed class KeyIntervalSet
     /// <summary>Collects keys and intervals in any order. They may overlap.</summary>
     public sealed class Builder
     {
-        private readonly List<Interval> _added = [];
+        private readonly List<KeyBounds> _added = [];
         private ulong _filter;
 
         public void Add(ReadOnlySpan<byte> key)
         {
-            byte[] successor = [.. key, 0];
-            _added.Add(new Interval(successor.AsMemory(0, key.Length), successor));
+            _added.Add(KeyBounds.Single(key));
             _filter |= FilterOf(key);
         }
 
         public void Add(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
         {
-            _added.Add(new Interval(start, end));
+            _added.Add(new KeyBounds(start, end));
             _filter = ulong.MaxValue;
         }
 
         public KeyIntervalSet Build()
         {
             _added.Sort(static (a, b) => a.Start.Span.SequenceCompareTo(b.Start.Span));
-            var merged = new List<Interval>(_added.Count);
+            var merged = new List<KeyBounds>(_added.Count);
             foreach (var next in _added)
             {
-                if (merged.Count == 0 || !IsBefore(next.Start.Span, merged[^1].End.Span)) merged.Add(next);
-                else if (!merged[^1].End.IsEmpty && IsBefore(merged[^1].End.Span, next.End.Span))
+                if (merged.Count == 0 || !KeyBounds.IsBefore(next.Start.Span, merged[^1].End.Span)) merged.Add(next);
+                else if (!KeyBounds.Reaches(merged[^1].End.Span, next.End.Span))
                     merged[^1] = merged[^1] with { End = next.End };
             }
             return new KeyIntervalSet([.. merged], _filter);

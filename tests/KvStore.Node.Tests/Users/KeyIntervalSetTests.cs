@@ -1,10 +1,9 @@
 using Google.Protobuf;
-using KvStore.StateMachine.Protos.Commands;
-using KvStore.StateMachine.Users;
+using KvStore.StateMachine;
 
 namespace KvStore.Node.Tests.Users;
 
-public sealed class KeySetTests
+public sealed class KeyIntervalSetTests
 {
     /// <summary>Stands for the end of the keyspace, as 0 does for its start.</summary>
     private const int End = 9;
@@ -16,11 +15,12 @@ public sealed class KeySetTests
         for (var round = 0; round < 5000; round++)
         {
             var given = Enumerable.Range(0, random.Next(5)).Select(_ => Interval()).ToList();
-            var set = new KeySet(
-                given.Select(each => new PermissionRecord { Start = Key(each.From), End = Key(each.To) }));
+            var builder = new KeyIntervalSet.Builder();
+            foreach (var each in given) builder.Add(Key(each.From).Memory, Key(each.To).Memory);
+            var set = builder.Build();
             var (from, to) = Interval();
             Assert.Equal(Has(from), set.Contains(Key(from).Span));
-            Assert.Equal(Enumerable.Range(from, to - from).All(Has), set.Contains(Key(from).Span, Key(to).Span));
+            Assert.Equal(Enumerable.Range(from, to - from).All(Has), set.Covers(Key(from).Span, Key(to).Span));
 
             bool Has(int key) => given.Exists(each => each.From <= key && key < each.To);
         }
