@@ -136,7 +136,7 @@ public sealed class KvKeyspace : IKvKeyspace
     {
         var pager = Pager(options);
         range = _prefix.Add(range);
-        if (IsEmpty(range)) return AsyncSequences.Empty<KvEntry>();
+        if (KeyIntervals.IsEmpty(range)) return AsyncSequences.Empty<KvEntry>();
         return _prefix.Strip(options is { Isolation: KvScanIsolation.Snapshot }
             ? new SnapshotScan(WithoutPrefix(), options).ReadAsync(range, cancellationToken)
             : pager.ReadAsync(range, cancellationToken));
@@ -150,7 +150,7 @@ public sealed class KvKeyspace : IKvKeyspace
     {
         var pager = Pager(options);
         range = _prefix.Add(range);
-        if (IsEmpty(range)) return Task.FromResult(0L);
+        if (KeyIntervals.IsEmpty(range)) return Task.FromResult(0L);
         return options is { Isolation: KvScanIsolation.Snapshot }
             ? new SnapshotScan(WithoutPrefix(), options).CountAsync(range, cancellationToken)
             : pager.CountAsync(range, cancellationToken);
@@ -218,7 +218,7 @@ public sealed class KvKeyspace : IKvKeyspace
     {
         ObjectDisposedException.ThrowIf(_client.IsDisposed, _client);
         range = _prefix.Add(range);
-        if (IsEmpty(range)) throw new KvInvalidArgumentException("The watched interval is empty.");
+        if (KeyIntervals.IsEmpty(range)) throw new KvInvalidArgumentException("The watched interval is empty.");
         var session = new WatchSession(_client.Dispatcher, Name, range, (options ?? new KvWatchOptions()).Checked(),
             _client.Options);
         return _prefix.Strip(session.ReadAsync(cancellationToken));
@@ -315,9 +315,6 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     private KvKeyspace WithoutPrefix() => new(_client, Name, KeyPrefix.None);
-
-    private static bool IsEmpty(KvRange range) =>
-        range.End.Length > 0 && range.Start.Memory.Span.SequenceCompareTo(range.End.Memory.Span) >= 0;
 
     /// <summary>Creates the pager of a scan. A revision other than 0 requires an interval within one range.</summary>
     internal ScanPager Pager(KvScanOptions? options, ulong revision = 0)

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client.History;
-using KvStore.Client.Internal.Watching;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
@@ -58,7 +57,7 @@ internal sealed class HeldSnapshotCalls(KvClient client)
     {
         ArgumentNullException.ThrowIfNull(snapshot);
         var (range, revision) = snapshot;
-        if (revision == 0 || Intervals.Overlap(keys, range.Keys) is not { } interval) yield break;
+        if (revision == 0 || KeyIntervals.Overlap(keys, range.Keys) is not { } interval) yield break;
         var pager = new ScanPager(client.Dispatcher, range.Keyspace, new(), client.Options.Timeout, revision);
         await foreach (var entry in pager.ReadAsync(interval, cancellationToken).ConfigureAwait(false))
             yield return entry;

@@ -1,28 +1,50 @@
 using Google.Protobuf;
-using KvStore.Client.Internal.Routing;
-using KvStore.Client.Internal.Watching;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
 
-/// <summary>Sets of key intervals, in which an empty end is the end of the keyspace.</summary>
+/// <summary>Arithmetic on key intervals and sets of them, in which an empty end is the end of the keyspace.</summary>
 internal static class KeyIntervals
 {
     /// <summary>Unsigned byte order.</summary>
     public static readonly Comparer<KvBytes> KeyOrder =
         Comparer<KvBytes>.Create(static (a, b) => a.Span.SequenceCompareTo(b.Span));
 
+    /// <summary>Whether a key lies before an exclusive end.</summary>
+    public static bool IsBefore(ReadOnlySpan<byte> key, ReadOnlySpan<byte> end) =>
+        end.IsEmpty || key.SequenceCompareTo(end) < 0;
+
+    public static bool IsEmpty(KvRange interval) => !IsBefore(interval.Start.Span, interval.End.Span);
+
     public static bool Contains(KvRange interval, KvBytes key) =>
-        interval.Start.Span.SequenceCompareTo(key.Span) <= 0 && RangeRoute.IsBefore(key.Span, interval.End.Span);
+        interval.Start.Span.SequenceCompareTo(key.Span) <= 0 && IsBefore(key.Span, interval.End.Span);
+
+    /// <summary>Returns the earlier of two ends.</summary>
+    public static KvBytes Earlier(KvBytes a, KvBytes b) => a.Length > 0 && IsBefore(a.Span, b.Span) ? a : b;
+
+    /// <summary>Returns the keys that are in both intervals. The result may be empty.</summary>
+    public static KvRange Clip(KvRange a, KvRange b) =>
+        new(a.Start.Span.SequenceCompareTo(b.Start.Span) >= 0 ? a.Start : b.Start, Earlier(a.End, b.End));
+
+    /// <summary>Returns the keys that are in both intervals, or null if there are none.</summary>
+    public static KvRange? Overlap(KvRange a, KvRange b) => Clip(a, b) is var both && !IsEmpty(both) ? both : null;
+
+    /// <summary>Returns the part of an interval before a key, or null if it is empty.</summary>
+    public static KvRange? Before(KvRange interval, KvBytes key) =>
+        key.Length == 0 ? null : Overlap(interval, new KvRange(default, key));
+
+    /// <summary>Returns the part of an interval at or after an end, or null if it is empty.</summary>
+    public static KvRange? Behind(KvRange interval, KvBytes end) =>
+        end.Length == 0 ? null : Overlap(interval, new KvRange(end, default));
 
     /// <summary>Returns the same keys as sorted intervals that neither overlap nor touch.</summary>
     public static List<KvRange> Union(IEnumerable<KvRange> intervals)
     {
         var union = new List<KvRange>();
-        foreach (var next in intervals.Where(each => !Intervals.IsEmpty(each)).OrderBy(each => each.Start, KeyOrder))
+        foreach (var next in intervals.Where(each => !IsEmpty(each)).OrderBy(each => each.Start, KeyOrder))
         {
             if (union is not [.., var last] || (!Contains(last, next.Start) && last.End != next.Start)) union.Add(next);
-            else if (Intervals.Earlier(last.End, next.End) == last.End) union[^1] = last with { End = next.End };
+            else if (Earlier(last.End, next.End) == last.End) union[^1] = last with { End = next.End };
         }
         return union;
     }
@@ -38,8 +60,8 @@ internal static class KeyIntervals
     public static KvRange? WithValidStart(KvRange interval)
     {
         if (interval.Start.Length > KvKeyspace.KeyBytesMax)
-            return Intervals.Behind(interval, KvRange.Prefix(interval.Start.Memory[..KvKeyspace.KeyBytesMax]).End);
-        return Intervals.IsEmpty(interval) ? null : interval;
+            return Behind(interval, KvRange.Prefix(interval.Start.Memory[..KvKeyspace.KeyBytesMax]).End);
+        return IsEmpty(interval) ? null : interval;
     }
 
     public static KeyInterval ToMessage(KvRange interval)

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client.Internal.Routing;
-using KvStore.Client.Internal.Watching;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
@@ -32,7 +31,7 @@ internal sealed class RangeReading(Dispatcher dispatcher, KvRangePlace range, Kv
                 if (failure is not null) break;
                 if (part is null)
                 {
-                    if (Intervals.Behind(range.Keys with { Start = start }, route!.End) is not { } rest) yield break;
+                    if (KeyIntervals.Behind(range.Keys with { Start = start }, route!.End) is not { } rest) yield break;
                     start = rest.Start;
                     break;
                 }

@@ -4,7 +4,6 @@ using Grpc.Core;
 using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Telemetry;
 using KvStore.Client.Internal.Transport;
-using KvStore.Client.Internal.Watching;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal;
@@ -64,7 +63,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             var page = await PageAsync(cursor, limit, countOnly, cancellationToken).ConfigureAwait(false);
             hasSeveralSnapshots ??= cursor.Part != range;
             cursor.KeyspaceId = cursor.Route!.KeyspaceId;
-            var covered = Intervals.Overlap(cursor.Behind, cursor.Part) ?? Clip(cursor.Behind, cursor.Route);
+            var covered = KeyIntervals.Overlap(cursor.Behind, cursor.Part) ?? Clip(cursor.Behind, cursor.Route);
             if (!page.Next.IsEmpty && page.Kvs.Count > 0)
                 covered = Through(covered, page.Kvs[^1].Key.Memory, options.Order);
             yield return new ScanPage(page, covered) { HasSeveralSnapshots = hasSeveralSnapshots.Value };
@@ -79,7 +78,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             }
             if (Rest(cursor.Left, cursor.Part) is not { } rest) yield break;
             cursor.Left = cursor.Behind = rest;
-            if (cursor.Snapshot is var (keys, _) && Intervals.Overlap(keys, rest) is null) cursor.Snapshot = null;
+            if (cursor.Snapshot is var (keys, _) && KeyIntervals.Overlap(keys, rest) is null) cursor.Snapshot = null;
         }
     }
 
@@ -160,7 +159,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
             route = next;
         }
         cursor.Route = route;
-        cursor.Part = Clip(cursor.Snapshot is var (keys, _) && Intervals.Overlap(keys, cursor.Left) is { } same
+        cursor.Part = Clip(cursor.Snapshot is var (keys, _) && KeyIntervals.Overlap(keys, cursor.Left) is { } same
             ? same : cursor.Left, route);
         cursor.Node = dispatcher.NodeFor(route, Choice, attempt);
         return dispatcher.Paths.To(route.Group, cursor.Node, attempt)?.Connection;
@@ -209,22 +208,14 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         var ranges = topology.RangesOf(keyspace);
         for (var i = ranges.Length - 1; i >= 0; i--)
         {
-            if (!RangeRoute.IsBefore(ranges[i].Start.Span, left.End.Memory.Span)) continue;
+            if (!KeyIntervals.IsBefore(ranges[i].Start.Span, left.End.Memory.Span)) continue;
             // The map has a gap while only one part of a split is known. Its keys must not be skipped.
-            return Intervals.Earlier(left.End, ranges[i].End) == left.End ? ranges[i] : null;
+            return KeyIntervals.Earlier(left.End, ranges[i].End) == left.End ? ranges[i] : null;
         }
         return null;
     }
 
-    private static KvRange Clip(KvRange interval, RangeRoute route)
-    {
-        var start = interval.Start.Memory.Span.SequenceCompareTo(route.Start.Span) < 0
-            ? new KvBytes(route.Start) : interval.Start;
-        var end = route.End.IsEmpty
-            || (!interval.End.Memory.IsEmpty && interval.End.Memory.Span.SequenceCompareTo(route.End.Span) <= 0)
-            ? interval.End : new KvBytes(route.End);
-        return new KvRange(start, end);
-    }
+    private static KvRange Clip(KvRange interval, RangeRoute route) => KeyIntervals.Clip(interval, route.Keys);
 
     /// <summary>The interval without the part that is done; null when nothing is left.</summary>
     private KvRange? Rest(KvRange left, KvRange done)

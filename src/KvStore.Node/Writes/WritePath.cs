@@ -71,7 +71,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
             if (refusal is null && result.Status != CommandStatus.Ok)
                 refusal = new NodeError(NodeErrorCode.Internal,
                     $"the client session could not be opened: {result.Status}");
-            completed(refusal is null ? new LogIndex((ulong)result.Number) : LogIndex.None, refusal);
+            completed(refusal is null ? new LogIndex(result.Id) : LogIndex.None, refusal);
         });
         replica!.Loop.Post(LoopInput.Propose(replica, proposal));
     }

@@ -63,6 +63,5 @@ internal sealed class ChangeSearch(KeyIndex index, ReadOnlyMemory<byte> start, R
         }
     }
 
-    private bool Contains(ReadOnlySpan<byte> key) =>
-        key.SequenceCompareTo(start.Span) >= 0 && (end.IsEmpty || key.SequenceCompareTo(end.Span) < 0);
+    private bool Contains(ReadOnlySpan<byte> key) => new KeyBounds(start, end).Contains(key);
 }

@@ -202,7 +202,7 @@ public sealed class RangeStore : RangeReader
         _wasSplit = true;
         End();
         Drop();
-        var bounds = new IndexBounds(start.ToArray(), end.ToArray());
+        var bounds = new KeyBounds(start.ToArray(), end.ToArray());
         _index.Clip(bounds);
         return new RangeStore(_records, Description with { Start = bounds.Start, End = bounds.End }, _index);
     }

@@ -1,5 +1,3 @@
-using KvStore.Client.Internal.Watching;
-
 namespace KvStore.Client.Internal.Routing;
 
 /// <summary>Finds the intervals that a sharding mode or a spread prefix allows the cluster to cut.</summary>
@@ -27,11 +25,11 @@ internal static class ColocationUnits
     /// <summary>Whether the interval has keys under the prefix, and is not within one of its subdirectories.</summary>
     private static bool Divides(KvBytes prefix, KvRange interval)
     {
-        if (Intervals.Overlap(interval, KvRange.Prefix(prefix)) is null) return false;
+        if (KeyIntervals.Overlap(interval, KvRange.Prefix(prefix)) is null) return false;
         var start = interval.Start.Memory;
         if (!start.Span.StartsWith(prefix.Span)) return true;
         var separator = start.Span[prefix.Length..].IndexOf(Separator);
         return separator < 0
-            || Intervals.Behind(interval, KvRange.Prefix(start[..(prefix.Length + separator + 1)]).End) is not null;
+            || KeyIntervals.Behind(interval, KvRange.Prefix(start[..(prefix.Length + separator + 1)]).End) is not null;
     }
 }

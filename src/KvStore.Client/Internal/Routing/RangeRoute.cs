@@ -13,14 +13,11 @@ internal sealed record RangeRoute(ulong RangeId, ulong Epoch, string Keyspace, R
     /// <summary>The spread prefixes that overlap the range. Errors omit them, and the next map supplies them.</summary>
     public IReadOnlyList<KvBytes> SpreadPrefixes { get; init; } = [];
 
-    public bool Holds(ReadOnlySpan<byte> key) => Start.Span.SequenceCompareTo(key) <= 0 && IsBefore(key, End.Span);
+    public KvRange Keys => new(new KvBytes(Start), new KvBytes(End));
+
+    public bool Holds(ReadOnlySpan<byte> key) =>
+        Start.Span.SequenceCompareTo(key) <= 0 && KeyIntervals.IsBefore(key, End.Span);
 
     public bool Overlaps(RangeRoute other) =>
-        IsBefore(Start.Span, other.End.Span) && IsBefore(other.Start.Span, End.Span);
-
-    /// <summary>
-    /// Whether a key lies before an exclusive end, of which the empty one is the end of the keyspace.
-    /// </summary>
-    public static bool IsBefore(ReadOnlySpan<byte> key, ReadOnlySpan<byte> end) =>
-        end.IsEmpty || key.SequenceCompareTo(end) < 0;
+        KeyIntervals.IsBefore(Start.Span, other.End.Span) && KeyIntervals.IsBefore(other.Start.Span, End.Span);
 }

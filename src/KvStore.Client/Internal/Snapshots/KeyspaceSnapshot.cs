@@ -36,7 +36,8 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
             cancellationToken).ConfigureAwait(false);
         var parts = from each in response.Ranges
                     from interval in intervals
-                    let part = Intervals.Overlap(interval, new KvRange(each.Range.Start.Memory, each.Range.End.Memory))
+                    let part = KeyIntervals.Overlap(
+                        interval, new KvRange(each.Range.Start.Memory, each.Range.End.Memory))
                     where part is not null
                     select new WatchPosition(part.Value, each.Range.RangeId, each.Revision);
         return new KeyspaceSnapshot(keyspace, WatchPositions.Of(keyspace.Name, parts), timeout);
@@ -126,7 +127,7 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
     /// <summary>Returns the parts of an interval, except for those whose range had never been written.</summary>
     private List<WatchPosition> WrittenPartsOf(KvRange range)
     {
-        if (Intervals.IsEmpty(range)) return [];
+        if (KeyIntervals.IsEmpty(range)) return [];
         var parts = _positions.Within(range) ?? throw new KvInvalidArgumentException(
             $"The interval that starts at {FailureTranslation.Show(range.Start.Span)} extends outside the intervals "
             + "of this snapshot.");

@@ -1,4 +1,3 @@
-using KvStore.Client.Internal.Watching;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Internal.Transactions;
@@ -50,7 +49,7 @@ internal sealed class WriteBuffer
     /// <summary>Returns a copy of the writes within an interval.</summary>
     public WriteBuffer Within(KvRange interval)
     {
-        var copy = new WriteBuffer { _deleted = _deleted.FindAll(d => Intervals.Overlap(d, interval) is not null) };
+        var copy = new WriteBuffer { _deleted = _deleted.FindAll(d => KeyIntervals.Overlap(d, interval) is not null) };
         foreach (var (key, put) in _keys)
             if (KeyIntervals.Contains(interval, key)) copy._keys.Add(key, put);
         return copy;

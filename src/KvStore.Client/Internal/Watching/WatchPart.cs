@@ -127,7 +127,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         if (dispatcher.Topology.Current.Find(session.Keyspace, _interval.Start.Memory.Span) is not { } route)
             return null;
         if (!_wasEstablished) session.CheckStartRevision();
-        if (Intervals.Behind(_interval, new KvBytes(route.End)) is { } rest)
+        if (KeyIntervals.Behind(_interval, new KvBytes(route.End)) is { } rest)
         {
             session.Begin(rest, _revision);
             _interval = _interval with { End = new KvBytes(route.End) };

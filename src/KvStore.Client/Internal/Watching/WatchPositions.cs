@@ -40,9 +40,9 @@ internal sealed class WatchPositions
         foreach (var known in _entries)
         {
             // A range was split: what lies beside the interval stays where it was.
-            if (Intervals.Before(known.Interval, position.Interval.Start) is { } left)
+            if (KeyIntervals.Before(known.Interval, position.Interval.Start) is { } left)
                 entries.Add(known with { Interval = left });
-            if (Intervals.Behind(known.Interval, position.Interval.End) is { } right)
+            if (KeyIntervals.Behind(known.Interval, position.Interval.End) is { } right)
                 entries.Add(known with { Interval = right });
         }
         entries.Add(position);
@@ -57,7 +57,7 @@ internal sealed class WatchPositions
         var start = interval.Start;
         foreach (var entry in _entries)
         {
-            if (Intervals.Overlap(entry.Interval, interval) is not { } part) continue;
+            if (KeyIntervals.Overlap(entry.Interval, interval) is not { } part) continue;
             if (part.Start != start) return null;
             parts.Add(entry with { Interval = part });
             start = part.End;

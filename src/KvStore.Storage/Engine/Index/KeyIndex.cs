@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using KvStore.Raft;
 using KvStore.Storage.Engine.Index.Arena;
 
@@ -25,7 +26,7 @@ internal sealed class KeyIndex
     private int _reuses;
 
     /// <summary>Null unless the range was split. Keys outside are invisible and are not counted.</summary>
-    private volatile IndexBounds? _bounds;
+    private volatile StrongBox<KeyBounds>? _bounds;
     private volatile bool _hasHiddenKeys;
 
     public KeyIndex(IndexTables tables) => _tables = tables;
@@ -47,10 +48,10 @@ internal sealed class KeyIndex
     /// <summary>
     /// Hides the keys outside the bounds, which must lie within the present ones. This takes one pass over those keys.
     /// </summary>
-    public void Clip(IndexBounds bounds)
+    public void Clip(KeyBounds bounds)
     {
-        foreach (int entry in EntriesOutside(bounds, _bounds ?? IndexBounds.All)) _tables.Uncount(entry);
-        (_bounds, _hasHiddenKeys) = (bounds, true);
+        foreach (int entry in EntriesOutside(bounds, _bounds?.Value ?? default)) _tables.Uncount(entry);
+        (_bounds, _hasHiddenKeys) = (new StrongBox<KeyBounds>(bounds), true);
     }
 
     /// <summary>
@@ -61,7 +62,7 @@ internal sealed class KeyIndex
     {
         if (!_hasHiddenKeys) return;
         int head = _tables.Journal.Peek();
-        var entries = EntriesOutside(_bounds!, IndexBounds.All).Take(keysMax).ToList();
+        var entries = EntriesOutside(_bounds!.Value, default).Take(keysMax).ToList();
         foreach (int entry in entries)
         {
             for (int slot = _tables.Entries[entry].Newest; slot != 0; slot = _tables.Versions[slot].Older)
@@ -77,19 +78,19 @@ internal sealed class KeyIndex
         if (!_hasHiddenKeys && _tables.Tree.IsSparse) _tables.Tree.Rebuild();
     }
 
-    private IEnumerable<int> EntriesOutside(IndexBounds inner, IndexBounds outer) =>
+    private IEnumerable<int> EntriesOutside(KeyBounds inner, KeyBounds outer) =>
         (inner.Start.Length > 0 ? EntriesIn(outer.Start, inner.Start) : [])
             .Concat(inner.End.Length > 0 ? EntriesIn(inner.End, outer.End) : []);
 
-    private IEnumerable<int> EntriesIn(byte[] start, byte[] end)
+    private IEnumerable<int> EntriesIn(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
     {
         var entries = new int[Leaf.Capacity];
-        for (byte[]? next = start; next is not null;)
+        for (byte[]? next = start.ToArray(); next is not null;)
         {
             int count = _tables.Tree.CopyFrom(next, entries, out next);
             for (int i = 0; i < count; i++)
             {
-                if (end.Length > 0 && _tables.KeyOf(entries[i]).SequenceCompareTo(end) >= 0) yield break;
+                if (!KeyBounds.IsBefore(_tables.KeyOf(entries[i]), end.Span)) yield break;
                 yield return entries[i];
             }
         }
@@ -206,7 +207,7 @@ internal sealed class KeyIndex
     private void FreeVersion(int slot)
     {
         ref var version = ref _tables.Versions[slot];
-        if (!_hasHiddenKeys || _bounds!.Contains(_tables.KeyOf(version.Owner)))
+        if (!_hasHiddenKeys || _bounds!.Value.Contains(_tables.KeyOf(version.Owner)))
             _tables.RecordBytes -= StoredRecord.BytesOf(_tables.KeyLengthOf(version.Owner), version.ValueLength);
         _freedVersions.Add(slot);
     }
@@ -228,7 +229,7 @@ internal sealed class KeyIndex
     public bool TryFind(ReadOnlySpan<byte> key, Revision at, out VersionSlot version)
     {
         version = default;
-        if (_bounds is { } bounds && !bounds.Contains(key)) return false;
+        if (_bounds is { } bounds && !bounds.Value.Contains(key)) return false;
         ulong hash = KeyHash.Of(key);
         while (true)
         {
@@ -272,8 +273,8 @@ internal sealed class KeyIndex
     {
         if (_bounds is { } bounds)
         {
-            from = bounds.ClipStart(from);
-            if (bounds.EndsBefore(end)) end = bounds.End;
+            from = bounds.Value.ClipStart(from);
+            end = bounds.Value.ClipEnd(end);
         }
         Span<int> entries = stackalloc int[Leaf.Capacity];
         while (true)
@@ -302,8 +303,8 @@ internal sealed class KeyIndex
     {
         if (_bounds is { } bounds)
         {
-            start = bounds.ClipStart(start);
-            if (bounds.EndsBefore(before)) before = bounds.End;
+            start = bounds.Value.ClipStart(start);
+            if (!KeyBounds.Reaches(bounds.Value.End.Span, before)) before = bounds.Value.End.ToArray();
         }
         Span<int> entries = stackalloc int[Leaf.Capacity];
         while (true)
@@ -361,7 +362,7 @@ internal sealed class KeyIndex
                 if (modified > through) return new JournalPlace(chunk, at);
                 if (modified <= after || _tables.Versions[slot].Owner is not (not 0 and var owner)) continue;
                 var key = _tables.KeyOf(owner);
-                if (bounds is null || bounds.Contains(key)) page.Add(_tables.Versions[slot], key);
+                if (bounds is null || bounds.Value.Contains(key)) page.Add(_tables.Versions[slot], key);
             }
             if (page.IsFull || count < Journal.Chunk.Capacity || chunk.Next is not { } next)
                 return new JournalPlace(chunk, at);
