@@ -42,13 +42,11 @@ internal sealed class ChangeSearch(KeyIndex index, ReadOnlyMemory<byte> start, R
     /// <summary>For each key of the interval, whether its last write is a change.</summary>
     private IEnumerable<bool> KeysChanged(Revision compacted)
     {
-        var page = new IndexPage { TakesTombstones = true };
+        var page = new IndexPage { TombstonesAfter = compacted.Value };
         for (var next = start.ToArray(); next is not null;)
         {
             next = index.ReadAscending(next, end.Span, through, page);
-            for (var i = 0; i < page.Count; i++)
-                if (!page[i].IsTombstone || page[i].Modified > compacted.Value)
-                    yield return page[i].Modified > since.Value;
+            for (var i = 0; i < page.Count; i++) yield return page[i].Modified > since.Value;
         }
     }
 

@@ -17,9 +17,22 @@ internal sealed class Branch(BranchContent content)
     }
 }
 
-/// <summary>Children (all leaves or all branches) and the smallest key that belongs to each, in order.</summary>
-internal sealed record BranchContent(byte[][] Lows, object[] Children)
+/// <summary>The children of a branch in key order. They are all leaves or all branches.</summary>
+/// <param name="Lows">The smallest key that belongs to each child.</param>
+/// <param name="Children">The children.</param>
+/// <param name="EmptyFrom">
+/// For each child, the revision from which all its keys are deleted (<see cref="EmptySubtrees"/>). This is the only
+/// part that the writer changes in place.
+/// </param>
+/// <param name="High">The exclusive end of the last child's keys, or null if it is unbounded.</param>
+internal sealed record BranchContent(byte[][] Lows, object[] Children, ulong[] EmptyFrom, byte[]? High)
 {
+    public static BranchContent Of(object[] children, byte[]? high) =>
+        new([.. children.Select(LowOf)], children, [.. children.Select(EmptySubtrees.EmptyFrom)], high);
+
+    /// <summary>The smallest key that belongs to a leaf or a branch.</summary>
+    public static byte[] LowOf(object node) => node is Leaf leaf ? leaf.Low : ((Branch)node).Content.Lows[0];
+
     /// <summary>The last child whose low is at most <paramref name="key"/> (the first one, if none).</summary>
     public int ChildAt(ReadOnlySpan<byte> key)
     {
@@ -46,10 +59,17 @@ internal sealed record BranchContent(byte[][] Lows, object[] Children)
         return low - 1;
     }
 
-    public BranchContent Insert(int at, byte[] low, object child) =>
-        new([.. Lows.AsSpan(0, at), low, .. Lows.AsSpan(at)],
-            [.. Children.AsSpan(0, at), child, .. Children.AsSpan(at)]);
+    /// <summary>Returns the content after a child was split, with the new right half as a further child.</summary>
+    public BranchContent WithSplitChild(int at, object right) =>
+        new([.. Lows.AsSpan(..(at + 1)), LowOf(right), .. Lows.AsSpan(at + 1)],
+            [.. Children.AsSpan(..(at + 1)), right, .. Children.AsSpan(at + 1)],
+            [
+                .. EmptyFrom.AsSpan(..at), EmptySubtrees.EmptyFrom(Children[at]), EmptySubtrees.EmptyFrom(right),
+                .. EmptyFrom.AsSpan(at + 1),
+            ],
+            High);
 
-    public BranchContent Slice(int from, int count) =>
-        new(Lows.AsSpan(from, count).ToArray(), Children.AsSpan(from, count).ToArray());
+    /// <summary>Returns the children [from, to).</summary>
+    public BranchContent Slice(int from, int to) =>
+        new(Lows[from..to], Children[from..to], EmptyFrom[from..to], to < Lows.Length ? Lows[to] : High);
 }

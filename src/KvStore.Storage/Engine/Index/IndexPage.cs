@@ -7,8 +7,8 @@ internal sealed class IndexPage
     private readonly int[] _ends = new int[Leaf.Capacity];
     private byte[] _keys = new byte[Leaf.Capacity * 16];
 
-    /// <summary>Whether a read in key order also returns the keys whose visible version is a tombstone.</summary>
-    public bool TakesTombstones { get; init; }
+    /// <summary>A read in key order also returns the tombstones after this revision. By default, none.</summary>
+    public ulong TombstonesAfter { get; init; } = ulong.MaxValue;
 
     public int Count { get; private set; }
     public bool IsFull => Count == Leaf.Capacity;

@@ -106,8 +106,13 @@ internal sealed class IndexRecovery(Revision compacted)
         {
             if (i + 2 * FetchedAhead < entries.Length)
                 CacheLine.Fetch(ref _tables.Entries[entries[i + 2 * FetchedAhead]]);
-            if (i + FetchedAhead < entries.Length) _tables.Keys.Fetch(_tables.Entries[entries[i + FetchedAhead]].Key);
-            _tables.Tree.Add(_tables.KeyOf(entries[i]), entries[i]);
+            if (i + FetchedAhead < entries.Length)
+            {
+                ref var ahead = ref _tables.Entries[entries[i + FetchedAhead]];
+                _tables.Keys.Fetch(ahead.Key);
+                CacheLine.Fetch(ref _tables.Versions[ahead.Newest]);
+            }
+            _tables.Tree.Add(_tables.KeyOf(entries[i]), entries[i], _tables.NewestOf(entries[i]));
         }
     }
 

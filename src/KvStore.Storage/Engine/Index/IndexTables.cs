@@ -28,6 +28,8 @@ internal sealed class IndexTables : IKeySource
 
     public int KeyLengthOf(int entry) => (int)(Entries[entry].Key & KeyBytes.LengthMask);
 
+    public ref readonly VersionSlot NewestOf(int entry) => ref Versions[Entries[entry].Newest];
+
     public int NewEntry(ReadOnlySpan<byte> key)
     {
         int entry = Entries.Allocate();
@@ -42,7 +44,7 @@ internal sealed class IndexTables : IKeySource
     public void Publish(ReadOnlySpan<byte> key, ulong hash, int entry)
     {
         Map.Add(hash, entry);
-        Tree.Add(key, entry);
+        Tree.Add(key, entry, NewestOf(entry));
     }
 
     /// <summary>Makes a filled version slot the entry's newest, with its link and jump.</summary>
@@ -73,7 +75,7 @@ internal sealed class IndexTables : IKeySource
     public void Unpublish(int entry)
     {
         var key = KeyOf(entry);
-        Tree.Remove(key);
+        Tree.Remove(key, entry);
         Map.Remove(KeyHash.Of(key), entry);
         Entries[entry].Newest = 0;
     }

@@ -7,10 +7,15 @@ namespace KvStore.Storage.Engine.Index;
 /// </summary>
 internal sealed class Journal
 {
+    /// <summary>The distance that <see cref="Chunk.Far"/> covers.</summary>
+    private const int ChunksPerJump = 32;
+
     private Chunk _head = new();
     private Chunk _tail;
+    /// <summary>The chunk that gets the next <see cref="Chunk.Far"/>, and the number of chunks after it.</summary>
+    private (Chunk Chunk, int Followers) _jumpStart;
 
-    public Journal() => _tail = _head;
+    public Journal() => (_tail, _jumpStart) = (_head, (_head, 0));
 
     public void Add(int slot)
     {
@@ -19,9 +24,13 @@ internal sealed class Journal
             var next = new Chunk();
             _tail.Next = next;
             _tail = next;
+            _jumpStart.Followers++;
         }
         _tail.Slots[_tail.Count] = slot;
         _tail.Count++;
+        if (_jumpStart.Followers < ChunksPerJump) return;
+        _jumpStart.Chunk.Far = _tail;
+        _jumpStart = (_tail, 0);
     }
 
     /// <summary>The oldest write; 0 when there is none.</summary>
@@ -44,11 +53,17 @@ internal sealed class Journal
         private int _count;
         private int _popped;
         private Chunk? _next;
+        private Chunk? _far;
 
         /// <summary>Slots below it are written for good.</summary>
         public int Count { get => Volatile.Read(ref _count); set => Volatile.Write(ref _count, value); }
         /// <summary>Slots below it were dropped, and may be in use again.</summary>
         public int Popped { get => Volatile.Read(ref _popped); set => Volatile.Write(ref _popped, value); }
         public Chunk? Next { get => Volatile.Read(ref _next); set => Volatile.Write(ref _next, value); }
+        /// <summary>
+        /// In some chunks, a much later chunk that is not empty, so that a reader reaches a recent revision in few
+        /// steps. If that chunk's first slot was reused, it shows a greater revision, which only prevents the jump.
+        /// </summary>
+        public Chunk? Far { get => Volatile.Read(ref _far); set => Volatile.Write(ref _far, value); }
     }
 }

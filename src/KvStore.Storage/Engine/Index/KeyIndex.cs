@@ -87,7 +87,7 @@ internal sealed class KeyIndex
         var entries = new int[Leaf.Capacity];
         for (byte[]? next = start.ToArray(); next is not null;)
         {
-            int count = _tables.Tree.CopyFrom(next, entries, out next);
+            int count = _tables.Tree.CopyFrom(next, deletedBy: 0, entries, out next);
             for (int i = 0; i < count; i++)
             {
                 if (!KeyBounds.IsBefore(_tables.KeyOf(entries[i]), end.Span)) yield break;
@@ -119,8 +119,10 @@ internal sealed class KeyIndex
         int entry = place.Entry == 0 ? _tables.NewEntry(key) : place.Entry;
         int slot = _tables.Versions.Allocate();
         _tables.Versions[slot] = version;
+        bool wasDeleted = place.Entry != 0 && _tables.NewestOf(entry).IsTombstone;
         _tables.Link(entry, slot);
         if (place.Entry == 0) _tables.Publish(key, place.Hash, entry);
+        else if (wasDeleted || version.IsTombstone) _tables.Tree.SetNewest(key, entry, version);
         _tables.Journal.Add(slot);
     }
 
@@ -265,7 +267,8 @@ internal sealed class KeyIndex
 
     /// <summary>
     /// The versions visible at a revision (tombstones only if the page takes them) in the next leaf's worth of keys
-    /// from <paramref name="from"/> on, ascending.
+    /// from <paramref name="from"/> on, ascending. After an empty page, the read continues behind the deleted keys that
+    /// follow, however many there are.
     /// </summary>
     /// <param name="page">Cleared and filled.</param>
     /// <returns>Where to go on; null at the end.</returns>
@@ -277,10 +280,11 @@ internal sealed class KeyIndex
             end = bounds.Value.ClipEnd(end);
         }
         Span<int> entries = stackalloc int[Leaf.Capacity];
+        ulong deletedBy = Math.Min(at.Value, page.TombstonesAfter);
         while (true)
         {
             int reuses = Volatile.Read(ref _reuses);
-            int count = _tables.Tree.CopyFrom(from, entries, out byte[]? next);
+            int count = _tables.Tree.CopyFrom(from, deletedBy, entries, out byte[]? next);
             page.Clear();
             bool isPastEnd = false;
             for (int i = 0; i < count && !isPastEnd; i++)
@@ -289,8 +293,9 @@ internal sealed class KeyIndex
                 if (!isPastEnd) AddVisible(entries[i], at.Value, page);
             }
             if (!StillAt(reuses)) continue;
-            return isPastEnd || (end.Length > 0 && next is not null && next.AsSpan().SequenceCompareTo(end) >= 0)
-                ? null : next;
+            if (isPastEnd || next is null) return null;
+            if (page.Count == 0) next = _tables.Tree.SkipAscending(next, deletedBy);
+            return end.Length > 0 && next is not null && next.AsSpan().SequenceCompareTo(end) >= 0 ? null : next;
         }
     }
 
@@ -307,10 +312,11 @@ internal sealed class KeyIndex
             if (!KeyBounds.Reaches(bounds.Value.End.Span, before)) before = bounds.Value.End.ToArray();
         }
         Span<int> entries = stackalloc int[Leaf.Capacity];
+        ulong deletedBy = Math.Min(at.Value, page.TombstonesAfter);
         while (true)
         {
             int reuses = Volatile.Read(ref _reuses);
-            int count = _tables.Tree.CopyBelow(before, entries, out byte[]? next);
+            int count = _tables.Tree.CopyBelow(before, deletedBy, entries, out byte[]? next);
             page.Clear();
             bool isPastStart = false;
             for (int i = count - 1; i >= 0 && !isPastStart; i--)
@@ -319,7 +325,9 @@ internal sealed class KeyIndex
                 if (!isPastStart) AddVisible(entries[i], at.Value, page);
             }
             if (!StillAt(reuses)) continue;
-            return isPastStart || (next is not null && next.AsSpan().SequenceCompareTo(start) <= 0) ? null : next;
+            if (isPastStart || next is null) return null;
+            if (page.Count == 0) next = _tables.Tree.SkipDescending(next, deletedBy);
+            return next is not null && next.AsSpan().SequenceCompareTo(start) <= 0 ? null : next;
         }
     }
 
@@ -352,6 +360,11 @@ internal sealed class KeyIndex
         while (true)
         {
             int count = chunk.Count;
+            if (chunk.Far is { } far && _tables.Versions[far.Slots[0]].Modified <= after)
+            {
+                (chunk, at) = (far, far.Popped);
+                continue;
+            }
             if (count == Journal.Chunk.Capacity && at < count
                 && _tables.Versions[chunk.Slots[count - 1]].Modified <= after)
                 at = count;
@@ -373,8 +386,9 @@ internal sealed class KeyIndex
     private void AddVisible(int entry, ulong at, IndexPage page)
     {
         int slot = _tables.FindVersion(entry, at, out _);
-        if (slot != 0 && (page.TakesTombstones || !_tables.Versions[slot].IsTombstone))
-            page.Add(_tables.Versions[slot], _tables.KeyOf(entry));
+        if (slot == 0) return;
+        ref var version = ref _tables.Versions[slot];
+        if (!version.IsTombstone || version.Modified > page.TombstonesAfter) page.Add(version, _tables.KeyOf(entry));
     }
 
     private bool StillAt(int reuses)

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using KvStore.Raft;
 
 namespace KvStore.Storage.Engine.Index;
 
@@ -12,6 +13,8 @@ internal sealed class KeyTree(IKeySource keys)
     private object _root = new Leaf([]);
     private int _leaves = 1;
     private int _count;
+    /// <summary>The leaf that <see cref="Locate"/> found last. It is always part of the current tree.</summary>
+    private Leaf? _recent;
 
     public int Count => _count;
 
@@ -21,84 +24,137 @@ internal sealed class KeyTree(IKeySource keys)
     // ---- writer ----
 
     /// <summary>Adds an entry whose key is not there yet.</summary>
-    public void Add(ReadOnlySpan<byte> key, int entry)
+    public void Add(ReadOnlySpan<byte> key, int entry, in VersionSlot newest)
     {
         _count++;
-        if (AddBelow(_root, key, entry) is not { } right) return;
-        byte[] leftLow = _root is Leaf leaf ? leaf.Low : ((Branch)_root).Content.Lows[0];
-        Volatile.Write(ref _root, new Branch(new BranchContent([leftLow, right.Low], [_root, right.Node])));
+        var leaf = FindLeaf(key);
+        if (leaf.Count == Leaf.Capacity)
+        {
+            if (SplitBelow(_root, key) is { } right)
+                Volatile.Write(ref _root, new Branch(BranchContent.Of([_root, right], high: null)));
+            leaf = FindLeaf(key);
+        }
+        ulong emptyFrom = leaf.EmptyFrom;
+        Insert(leaf, LowerBound(leaf, key), key, entry, newest);
+        if (leaf.EmptyFrom != emptyFrom) EmptySubtrees.Refresh(_root, key);
     }
 
-    public void Remove(ReadOnlySpan<byte> key)
+    /// <summary>Records that an entry was deleted or created again, before that revision is published.</summary>
+    public void SetNewest(ReadOnlySpan<byte> key, int entry, in VersionSlot newest)
     {
-        var leaf = FindLeaf(key);
-        int at = LowerBound(leaf, key);
+        var (leaf, at) = Locate(key, entry);
+        ulong emptyFrom = leaf.EmptyFrom;
+        leaf.BeginChange();
+        leaf.SetNewest(at, newest);
+        leaf.EndChange();
+        if (leaf.EmptyFrom != emptyFrom) EmptySubtrees.Refresh(_root, key);
+    }
+
+    public void Remove(ReadOnlySpan<byte> key, int entry)
+    {
+        var (leaf, at) = Locate(key, entry);
+        ulong emptyFrom = leaf.EmptyFrom, below = Leaf.BitsBelow(at);
         leaf.BeginChange();
         ((Span<uint>)leaf.Marks)[(at + 1)..leaf.Count].CopyTo(((Span<uint>)leaf.Marks)[at..]);
         ((Span<int>)leaf.Entries)[(at + 1)..leaf.Count].CopyTo(((Span<int>)leaf.Entries)[at..]);
+        leaf.Live = (leaf.Live & below) | (leaf.Live >> 1 & ~below);
         leaf.Count--;
         leaf.EndChange();
         _count--;
+        if (leaf.EmptyFrom != emptyFrom) EmptySubtrees.Refresh(_root, key);
     }
 
     /// <summary>
-    /// Replaces the whole tree by a dense one with the same entries; a reader inside the old one still sees what it
-    /// held.
+    /// Replaces the tree with one whose leaves are more than half full on average. A reader inside the old tree still
+    /// sees what that held. Leaves are copied whole, so keys are read only where two leaves are joined.
     /// </summary>
     public void Rebuild()
     {
-        var dense = new KeyTree(keys);
-        for (var leaf = FirstLeaf(); leaf is not null; leaf = leaf.Next)
-            foreach (int entry in ((ReadOnlySpan<int>)leaf.Entries)[..leaf.Count]) dense.Add(keys.KeyOf(entry), entry);
-        _leaves = dense._leaves;
-        Volatile.Write(ref _root, dense._root);
+        var last = new Leaf([]);
+        List<object> level = [last];
+        var joined = new List<Leaf>();
+        for (var leaf = FindLeaf([]); leaf is not null; leaf = leaf.Next)
+        {
+            if (leaf.Count == 0) continue;
+            if (last.Count + leaf.Count > Leaf.Capacity) level.Add(last = last.Next = new Leaf(leaf.Low));
+            if (last.Count > 0 && joined.LastOrDefault() != last) joined.Add(last);
+            Append(last, leaf);
+        }
+        foreach (var leaf in joined) SetMarks(leaf);
+        (_leaves, _recent) = (level.Count, null);
+        while (level.Count > 1) level = ParentsOf(level);
+        Volatile.Write(ref _root, level[0]);
     }
 
-    private readonly record struct Split(byte[] Low, object Node);
-
-    private Split? AddBelow(object node, ReadOnlySpan<byte> key, int entry)
+    /// <summary>The marks stay valid only if the target was empty.</summary>
+    private static void Append(Leaf target, Leaf source)
     {
-        if (node is Leaf leaf) return AddToLeaf(leaf, key, entry);
+        ((ReadOnlySpan<int>)source.Entries)[..source.Count].CopyTo(((Span<int>)target.Entries)[target.Count..]);
+        (target.Marks, target.Skip) = (source.Marks, source.Skip);
+        target.Live |= source.Live << target.Count;
+        target.LastDeletion = Math.Max(target.LastDeletion, source.LastDeletion);
+        target.Count += source.Count;
+    }
+
+    private static List<object> ParentsOf(List<object> nodes)
+    {
+        var groups = nodes.Chunk(Branch.Capacity).ToList();
+        return
+        [
+            .. groups.Select((children, i) => new Branch(
+                BranchContent.Of(children, i + 1 < groups.Count ? BranchContent.LowOf(groups[i + 1][0]) : null))),
+        ];
+    }
+
+    /// <summary>Keys are often deleted in order, so the previous leaf is tried before the tree is searched.</summary>
+    private (Leaf Leaf, int Position) Locate(ReadOnlySpan<byte> key, int entry)
+    {
+        int position = _recent?.PositionOf(entry) ?? -1;
+        if (position >= 0) return (_recent!, position);
+        _recent = FindLeaf(key);
+        position = _recent.PositionOf(entry);
+        Invariant.That(position >= 0, "an entry is in the leaf of its key");
+        return (_recent, position);
+    }
+
+    /// <summary>Splits the full leaf of a key, and every branch above it that overflows.</summary>
+    /// <returns>The new right neighbour of <paramref name="node"/>, or null if that node was not split.</returns>
+    private object? SplitBelow(object node, ReadOnlySpan<byte> key)
+    {
+        if (node is Leaf leaf) return SplitLeaf(leaf, key);
         var branch = (Branch)node;
         var content = branch.Content;
         int at = content.ChildAt(key);
-        if (AddBelow(content.Children[at], key, entry) is not { } right) return null;
-        content = content.Insert(at + 1, right.Low, right.Node);
-        if (content.Children.Length <= Branch.Capacity)
+        if (SplitBelow(content.Children[at], key) is not { } right) return null;
+        content = content.WithSplitChild(at, right);
+        int count = content.Children.Length;
+        if (count <= Branch.Capacity)
         {
             branch.Content = content;
             return null;
         }
-        int half = at + 2 == content.Children.Length ? content.Children.Length - 1 : content.Children.Length / 2;
-        var rightContent = content.Slice(half, content.Children.Length - half);
+        int half = at + 2 == count ? count - 1 : count / 2;
         branch.Content = content.Slice(0, half);
-        return new Split(rightContent.Lows[0], new Branch(rightContent));
+        return new Branch(content.Slice(half, count));
     }
 
-    private Split? AddToLeaf(Leaf leaf, ReadOnlySpan<byte> key, int entry)
+    private Leaf SplitLeaf(Leaf leaf, ReadOnlySpan<byte> key)
     {
-        int at = LowerBound(leaf, key);
-        if (leaf.Count < Leaf.Capacity)
-        {
-            Insert(leaf, at, key, entry);
-            return null;
-        }
         // Keys that come in order leave full leaves behind instead of half full ones.
-        int half = at == Leaf.Capacity && leaf.Next is null ? Leaf.Capacity : Leaf.Capacity / 2;
-        var right = SplitLeaf(leaf, half, half == Leaf.Capacity ? key : keys.KeyOf(leaf.Entries[half]));
-        if (key.SequenceCompareTo(right.Low) < 0) Insert(leaf, at, key, entry);
-        else Insert(right, at - half, key, entry);
-        return new Split(right.Low, right);
-    }
-
-    private Leaf SplitLeaf(Leaf leaf, int half, ReadOnlySpan<byte> firstRight)
-    {
+        bool isAppend = leaf.Next is null && LowerBound(leaf, key) == Leaf.Capacity;
+        int half = isAppend ? Leaf.Capacity : Leaf.Capacity / 2;
+        var firstRight = isAppend ? key : keys.KeyOf(leaf.Entries[half]);
         int shared = keys.KeyOf(leaf.Entries[half - 1]).CommonPrefixLength(firstRight);
-        var right = new Leaf(firstRight[..(shared + 1)].ToArray()) { Next = leaf.Next, Count = Leaf.Capacity - half };
+        var right = new Leaf(firstRight[..(shared + 1)].ToArray())
+        {
+            Next = leaf.Next, Count = Leaf.Capacity - half,
+            Live = isAppend ? 0 : leaf.Live >> half, LastDeletion = isAppend ? 0 : leaf.LastDeletion,
+        };
         ((ReadOnlySpan<int>)leaf.Entries)[half..].CopyTo(right.Entries);
         SetMarks(right);
         leaf.BeginChange();
         leaf.Count = half;
+        leaf.Live &= Leaf.BitsBelow(half);
         leaf.Next = right;
         SetMarks(leaf);
         leaf.EndChange();
@@ -106,7 +162,7 @@ internal sealed class KeyTree(IKeySource keys)
         return right;
     }
 
-    private void Insert(Leaf leaf, int at, ReadOnlySpan<byte> key, int entry)
+    private void Insert(Leaf leaf, int at, ReadOnlySpan<byte> key, int entry, in VersionSlot newest)
     {
         leaf.BeginChange();
         Span<uint> marks = leaf.Marks;
@@ -114,6 +170,9 @@ internal sealed class KeyTree(IKeySource keys)
         marks[at..leaf.Count].CopyTo(marks[(at + 1)..]);
         entries[at..leaf.Count].CopyTo(entries[(at + 1)..]);
         entries[at] = entry;
+        ulong below = Leaf.BitsBelow(at);
+        leaf.Live = (leaf.Live & below) | (leaf.Live & ~below) << 1;
+        leaf.SetNewest(at, newest);
         leaf.Count++;
         bool isEdge = at == 0 || at == leaf.Count - 1;
         if (isEdge && (leaf.Count <= 2 || SharedBytes(leaf) < leaf.Skip)) SetMarks(leaf);
@@ -143,17 +202,16 @@ internal sealed class KeyTree(IKeySource keys)
     /// <summary>
     /// Copies the entries of one leaf from the first key that is at least <paramref name="from"/> on.
     /// </summary>
-    /// <param name="next">Where to go on; null after the last leaf.</param>
-    public int CopyFrom(ReadOnlySpan<byte> from, Span<int> target, out byte[]? next)
+    /// <param name="deletedBy">Keys whose last write is a delete up to this revision may be left out.</param>
+    /// <param name="next">Where to continue; null after the last leaf.</param>
+    public int CopyFrom(ReadOnlySpan<byte> from, ulong deletedBy, Span<int> target, out byte[]? next)
     {
         var leaf = FindLeaf(from);
         while (true)
         {
             int version = leaf.BeginRead();
             var right = leaf.Next;
-            int count = leaf.Count, at = LowerBound(leaf, from);
-            int copied = Math.Max(0, count - at);
-            if (copied > 0) ((ReadOnlySpan<int>)leaf.Entries).Slice(at, copied).CopyTo(target);
+            int copied = leaf.CopyEntries(LowerBound(leaf, from), leaf.Count, deletedBy, target);
             if (!leaf.StillAt(version)) continue;
             if (right is not null && right.Low.AsSpan().SequenceCompareTo(from) <= 0)
             {
@@ -169,17 +227,16 @@ internal sealed class KeyTree(IKeySource keys)
     /// Copies, in ascending order, the entries of the leaf that holds the last keys below <paramref name="before"/>
     /// (null: the last keys of all).
     /// </summary>
-    /// <param name="next">Where to go on; null after the first leaf.</param>
-    public int CopyBelow(byte[]? before, Span<int> target, out byte[]? next)
+    /// <param name="deletedBy">As in <see cref="CopyFrom"/>.</param>
+    /// <param name="next">Where to continue; null after the first leaf.</param>
+    public int CopyBelow(byte[]? before, ulong deletedBy, Span<int> target, out byte[]? next)
     {
         var leaf = FindLeafBelow(before);
         while (true)
         {
             int version = leaf.BeginRead();
             var right = leaf.Next;
-            int count = leaf.Count;
-            int copied = before is null ? count : Math.Min(count, LowerBound(leaf, before));
-            ((ReadOnlySpan<int>)leaf.Entries)[..copied].CopyTo(target);
+            int copied = leaf.CopyEntries(0, before is null ? leaf.Count : LowerBound(leaf, before), deletedBy, target);
             if (!leaf.StillAt(version)) continue;
             if (right is not null && (before is null || right.Low.AsSpan().SequenceCompareTo(before) < 0))
             {
@@ -190,6 +247,14 @@ internal sealed class KeyTree(IKeySource keys)
             return copied;
         }
     }
+
+    /// <inheritdoc cref="EmptySubtrees.SkipAscending"/>
+    public byte[]? SkipAscending(byte[] from, ulong revision) =>
+        EmptySubtrees.SkipAscending(Volatile.Read(ref _root), from, revision);
+
+    /// <inheritdoc cref="EmptySubtrees.SkipDescending"/>
+    public byte[]? SkipDescending(byte[] before, ulong revision) =>
+        EmptySubtrees.SkipDescending(Volatile.Read(ref _root), before, revision);
 
     /// <summary>
     /// Returns the lowest key of at most <paramref name="samples"/> evenly spaced leaves that cover [start, end), and
@@ -239,8 +304,6 @@ internal sealed class KeyTree(IKeySource keys)
         }
         return (Leaf)node;
     }
-
-    private Leaf FirstLeaf() => FindLeaf([]);
 
     /// <summary>
     /// The first position whose key is at least <paramref name="key"/>. Beside a writer the answer may be wrong, never

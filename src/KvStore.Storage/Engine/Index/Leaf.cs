@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
 
 namespace KvStore.Storage.Engine.Index;
@@ -9,6 +10,7 @@ namespace KvStore.Storage.Engine.Index;
 /// </summary>
 internal sealed class Leaf(byte[] low)
 {
+    /// <summary>Each entry has one bit in <see cref="Live"/>.</summary>
     public const int Capacity = 64;
 
     /// <summary>The smallest key that belongs here; never changes.</summary>
@@ -25,9 +27,47 @@ internal sealed class Leaf(byte[] low)
     public int Count;
     /// <summary>How many leading bytes all keys of the leaf share; marks start behind them.</summary>
     public int Skip;
+    /// <summary>Bit i is set if the newest version of entry i is not a tombstone.</summary>
+    public ulong Live;
+    /// <summary>No entry's newest version is a tombstone with a greater revision than this.</summary>
+    public ulong LastDeletion;
     /// <summary>Four key bytes behind <see cref="Skip"/>, so that most comparisons stay inside the leaf.</summary>
     public LeafMarks Marks;
     public LeafEntries Entries;
+
+    /// <summary>The revision from which all keys of the leaf are deleted. Only the writer reads it.</summary>
+    public ulong EmptyFrom => Live == 0 ? LastDeletion : EmptySubtrees.Never;
+
+    /// <summary>The bits of the positions below <paramref name="position"/>, which is from 0 to 64.</summary>
+    public static ulong BitsBelow(int position) => position == Capacity ? ulong.MaxValue : (1UL << position) - 1;
+
+    /// <summary>The position of an entry, or -1. Only the writer calls it.</summary>
+    public int PositionOf(int entry) => ((ReadOnlySpan<int>)Entries)[..Count].IndexOf(entry);
+
+    /// <summary>Records the state of the newest version at a position, as part of a change.</summary>
+    public void SetNewest(int position, in VersionSlot newest)
+    {
+        Live = newest.IsTombstone ? Live & ~(1UL << position) : Live | 1UL << position;
+        if (newest.IsTombstone) LastDeletion = Math.Max(LastDeletion, newest.Modified);
+    }
+
+    /// <summary>
+    /// Copies the entries at the positions [from, to) in order, and returns their number. Deleted keys are left out
+    /// unless one of them may have been deleted after <paramref name="revision"/>.
+    /// </summary>
+    public int CopyEntries(int from, int to, ulong revision, Span<int> target)
+    {
+        ulong wanted = BitsBelow(to) & ~BitsBelow(from), copied = revision >= LastDeletion ? wanted & Live : wanted;
+        if (copied == 0) return 0;
+        if (copied == wanted)
+        {
+            ((ReadOnlySpan<int>)Entries)[from..to].CopyTo(target);
+            return to - from;
+        }
+        int count = 0;
+        for (; copied != 0; copied &= copied - 1) target[count++] = Entries[BitOperations.TrailingZeroCount(copied)];
+        return count;
+    }
 
     public void BeginChange()
     {
