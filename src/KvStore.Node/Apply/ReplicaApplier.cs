@@ -37,6 +37,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private IReadOnlyList<PendingRemoval> _removals = [];
     private long _bytesSinceCheckpoint;
     private bool _checkpointWanted;
+    private bool _isCompactionStepPosted;
     private bool _detached;
     /// <summary>
     /// True while a <see cref="LongApplyWorker"/> is applying entries. That worker then owns the state and the store,
@@ -98,6 +99,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
                 foreach (var reader in job.Readers) Add(reader);
                 break;
             case ApplyJobKind.Cut: Cut(); break;
+            case ApplyJobKind.CompactionStep: FreeCompactedHistory(); break;
             case ApplyJobKind.Inspect or ApplyJobKind.Attach: job.Action(this); break;
             case ApplyJobKind.Return: Return(); break;
             case ApplyJobKind.Hash: Compare(job.Report); break;
@@ -198,6 +200,16 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         // The barrier follows the publication of revisions, so a watch that is missed here sees them itself.
         Interlocked.MemoryBarrier();
         Replica.Watching?.Wake();
+        if (_isCompactionStepPosted || _store.CompactionBacklog.IsEmpty) return;
+        // The step queues behind the jobs that are waiting, so a large compaction delays none of them for long.
+        _isCompactionStepPosted = true;
+        Replica.ApplyWorker.Post(ApplyJob.CompactionStep(this));
+    }
+
+    private void FreeCompactedHistory()
+    {
+        _isCompactionStepPosted = false;
+        _store.CompactionBacklog.FreeStep();
     }
 
     private void Apply(ApplyJob.Committed job)

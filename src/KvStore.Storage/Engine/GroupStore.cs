@@ -23,14 +23,17 @@ public sealed class GroupStore : IDisposable
     private readonly LogSweep _sweep = new();
     private volatile bool _isDisposed;
 
-    private GroupStore(IRecordStore records, SortedDictionary<Stay, RangeStore> ranges, ReadOnlyMemory<byte>? state,
-        ILogger logger, Func<long> verifyCurrent)
+    private GroupStore(IRecordStore records, SortedDictionary<Stay, RangeStore> ranges, CompactionBacklog backlog,
+        ReadOnlyMemory<byte>? state, ILogger logger, Func<long> verifyCurrent)
     {
-        (_records, _ranges, RecoveredState, _logger) = (records, ranges, state, logger);
+        (_records, _ranges, CompactionBacklog, RecoveredState, _logger) = (records, ranges, backlog, state, logger);
         CurrentScrub = new CheckpointScrub(verifyCurrent, () => this, () => _isDisposed);
         CheckpointScrub = records.ScrubCheckpoint();
         RecordScrub = records.ScrubRecords(IsNeeded);
     }
+
+    /// <summary>The compacted history that the apply thread still has to free.</summary>
+    public CompactionBacklog CompactionBacklog { get; }
 
     /// <summary>Verifies the file CURRENT, which selects this store at a start.</summary>
     public IScrubTarget CurrentScrub { get; }
@@ -75,8 +78,8 @@ public sealed class GroupStore : IDisposable
     public RangeStore CreateRange(RangeDescription description)
     {
         Invariant.That(!_ranges.ContainsKey(description.Stay), "a range incarnation is never reused");
-        var range =
-            new RangeStore(_records, description with { Revision = Revision.Zero }, new KeyIndex(new IndexTables()));
+        var range = new RangeStore(_records, description with { Revision = Revision.Zero },
+            new KeyIndex(new IndexTables()), CompactionBacklog);
         _ranges = new SortedDictionary<Stay, RangeStore>(_ranges) { { description.Stay, range } };
         return range;
     }
@@ -249,8 +252,9 @@ public sealed class GroupStore : IDisposable
         try
         {
             var state = records.RecoveredState is { } bytes ? Decode(directory, bytes) : null;
-            return new GroupStore(records, Rebuild(directory, records, state?.Ranges ?? []), state?.NodeState, logger,
-                () => CurrentStore.Verify(fileSystem, directory));
+            var backlog = new CompactionBacklog();
+            return new GroupStore(records, Rebuild(directory, records, state?.Ranges ?? [], backlog), backlog,
+                state?.NodeState, logger, () => CurrentStore.Verify(fileSystem, directory));
         }
         catch
         {
@@ -286,7 +290,7 @@ public sealed class GroupStore : IDisposable
     }
 
     private static SortedDictionary<Stay, RangeStore> Rebuild(string directory, IRecordStore records,
-        IReadOnlyList<StoredRange> stored)
+        IReadOnlyList<StoredRange> stored, CompactionBacklog backlog)
     {
         var indexes =
             stored.Select(s => (s.Description, Recovery: new IndexRecovery(s.Description.CompactRevision))).ToList();
@@ -303,7 +307,7 @@ public sealed class GroupStore : IDisposable
         });
         var ranges = new SortedDictionary<Stay, RangeStore>();
         foreach (var (description, recovery) in indexes)
-            if (!ranges.TryAdd(description.Stay, new RangeStore(records, description, recovery.Finish())))
+            if (!ranges.TryAdd(description.Stay, new RangeStore(records, description, recovery.Finish(), backlog)))
                 throw new StoreDamagedException(directory,
                     $"the checkpoint lists range incarnation {description.Stay.Value} twice");
         RefuseLostRecords(directory, records, ranges.Values);

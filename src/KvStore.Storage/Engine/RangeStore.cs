@@ -13,9 +13,16 @@ public sealed class RangeStore : RangeReader
     private Revision _written;
     private int _endedPinsSeen;
     private byte[] _buffer = new byte[256];
+    private readonly CompactionBacklog _backlog;
+    private bool _isInBacklog;
+    /// <summary>
+    /// The writes since the last step of an unfinished compaction. The next step frees that many more, so that the
+    /// backlog shrinks under any load.
+    /// </summary>
+    private long _writesSinceStep;
 
-    internal RangeStore(IRecordStore records, RangeDescription description, KeyIndex index)
-        : base(records, description, index) => _written = description.Revision;
+    internal RangeStore(IRecordStore records, RangeDescription description, KeyIndex index, CompactionBacklog backlog)
+        : base(records, description, index) => (_written, _backlog) = (description.Revision, backlog);
 
     /// <summary>The newest revision, including writes of this apply that are not yet published.</summary>
     public Revision Written => _written;
@@ -145,6 +152,7 @@ public sealed class RangeStore : RangeReader
         _records.Append(id, record);
         _index.Add(parsed.Key, _index.Find(parsed.Key), VersionSlot.Of(parsed, lineage));
         _written = id.Revision;
+        _writesSinceStep++;
     }
 
     /// <summary>Makes everything up to <paramref name="revision"/> visible to readers at once.</summary>
@@ -153,19 +161,29 @@ public sealed class RangeStore : RangeReader
         Invariant.That(revision >= Revision && revision >= _written);
         _written = revision;
         Volatile.Write(ref _published, revision.Value);
-        if (_dropped < _compacted && _endedPinsSeen != _pins.Ended) Drop();
+        if (_dropped < _compacted && _endedPinsSeen != _pins.Ended) DropStep(CompactRevision);
     }
 
     /// <summary>
     /// Drops history that was superseded at or before <paramref name="revision"/> from the index: at once for new
     /// readers, for what pinned snapshots read after they ended (then with a later Publish or Compact). A revision at
-    /// or below the present one changes nothing.
+    /// or below the present one changes nothing. What exceeds one step is left to <see cref="CompactionBacklog"/>.
     /// </summary>
     public void Compact(Revision revision)
     {
         Invariant.That(revision <= Revision, "only what is published is compacted");
-        if (revision > CompactRevision) Drop(revision);
-        else if (_dropped < _compacted) Drop();
+        if (revision > CompactRevision) DropStep(revision);
+        else if (_dropped < _compacted) DropStep(CompactRevision);
+    }
+
+    /// <summary>Runs the next step of a compaction, after the backlog has dequeued this range.</summary>
+    internal void ContinueCompaction()
+    {
+        // After a split, the index belongs to the store that has replaced this one.
+        if (_hasEnded) return;
+        long writes = CompactionBacklog.StepWrites + _writesSinceStep;
+        _isInBacklog = false;
+        Drop(CompactRevision, writes);
     }
 
     /// <summary>Frees the memory of some keys that a split has given away. No reader notices it.</summary>
@@ -201,21 +219,25 @@ public sealed class RangeStore : RangeReader
         Invariant.That(_written == Revision, "a range is split when all its writes are published");
         _wasSplit = true;
         End();
-        Drop();
+        Drop(CompactRevision, long.MaxValue);
         var bounds = new KeyBounds(start.ToArray(), end.ToArray());
         _index.Clip(bounds);
-        return new RangeStore(_records, Description with { Start = bounds.Start, End = bounds.End }, _index);
+        return new RangeStore(_records, Description with { Start = bounds.Start, End = bounds.End }, _index, _backlog);
     }
 
-    private void Drop() => Drop(CompactRevision);
+    private void DropStep(Revision compacted) =>
+        Drop(compacted, CompactionBacklog.StepWrites + (_isInBacklog ? _writesSinceStep : 0));
 
-    private void Drop(Revision compacted)
+    private void Drop(Revision compacted, long writesMax)
     {
-        _endedPinsSeen = _pins.Ended;
+        (_endedPinsSeen, _writesSinceStep) = (_pins.Ended, 0);
         var through = _pins.Limit(compacted, () => Volatile.Write(ref _compacted, compacted.Value));
         if (through <= DroppedThrough) return;
-        _index.Drop(through);
-        Volatile.Write(ref _dropped, through.Value);
+        var dropped = _index.Drop(through, writesMax);
+        if (dropped > DroppedThrough) Volatile.Write(ref _dropped, dropped.Value);
+        if (dropped == through || _isInBacklog) return;
+        _isInBacklog = true;
+        _backlog.Add(this);
     }
 
     private void Write(ReadOnlySpan<byte> key, in KeyPlace place, ReadOnlySpan<byte> value, in RecordId id,
@@ -236,5 +258,6 @@ public sealed class RangeStore : RangeReader
             LengthAndFlag = (uint)valueLength | (kind == RecordKind.Tombstone ? 0x8000_0000 : 0),
         });
         _written = id.Revision;
+        _writesSinceStep++;
     }
 }

@@ -111,6 +111,7 @@ public sealed class LogMemoryTests
                      i++)
                     GroupStoreTests.Put(range, $"key{++revision % 100}", Value(revision), revision);
                 range.Compact(new Revision(revision));
+                while (!store.CompactionBacklog.IsEmpty) store.CompactionBacklog.FreeStep();
                 GroupStoreTests.Checkpoint(store, "");
                 Assert.True(store.Reclaim());
             }

@@ -235,6 +235,7 @@ public sealed class RecordStoreTests
         range = store.CreateRange(new Stay(1));
         Put(10 * FasterRecordStore.ReclaimStretch);
         range.Compact(new Revision(revision));
+        while (!store.CompactionBacklog.IsEmpty) store.CompactionBacklog.FreeStep();
         GroupStoreTests.Checkpoint(store, "");
         Assert.True(store.Reclaim());
         Assert.Equal(expected, rests);
@@ -317,6 +318,7 @@ public sealed class RecordStoreTests
             first = Assert.Single(
                 System.IO.Directory.GetFiles(twins.Directory, "hlog.log.0", SearchOption.AllDirectories));
             range.Compact(new Revision(revision));
+            while (!store.CompactionBacklog.IsEmpty) store.CompactionBacklog.FreeStep();
             // A pass cannot go beyond the copies of the one before it: two of them, each made durable.
             for (var pass = 0; pass < 2; pass++)
             {

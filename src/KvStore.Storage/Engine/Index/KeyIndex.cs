@@ -22,6 +22,9 @@ internal sealed class KeyIndex
     /// <summary>Tombstones that the running <see cref="Drop"/> came to.</summary>
     private readonly List<int> _tombstones = [];
 
+    /// <summary>The revision of the last write that <see cref="Drop"/> took from the journal.</summary>
+    private Revision _lastPopped;
+
     /// <summary>How often freed slots went back into use.</summary>
     private int _reuses;
 
@@ -61,6 +64,8 @@ internal sealed class KeyIndex
     public void FreeHiddenKeys(int keysMax)
     {
         if (!_hasHiddenKeys) return;
+        // The loop below recognizes the journal's versions by their revision, so none may be half dropped.
+        Drop(_lastPopped);
         int head = _tables.Journal.Peek();
         var entries = EntriesOutside(_bounds!.Value, default).Take(keysMax).ToList();
         foreach (int entry in entries)
@@ -151,21 +156,27 @@ internal sealed class KeyIndex
 
     /// <summary>
     /// Drops every version that was superseded at or before <paramref name="through"/>, and every tombstone at or
-    /// before it.
+    /// before it. It stops after <paramref name="writesMax"/> writes of the journal, even within a revision.
     /// </summary>
-    public void Drop(Revision through)
+    /// <returns>The revision up to which everything was dropped.</returns>
+    public Revision Drop(Revision through, long writesMax = long.MaxValue)
     {
-        for (int slot = _tables.Journal.Peek(); slot != 0 && _tables.Versions[slot].Modified <= through.Value;
+        int slot = _tables.Journal.Peek();
+        for (; slot != 0 && _tables.Versions[slot].Modified <= through.Value && writesMax-- > 0;
              slot = _tables.Journal.Peek())
         {
             _tables.Journal.Pop();
+            _lastPopped = new Revision(_tables.Versions[slot].Modified);
             if (_tables.Versions[slot].Owner == 0) _freedVersions.Add(slot);
             else DropBehind(slot);
         }
         foreach (int tombstone in _tombstones) DropIfOldest(tombstone);
         _tombstones.Clear();
         Reuse();
+        if (slot != 0 && _tables.Versions[slot].Modified <= through.Value)
+            return new Revision(_tables.Versions[slot].Modified - 1);
         if (_tables.Tree.IsSparse) _tables.Tree.Rebuild();
+        return through;
     }
 
     /// <summary>
@@ -189,13 +200,15 @@ internal sealed class KeyIndex
     {
         int entry = _tables.Versions[tombstone].Owner;
         if (_tables.Entries[entry].Oldest != tombstone) return;
-        FreeVersion(tombstone);
         if (_tables.Entries[entry].Newest == tombstone)
         {
+            FreeVersion(tombstone);
             RemoveEntry(entry);
             return;
         }
-        _tables.FindVersion(entry, _tables.Versions[tombstone].Modified, out int newer);
+        // A later write of the same revision is still in the journal, and will drop the tombstone.
+        if (_tables.FindVersion(entry, _tables.Versions[tombstone].Modified, out int newer) != tombstone) return;
+        FreeVersion(tombstone);
         Volatile.Write(ref _tables.Versions[newer].Older, 0);
         Volatile.Write(ref _tables.Entries[entry].Oldest, newer);
     }
