@@ -46,6 +46,10 @@ internal static partial class ServerLog
     public static partial void SlowCall(ILogger logger, string operation, long total, int count, NodeErrorCode? error,
         long withheld);
 
+    [LoggerMessage(17, LogLevel.Information,
+        "Stall: {Worker} was busy or blocked for {Total} ms: {Causes} ({Withheld} earlier stalls were not logged).")]
+    public static partial void Stalled(ILogger logger, string worker, long total, string causes, long withheld);
+
     [LoggerMessage(14, LogLevel.Warning, "Cannot export metrics to {Receiver}: {Reason}")]
     public static partial void MetricsNotSent(ILogger logger, Uri receiver, string reason);
 

@@ -21,6 +21,8 @@ internal sealed class ApplyWorker : NodeWorker
     public ApplyWorker(int number, NodeFailure failure) : base($"apply-{number}", failure) =>
         _inbox = new Inbox<ApplyJob>(this);
 
+    public override WorkerRole Role => WorkerRole.Apply;
+
     /// <summary>True if only small entries that need no disk read are queued.</summary>
     public override bool IsBrief => Volatile.Read(ref _load) <= BriefEntry.BytesMax;
 

@@ -18,6 +18,8 @@ internal sealed class LongApplyWorker : NodeWorker
         : base(priority == LongApplyPriority.Low ? $"apply-long-{number}" : $"apply-move-{number}", failure) =>
         (_priority, _inbox) = (priority, new Inbox<(ReplicaApplier, ApplyJob.Committed)>(this));
 
+    public override WorkerRole Role => WorkerRole.Apply;
+
     public override bool GivesWay => _priority == LongApplyPriority.Low;
 
     /// <summary>Null if this worker's deletes never pause.</summary>

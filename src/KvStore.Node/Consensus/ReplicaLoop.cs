@@ -57,6 +57,8 @@ internal sealed class ReplicaLoop : NodeWorker
 
     public override bool IsBrief => true;
 
+    public override WorkerRole Role => WorkerRole.Replication;
+
     protected override MonotonicTime? Turn()
     {
         var inputs = _inbox.Drain();

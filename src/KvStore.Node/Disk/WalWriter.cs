@@ -64,6 +64,8 @@ internal sealed class WalWriter : NodeWorker
     /// </summary>
     public bool AwaitsCheckpoint => _awaitsCheckpoint;
 
+    public override WorkerRole Role => WorkerRole.Log;
+
     public void Submit(WalSubmission submission) => _inbox.Post(submission);
 
     /// <summary>Asks the WAL to delete the files that it keeps for reuse. Thread-safe.</summary>

@@ -10,6 +10,8 @@ public interface IWorker
 {
     string Name { get; }
 
+    WorkerRole Role => WorkerRole.Background;
+
     /// <summary>
     /// Its next turn waits for nothing and is short, so that whoever woke it may take it instead of its thread. Asked
     /// from any thread.

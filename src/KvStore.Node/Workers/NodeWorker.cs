@@ -13,6 +13,8 @@ internal abstract class NodeWorker(string name, NodeFailure failure) : IWorker, 
 
     public string Name { get; } = name;
 
+    public virtual WorkerRole Role => WorkerRole.Background;
+
     public virtual bool IsBrief => false;
 
     public virtual bool GivesWay => false;

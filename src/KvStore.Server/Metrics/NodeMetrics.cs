@@ -8,6 +8,7 @@ using KvStore.Raft;
 using KvStore.Server.Audit;
 using KvStore.Server.Hosting;
 using KvStore.Server.Shares;
+using KvStore.Server.Telemetry.Stalls;
 using KvStore.Server.Tls;
 using KvStore.Server.Transport;
 using ReplicaStatus = KvStore.Node.ReplicaStatus;
@@ -101,6 +102,14 @@ internal sealed class NodeMetrics : IDisposable
     {
         Reader.Dispose();
         _meter.Dispose();
+    }
+
+    public void DescribeStalls(StallMonitor stalls)
+    {
+        Counters("kvstore_stalls_total", stalls.MeasureCounts,
+            "Stalls of more than 100 ms, by main cause. Investigate if it increases steadily.");
+        _meter.CreateObservableCounter("kvstore_stall_seconds_total", stalls.MeasureSeconds,
+            description: "Time spent in stalls of more than 100 ms, by cause.");
     }
 
     /// <summary>Adds the metrics of cloned and rolled-back data directories.</summary>

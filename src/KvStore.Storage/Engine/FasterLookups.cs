@@ -1,4 +1,5 @@
 using FASTER.core;
+using KvStore.Storage.FileSystem;
 using Session = FASTER.core.ClientSession<KvStore.Storage.Engine.RecordId, FASTER.core.SpanByte, int, byte[]?, int,
     KvStore.Storage.Engine.FasterFunctions>;
 
@@ -15,6 +16,7 @@ internal static class FasterLookups
         var status = session.Read(ref id, ref input, ref output, ref options, out var metadata);
         if (status.IsPending)
         {
+            using var wait = DiskWait.Begin();
             session.CompletePendingWithOutputs(out var outputs, wait: true);
             while (outputs.Next())
                 (status, output, metadata) =

@@ -233,6 +233,7 @@ internal sealed class FasterRecordStore : IRecordStore
         {
             if (FasterLookups.BeginReads(session, ids, records))
             {
+                using var wait = DiskWait.Begin();
                 session.CompletePendingWithOutputs(out var outputs, wait: true);
                 FasterLookups.Take(outputs, records);
             }

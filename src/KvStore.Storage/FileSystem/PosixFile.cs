@@ -42,6 +42,7 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
 
     public unsafe int ReadAt(Span<byte> buffer, long offset)
     {
+        using var wait = DiskWait.Begin();
         int done = 0;
         fixed (byte* start = buffer)
         {
@@ -124,6 +125,7 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
     // have marked the lost pages clean.
     public void Sync()
     {
+        using var wait = DiskWait.Begin();
         if (Libc.SyncContent(handle) != 0) throw LibcError.Last("fdatasync", path);
     }
 
@@ -192,6 +194,7 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
     /// </summary>
     private unsafe void Write(ReadOnlySpan<byte> data, long offset, LibcHandle by)
     {
+        using var wait = DiskWait.Begin();
         fixed (byte* start = data)
         {
             if (by.IsInvalid || ((nint)start | data.Length | offset) % DirectBlockBytes != 0) by = handle;

@@ -1,5 +1,6 @@
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
+using KvStore.Server.Telemetry.Stalls;
 
 namespace KvStore.Server.Hosting.Turns;
 
@@ -19,11 +20,18 @@ internal sealed class ThreadWorkerHost(ITimeSource time) : IWorkerHost
     /// </summary>
     public Action<IWorker, Exception>? Crashed { get; set; }
 
+    /// <summary>Receives the long turns and late timers of the workers that calls wait for.</summary>
+    public StallMonitor? Stalls { get; init; }
+
     public bool IsStopping => _stopping;
 
     public ITimeSource Time => time;
 
-    public void Pause(TimeSpan time) => (_pause ??= new FutexEvent()).Wait(time);
+    public void Pause(TimeSpan time)
+    {
+        (_pause ??= new FutexEvent()).Wait(time);
+        ThreadUsage.CountYield(time);
+    }
 
     public IWakeup Start(IWorker worker)
     {

@@ -1,5 +1,6 @@
 using KvStore.Node.Workers;
 using KvStore.Raft;
+using KvStore.Server.Telemetry.Stalls;
 
 namespace KvStore.Server.Hosting.Turns;
 
@@ -12,6 +13,7 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
     private const int Idle = 0, Wanted = 1, Running = 2, RunningAndWanted = 3, Ended = 4;
 
     private readonly FutexEvent _gate = new();
+    private readonly StallMonitor? _stalls = worker.Role == WorkerRole.Background ? null : host.Stalls;
     private Thread? _thread;
 
     /// <summary>
@@ -93,6 +95,7 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
         while (Interlocked.CompareExchange(ref _state, Ended, Idle) != Idle
             && Interlocked.CompareExchange(ref _state, Ended, Wanted) != Wanted)
             spin.SpinOnce();
+        ThreadUsage.ReleaseThread();
     }
 
     private void TakeOwnTurn()
@@ -125,7 +128,17 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
         Volatile.Write(ref _sleepsUntil, until);
         Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _state) != state || (state == Idle && Volatile.Read(ref _due) < until)) return;
-        _gate.Wait(until == long.MaxValue ? null : new MonotonicTime(until) - host.Time.Now);
+        if (until == long.MaxValue) _gate.Wait(timeout: null);
+        else SleepFor(new MonotonicTime(until) - host.Time.Now);
+    }
+
+    private void SleepFor(TimeSpan time)
+    {
+        // After a long sleep, the counters would mostly describe the time before the timer was due.
+        var stalls = time > TimeSpan.Zero && time <= StallMonitor.Threshold ? _stalls : null;
+        var timer = stalls is null ? default : stalls.StartTimer();
+        _gate.Wait(time);
+        stalls?.SleepEnded(worker, timer, time);
     }
 
     private void Run()
@@ -133,7 +146,9 @@ internal sealed class WorkerThread(ThreadWorkerHost host, IWorker worker) : IWak
         if (host.IsStopping) return;
         try
         {
+            var timer = _stalls is null ? default : _stalls.StartTimer();
             Volatile.Write(ref _due, worker.Run()?.Nanoseconds ?? long.MaxValue);
+            _stalls?.TurnEnded(worker, timer);
         }
         catch (Exception e)
         {

@@ -1,3 +1,5 @@
+using KvStore.Storage.FileSystem;
+
 namespace KvStore.Storage.Engine.Pages;
 
 /// <summary>
@@ -92,6 +94,7 @@ internal sealed class StorePages
     /// <summary>Returns when at most this many pages are under way, and holds back no more than that.</summary>
     public void WaitUntilUnderWay(int max)
     {
+        using var wait = DiskWait.Begin();
         lock (_lock)
         {
             Release(max);

@@ -1,0 +1,58 @@
+using KvStore.Node.Workers;
+
+namespace KvStore.Server.Telemetry.Stalls;
+
+/// <summary>A time in which a worker made no progress for its callers, divided among the causes.</summary>
+/// <remarks>
+/// The counters overlap: a thread can wait for the CPU during a sync, or run a garbage collection itself. The causes
+/// therefore take their time in a fixed order, and each gets at most what the earlier ones have left.
+/// </remarks>
+internal sealed class Stall
+{
+    private readonly List<(StallCause Cause, TimeSpan Time)> _parts = [];
+    private TimeSpan _unexplained;
+
+    private Stall(string worker, TimeSpan duration, in ThreadUsage usage)
+    {
+        (Worker, Duration, _unexplained) = (worker, duration, duration);
+        Attribute(StallCause.GarbageCollection, usage.GarbageCollection);
+        Attribute(StallCause.CpuWait, usage.CpuWait);
+    }
+
+    public string Worker { get; }
+    public TimeSpan Duration { get; }
+
+    /// <summary>The causes, longest first. Their times add up to <see cref="Duration"/>.</summary>
+    public IEnumerable<(StallCause Cause, TimeSpan Time)> Parts => _parts
+        .AggregateBy(part => part.Cause, TimeSpan.Zero, (sum, part) => sum + part.Time)
+        .OrderByDescending(part => part.Value).Select(part => (part.Key, part.Value));
+
+    /// <summary>A turn that took long. A worker spends little time in the kernel except for faults and I/O.</summary>
+    public static Stall OfTurn(IWorker worker, TimeSpan duration, in ThreadUsage usage)
+    {
+        var stall = new Stall(worker.Name, duration, usage);
+        var work = worker.Role == WorkerRole.Apply ? StallCause.Apply : StallCause.Cpu;
+        stall.Attribute(StallCause.Disk, usage.Disk);
+        stall.Attribute(usage.MinorFaults + usage.MajorFaults > 0 ? StallCause.PageFault : work, usage.SystemCpu);
+        stall.Attribute(work, usage.UserCpu);
+        var blocked = worker.Role == WorkerRole.Log ? StallCause.Disk : StallCause.Lock;
+        stall.Attribute(usage.MajorFaults > 0 ? StallCause.PageFault : blocked, duration);
+        return stall;
+    }
+
+    /// <summary>A sleeping worker that woke later than it had asked to.</summary>
+    public static Stall OfLateTimer(IWorker worker, TimeSpan delay, in ThreadUsage usage)
+    {
+        var stall = new Stall(worker.Name, delay, usage);
+        stall.Attribute(usage.MajorFaults > 0 ? StallCause.PageFault : StallCause.Suspended, delay);
+        return stall;
+    }
+
+    private void Attribute(StallCause cause, TimeSpan time)
+    {
+        if (time > _unexplained) time = _unexplained;
+        if (time <= TimeSpan.Zero) return;
+        _parts.Add((cause, time));
+        _unexplained -= time;
+    }
+}

@@ -1,0 +1,97 @@
+using System.Diagnostics.Metrics;
+using System.Globalization;
+using System.Text.Json;
+using KvStore.Node.Workers;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Server.Telemetry.Stalls;
+
+/// <summary>
+/// Counts and logs the stalls of a node. It has no thread or timer: workers time their own turns, and the ticks of the
+/// replica loops reveal a pause of the whole process. A stall is therefore reported when it is over. Thread-safe.
+/// </summary>
+/// <param name="clock">Real time, even if the node runs on a skewed clock.</param>
+/// <param name="logger">Receives the reports.</param>
+internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
+{
+    public static readonly TimeSpan Threshold = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Within this time after a line, only a stall that is at least twice as long is logged.</summary>
+    public static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
+
+    private static readonly StallCause[] Causes = Enum.GetValues<StallCause>();
+
+    private readonly Lock _lock = new();
+    private readonly long[] _counts = new long[Causes.Length];
+    private readonly TimeSpan[] _times = new TimeSpan[Causes.Length];
+    private (long End, TimeSpan Duration)? _lastStall;
+    private (long Timestamp, TimeSpan Duration)? _lastLogged;
+    private long _withheld;
+
+    public StallTimer StartTimer() => new(clock);
+
+    public void TurnEnded(IWorker worker, in StallTimer timer)
+    {
+        if (timer.Elapsed is var elapsed && elapsed > Threshold)
+            Report(Stall.OfTurn(worker, elapsed, timer.ReadUsage()));
+    }
+
+    public void SleepEnded(IWorker worker, in StallTimer timer, TimeSpan planned)
+    {
+        if (timer.Elapsed - planned is var delay && delay > Threshold)
+            Report(Stall.OfLateTimer(worker, delay, timer.ReadUsage()));
+    }
+
+    /// <summary>Counts a stall that has just ended, unless another worker has reported the same time.</summary>
+    public void Report(Stall stall)
+    {
+        var parts = stall.Parts.ToList();
+        long withheld;
+        lock (_lock)
+        {
+            var now = clock.GetTimestamp();
+            // Stalls that end so close together overlap. Only a much longer one is more than the same pause.
+            if (_lastStall is { } last && clock.GetElapsedTime(last.End, now) <= Threshold
+                && stall.Duration <= last.Duration + Threshold)
+                return;
+            _lastStall = (now, stall.Duration);
+            _counts[(int)parts[0].Cause]++;
+            foreach (var (cause, time) in parts) _times[(int)cause] += time;
+            if (!TakeLogTurn(stall.Duration, now, out withheld)) return;
+        }
+        var times = parts.Where(part => Milliseconds(part.Time) > 0).Select(
+            part => string.Create(CultureInfo.InvariantCulture, $"{NameOf(part.Cause)} {Milliseconds(part.Time)}"));
+        var (total, causes) = (Milliseconds(stall.Duration), string.Join(", ", times));
+        ServerLog.Stalled(logger, stall.Worker, total, causes, withheld);
+    }
+
+    public IEnumerable<Measurement<long>> MeasureCounts()
+    {
+        lock (_lock) return [.. Causes.Select(cause => new Measurement<long>(_counts[(int)cause], LabelOf(cause)))];
+    }
+
+    public IEnumerable<Measurement<double>> MeasureSeconds()
+    {
+        lock (_lock)
+            return [.. Causes.Zip(_times, (cause, time) => new Measurement<double>(time.TotalSeconds, LabelOf(cause)))];
+    }
+
+    private bool TakeLogTurn(TimeSpan duration, long now, out long withheld)
+    {
+        withheld = _withheld;
+        if (_lastLogged is { } last && clock.GetElapsedTime(last.Timestamp, now) < LogInterval
+            && duration < 2 * last.Duration)
+        {
+            _withheld++;
+            return false;
+        }
+        (_lastLogged, _withheld) = ((now, duration), 0);
+        return true;
+    }
+
+    private static KeyValuePair<string, object?> LabelOf(StallCause cause) => new("cause", NameOf(cause));
+
+    private static string NameOf(StallCause cause) => JsonNamingPolicy.SnakeCaseLower.ConvertName(cause.ToString());
+
+    private static long Milliseconds(TimeSpan time) => (long)Math.Round(time.TotalMilliseconds);
+}
