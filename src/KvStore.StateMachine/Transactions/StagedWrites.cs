@@ -62,6 +62,7 @@ internal sealed class StagedWrites
         var revision = range.Revision.Next;
         for (var i = 0; i < _inOrder.Count; i++)
         {
+            if (i % RangeStore.TouchedMax == 0 && _inOrder.Count > RangeStore.TouchedMax) Prefetch(range.Store, i);
             var write = _inOrder[i];
             if (write.Put is not { Value: var put })
                 Raft.Invariant.That(records.Delete(range, write.Key.Span, revision, (uint)i),
@@ -70,6 +71,14 @@ internal sealed class StagedWrites
                 deadline: put.Deadline);
         }
         range.Advance(revision);
+    }
+
+    /// <summary>In a large transaction, the index entries of the next keys are no longer in the CPU's cache.</summary>
+    private void Prefetch(RangeStore store, int first)
+    {
+        Span<ulong> hashes = stackalloc ulong[Math.Min(RangeStore.TouchedMax, _inOrder.Count - first)];
+        for (var i = 0; i < hashes.Length; i++) hashes[i] = RangeStore.HashOf(_inOrder[first + i].Key.Span);
+        store.Touch(hashes);
     }
 
     public StagedWrite? Find(ReadOnlyMemory<byte> key) =>

@@ -37,6 +37,16 @@ public sealed class LongApplyTests
         cluster.WaitUntilConverged(range.Group);
     }
 
+    [Fact]
+    public void A_large_delete_prefetches_its_keys()
+    {
+        using var group = WithRange(out _);
+        group.Apply(Batch([.. Enumerable.Range(0, 150).Select(i => Put($"b/{i}", "v"))]));
+        var before = group.Store.KeysTouched;
+        var result = group.Apply(Txn.Command(Txn.Of(DeleteAll("b/", "b0"))));
+        Assert.Equal((150UL, 150L), (result.Response().Results[0].Delete.Deleted, group.Store.KeysTouched - before));
+    }
+
     public static TheoryData<Command, bool> Commands => new()
     {
         { Put("a", "1"), false },
