@@ -3,6 +3,7 @@ using KvStore.Node.Apply;
 using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Engine;
 using static KvStore.Node.Tests.StateMachine.GroupHarness;
 
 namespace KvStore.Node.Tests.Replicas;
@@ -45,6 +46,28 @@ public sealed class LongApplyTests
         var before = group.Store.KeysTouched;
         var result = group.Apply(Txn.Command(Txn.Of(DeleteAll("b/", "b0"))));
         Assert.Equal((150UL, 150L), (result.Response().Results[0].Delete.Deleted, group.Store.KeysTouched - before));
+    }
+
+    [Fact]
+    public void Idle_replicas_free_all_history_of_a_large_delete_after_its_compaction()
+    {
+        const int Keys = 2 * CompactionBacklog.StepWrites;
+        using var cluster = new VirtualCluster(2);
+        foreach (var node in cluster.Nodes)
+        {
+            node.Configure = options => options with { HistoryKept = TimeSpan.FromSeconds(1) };
+            node.Start();
+        }
+        cluster.WaitUntilReady();
+        var range = cluster.RangeOf("a/1");
+        var leader = cluster.WaitForLeaderOf(range.Group);
+        foreach (var keys in Enumerable.Range(0, Keys).Chunk(256))
+            cluster.Run(cluster.Propose(leader, range, [.. keys.Select(key => VirtualBatch.Put($"a/{key}", "v"))]));
+        cluster.Run(cluster.Propose(leader, range, Txn.Command(Txn.Of(DeleteAll("a/", "a0")))));
+
+        cluster.RunFor(TimeSpan.FromSeconds(3));
+        Assert.All(cluster.Nodes,
+            node => Assert.Equal(0, node.Node.Applied(range.Group).Find(range.Id)!.Store.RecordBytes));
     }
 
     public static TheoryData<Command, bool> Commands => new()
