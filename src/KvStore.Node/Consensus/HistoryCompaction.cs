@@ -78,7 +78,9 @@ internal sealed class HistoryCompaction(NodeOptions options)
             };
         if (FloorOf(owned, groupTime) is not { } floor || revision <= floor) return command;
         // Compact only far enough to drop the hold of the slowest backup, because others may be within the limit.
-        command.BeyondHolds = HoldStatus.BytesAfter(owned.Store, floor) > options.BackupHistoryBytesMax;
+        // History that is compacted but not yet freed would be charged to the backup, so the decision waits for it.
+        command.BeyondHolds = !owned.Store.IsFreeingHistory
+            && HoldStatus.BytesAfter(owned.Store, floor) > options.BackupHistoryBytesMax;
         command.Revision = command.BeyondHolds ? floor.Next.Value : floor.Value;
         return command.Revision > owned.Store.CompactRevision.Value ? command : null;
     }

@@ -34,6 +34,8 @@ public abstract class RangeReader
     /// hidden key for a missing one.
     /// </summary>
     private protected volatile bool _wasSplit;
+    /// <summary>Set from the end of a compaction's first step until its last step is done.</summary>
+    private protected volatile bool _isInBacklog;
 
     private protected RangeReader(IRecordStore records, RangeDescription description, KeyIndex index)
     {
@@ -55,6 +57,8 @@ public abstract class RangeReader
     public long RecordBytes => Index.RecordBytes;
     /// <summary>Bytes of older versions and tombstones alone: what compaction could drop.</summary>
     public long HistoryBytes => Math.Max(0, RecordBytes - Bytes - Keys * StoredRecord.HeaderBytes);
+    /// <summary>Whether <see cref="HistoryBytes"/> includes compacted history that the next steps will free.</summary>
+    public bool IsFreeingHistory => _isInBacklog;
     /// <summary>Whether the index still has keys that a split has given to another range.</summary>
     public bool HasHiddenKeys => Index.HasHiddenKeys;
     /// <summary>What a RaftSnapshot's receiver needs to create the same range.</summary>

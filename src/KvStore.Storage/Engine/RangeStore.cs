@@ -14,7 +14,6 @@ public sealed class RangeStore : RangeReader
     private int _endedPinsSeen;
     private byte[] _buffer = new byte[256];
     private readonly CompactionBacklog _backlog;
-    private bool _isInBacklog;
     /// <summary>
     /// The writes since the last step of an unfinished compaction. The next step frees that many more, so that the
     /// backlog shrinks under any load.
@@ -161,7 +160,8 @@ public sealed class RangeStore : RangeReader
         Invariant.That(revision >= Revision && revision >= _written);
         _written = revision;
         Volatile.Write(ref _published, revision.Value);
-        if (_dropped < _compacted && _endedPinsSeen != _pins.Ended) DropStep(CompactRevision);
+        // One entry can publish many revisions, so a range in the backlog takes no step here.
+        if (_dropped < _compacted && !_isInBacklog && _endedPinsSeen != _pins.Ended) DropStep(CompactRevision);
     }
 
     /// <summary>
@@ -181,9 +181,8 @@ public sealed class RangeStore : RangeReader
     {
         // After a split, the index belongs to the store that has replaced this one.
         if (_hasEnded) return;
-        long writes = CompactionBacklog.StepWrites + _writesSinceStep;
-        _isInBacklog = false;
-        Drop(CompactRevision, writes);
+        if (Drop(CompactRevision, CompactionBacklog.StepWrites + _writesSinceStep)) _isInBacklog = false;
+        else _backlog.Add(this);
     }
 
     /// <summary>Frees the memory of some keys that a split has given away. No reader notices it.</summary>
@@ -225,19 +224,23 @@ public sealed class RangeStore : RangeReader
         return new RangeStore(_records, Description with { Start = bounds.Start, End = bounds.End }, _index, _backlog);
     }
 
-    private void DropStep(Revision compacted) =>
-        Drop(compacted, CompactionBacklog.StepWrites + (_isInBacklog ? _writesSinceStep : 0));
+    private void DropStep(Revision compacted)
+    {
+        if (Drop(compacted, CompactionBacklog.StepWrites + (_isInBacklog ? _writesSinceStep : 0)) || _isInBacklog)
+            return;
+        _isInBacklog = true;
+        _backlog.Add(this);
+    }
 
-    private void Drop(Revision compacted, long writesMax)
+    /// <returns>Whether everything was dropped that no pinned snapshot needs.</returns>
+    private bool Drop(Revision compacted, long writesMax)
     {
         (_endedPinsSeen, _writesSinceStep) = (_pins.Ended, 0);
         var through = _pins.Limit(compacted, () => Volatile.Write(ref _compacted, compacted.Value));
-        if (through <= DroppedThrough) return;
+        if (through <= DroppedThrough) return true;
         var dropped = _index.Drop(through, writesMax);
         if (dropped > DroppedThrough) Volatile.Write(ref _dropped, dropped.Value);
-        if (dropped == through || _isInBacklog) return;
-        _isInBacklog = true;
-        _backlog.Add(this);
+        return dropped == through;
     }
 
     private void Write(ReadOnlySpan<byte> key, in KeyPlace place, ReadOnlySpan<byte> value, in RecordId id,

@@ -48,6 +48,23 @@ public sealed class CompactionStepTests
     }
 
     [Fact]
+    public void Publishing_after_a_snapshot_has_ended_leaves_the_steps_to_the_backlog()
+    {
+        using var twins = new StoreTwins("memory");
+        using var store = twins.Open();
+        var range = CompactedAfterDelete(store);
+        for (ulong revision = 3; revision < 20; revision++)
+        {
+            range.SnapshotNewest().Dispose();
+            range.Publish(new Revision(revision));
+        }
+        Assert.Equal((2 * Keys, true), (range.Index.Versions, range.IsFreeingHistory));
+
+        while (!store.CompactionBacklog.IsEmpty) store.CompactionBacklog.FreeStep();
+        Assert.Equal((0, false), (range.Index.Versions, range.IsFreeingHistory));
+    }
+
+    [Fact]
     public void A_split_finishes_the_compaction()
     {
         using var twins = new StoreTwins("memory");
@@ -101,7 +118,7 @@ public sealed class CompactionStepTests
             stepped.Drop(compacted, random.Next(20));
             foreach (var index in (KeyIndex[])[stepped, whole])
             {
-                if (revision == Revisions / 2) index.Clip(new IndexBounds(KeyOf(KeysMax / 2), []));
+                if (revision == Revisions / 2) index.Clip(new KeyBounds(KeyOf(KeysMax / 2), []));
                 index.FreeHiddenKeys(1);
             }
             Assert.Equal(Contents(whole, compacted), Contents(stepped, compacted));
