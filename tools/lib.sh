@@ -37,7 +37,7 @@ compile() {
   local began=$SECONDS line
   dotnet "$@" -c $configuration -p:RunAnalyzers=false -v m -nologo -tl:off 2>&1 | tee "$log" | while IFS= read -r line; do
     case $line in
-      *"Determining projects to restore"*) echo "  checking the packages of a project" ;;
+      *"Determining projects to restore"*) echo "  restoring packages" ;;
       *" -> "*.dll) echo "${line% -> *} ($((SECONDS - began)) s)" ;;
       *"Generating native code"*) echo "  generating native code, which takes a few minutes" ;;
     esac
@@ -85,34 +85,40 @@ publish() {
   rm -f "$log"
 }
 
-requested_kind() { echo "native=${KV_NATIVE:-yes} cpu=${KV_CPU:-}"; }
+requested_kind() { echo "native=${KV_NATIVE:-yes} cpu=${KV_CPU:-} linker=$(command -v clang || command -v gcc)"; }
 
-# other_kind PROGRAM: true unless the program was published with the current values of KV_NATIVE and KV_CPU.
+# other_kind PROGRAM: true unless the program was published with the current KV_NATIVE, KV_CPU and linker.
 other_kind() { [ "$(cat "$(dirname "$1").kind" 2>/dev/null)" != "$(requested_kind)" ]; }
 
-outdated_product() { stale "$server" "$root/src" || stale "$kvctl" "$root/src"; }
+outdated_product() {
+  stale "$server" "$root/src" || stale "$kvctl" "$root/src" ||
+    { [ "${KV_NATIVE:-no}" = yes ] && { other_kind "$server" || other_kind "$kvctl"; }; }
+}
 
 # build_product: brings the server and kvctl in artifacts/ up to date. With KV_NATIVE=yes they are native programs.
 # Otherwise current programs of either kind are kept, and outdated ones are built for the .NET runtime.
 build_product() {
-  [ "${KV_PROGRAMS:-}" != solution ] || return 0
+  [ "${KV_PROGRAMS:-}" != solution ] && outdated_product || return 0
+  mkdir -p "$root/artifacts"
+  # Two commands of one pipeline must not build at once. The compiler server outlives the build, so it must not inherit the lock.
+  (
+    ! command -v flock >/dev/null || flock 9
+    ! outdated_product || rebuild_product 9>&-
+  ) 9>"$root/artifacts/build.lock" || exit 1
+}
+
+rebuild_product() {
   if [ "${KV_NATIVE:-no}" = yes ]; then
-    outdated_product || other_kind "$server" || other_kind "$kvctl" || return 0
-    echo "Compiling the server and kvctl to native programs. This takes about seven minutes on two cores." >&2
+    echo "Compiling the server and kvctl to native programs. This takes several minutes." >&2
     publish src/KvStore.Server src/KvStore.Cli
   else
-    outdated_product || return 0
     echo "Building the server and kvctl." >&2
-    need_sdk
-    local log name
-    log=$(mktemp)
-    compile build "$root/tools/Programs.proj" || build_failed "the server and kvctl"
-    rm -f "$log"
-    mkdir -p "$root/artifacts"
+    build tools/Programs.proj
     # Running nodes have the old files mapped, so the files are replaced and never overwritten.
+    local name
     for name in KvStore.Server KvStore.Cli; do
       rm -rf "$root/artifacts/$name" "$root/artifacts/$name.kind"
-      cp -r "$root/src/$name/bin/$configuration/net10.0" "$root/artifacts/$name"
+      cp -r "$root/src/$name/bin/$configuration/net10.0" "$root/artifacts/$name" || exit 1
     done
   fi
   touch "$server" "$kvctl"
