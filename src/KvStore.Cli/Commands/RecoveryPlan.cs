@@ -111,7 +111,8 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
         return host is null
             ? Stuck("has no replica left", "it had no ranges, and starts again if you repeat this command when the "
                 + "survivors run release 0.4.0 or later and are not draining")
-            : new Step(group.Id, host.NodeId, $"has no ranges and starts again on node {host.NodeId}", null);
+            : new Step(group.Id, host.NodeId,
+                $"has no ranges and starts again on node {host.NodeId}; its leases and their keys are lost", null);
 
         Step Stuck(string does, string remedy) => new(group.Id, 0, does, null) { Remedy = remedy };
     }

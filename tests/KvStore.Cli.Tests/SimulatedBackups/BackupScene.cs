@@ -101,7 +101,7 @@ internal sealed class BackupScene : TimeProvider, IDisposable
         {
             GroupId = group.Id.Value, FromReplica = Random.Pick(group.Replicas).Id.Value, ToNode = to?.Id.Value ?? 0,
         };
-        to?.Node.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { MoveReplica = move } },
+        to?.Node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { MoveReplica = move } },
             World.SoonEnough, CallRetry.UntilAnswered, (_, result, _) => Moves += result.Flag ? 1 : 0);
         World.Clock.After(TimeSpan.FromMilliseconds(Random.Next(200)), () =>
         {

@@ -59,7 +59,7 @@ public sealed class RestoredTtlTests
         scene.Cluster.BeforeListingLeases = () =>
         {
             PutWithNewLease("second");
-            scene.World.Nodes[0].Node.Propose(new StateMachine.Leases.LeaseId(old.Value).Owner,
+            scene.World.Nodes[0].Node.Writes.Propose(new StateMachine.Leases.LeaseId(old.Value).Owner,
                 new GroupCommand { RevokeLease = new() { Lease = old.Value } }, scene.World.SoonEnough,
                 Node.Calls.CallRetry.UntilAnswered, static (_, _, _) => { });
             scene.Pass(1);

@@ -83,7 +83,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     {
         BeforeListingLeases?.Invoke();
         return Ranges.Select(range => new GroupId(range.Group)).Distinct()
-            .SelectMany(group => Ask(node => node.ListLeasesAsync(group, default, int.MaxValue, null, default)))
+            .SelectMany(group => Ask(node => node.Leases.ListAsync(group, default, int.MaxValue, null, default)))
             .Select(lease => new KvLeaseId(lease.Value)).ToAsyncEnumerable();
     }
 
@@ -93,7 +93,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     public Task<BackupLease?> FindLeaseAsync(KvLeaseId lease, CancellationToken cancellationToken)
     {
         var id = new LeaseId(lease.Value);
-        return Task.FromResult(Ask(node => node.FindLeaseAsync(id.Owner, id, 0, default)) is { HasEnded: false } view
+        return Task.FromResult(Ask(node => node.Leases.FindAsync(id.Owner, id, 0, default)) is { HasEnded: false } view
             ? new BackupLease(lease.ToString(), (long)view.TimeToLive.TotalMilliseconds,
                 (long)view.Remaining.TotalMilliseconds, world.WallClock)
             : null);
@@ -107,7 +107,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     {
         var done = new TaskCompletionSource<KvLeaseId>();
         var grant = new GroupCommand { GrantLease = lease };
-        node.Propose(new GroupId(RangeOf(keyspace, near).Group), grant, Deadline, CallRetry.UntilAnswered,
+        node.Writes.Propose(new GroupId(RangeOf(keyspace, near).Group), grant, Deadline, CallRetry.UntilAnswered,
             (_, result, error) =>
         {
             if (error is null) done.SetResult(new KvLeaseId((ulong)result.Number));
@@ -227,7 +227,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
     private KvRangePart Read(KvRangePlace range, ulong revision, KvBytes start) => Ask(async node =>
     {
         using var pinned =
-            await node.PinRangeAsync(RouteOf(range), revision == 0 ? null : new Revision(revision), default);
+            await node.Reads.PinRangeAsync(RouteOf(range), revision == 0 ? null : new Revision(revision), default);
         var (values, _) = await pinned.ReadAsync(start.Memory, default, 10_000, long.MaxValue);
         var entries = values.ConvertAll(value => EntryOf(range, value.WithLeaseDeadline()));
         return new KvRangePart(pinned.Revision.Value, entries, pinned.Keys, pinned.Bytes);
@@ -239,7 +239,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         var results = await Step(node =>
         {
             var batch = VirtualBatch.Of(range, Deadline, null, command);
-            node.Propose(batch);
+            node.Writes.Propose(batch);
             return batch.Done;
         });
         if (results[0].Status == CommandStatus.LeaseNotFound) throw new KvLeaseNotFoundException("it has ended");

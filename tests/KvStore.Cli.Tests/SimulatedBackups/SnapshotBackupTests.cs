@@ -124,7 +124,7 @@ public sealed class SnapshotBackupTests
         {
             PutWithNewLease("second");
             var revoke = new GroupCommand { RevokeLease = new RevokeLease { Lease = old.Value } };
-            scene.World.Nodes[0].Node.Propose(new LeaseId(old.Value).Owner, revoke, scene.World.SoonEnough,
+            scene.World.Nodes[0].Node.Writes.Propose(new LeaseId(old.Value).Owner, revoke, scene.World.SoonEnough,
                 CallRetry.UntilAnswered, static (_, _, _) => { });
             scene.Pass(1);
             Assert.Null(Done(scene.Cluster.FindLeaseAsync(old, default)));
