@@ -107,7 +107,7 @@ internal sealed class FasterLogMemory
     public void Release(FasterKV<RecordId, SpanByte> store, Action close)
     {
         var faster = new FasterPages(store);
-        var pages = faster.Arrays.Zip(faster.Starts).Where(page => page.First is not null).ToList();
+        var pages = faster.Arrays.Zip(faster.Starts).Where(page => page is (not null, not 0)).ToList();
         close();
         foreach (var (array, start) in pages)
         {
