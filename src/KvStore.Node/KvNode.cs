@@ -16,11 +16,7 @@ using KvStore.Node.Workers;
 using KvStore.Node.Writes;
 using KvStore.Raft;
 using KvStore.StateMachine;
-using KvStore.StateMachine.Commands;
-using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Placement;
-using KvStore.StateMachine.Protos.Commands;
-using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Wal;
 using Microsoft.Extensions.Logging;
 
@@ -36,11 +32,6 @@ public sealed class KvNode : IDisposable
     private readonly NodeFailure _failure;
     private readonly NodeRuntime _runtime;
     private readonly ReplicaRegistry _replicas;
-    private readonly ReadPath _reads;
-    private readonly ScanPath _scans;
-    private readonly LeaseReads _leases;
-    private readonly WatchPath _watches;
-    private readonly WritePath _writes;
     private int _closed;
 
     private KvNode(NodeOptions options, NodeServices services, DataDirectory directory, Wal wal, NodeFailure failure,
@@ -48,16 +39,15 @@ public sealed class KvNode : IDisposable
     {
         (_options, _services, _directory, _wal, _failure, Peers) = (options, services, directory, wal, failure, peers);
         (_runtime, _replicas) = (runtime, runtime.Registry);
-        _reads = new ReadPath(_replicas, runtime.LeaseTrust, runtime.Transactions.Reads, runtime.HandOffWaits,
+        Reads = new ReadPath(_replicas, runtime.LeaseTrust, runtime.Transactions.Reads, runtime.HandOffWaits, failure,
             options.LeaderPatience, services.Time);
-        _scans = new ScanPath(_replicas, _reads, runtime.Transactions, options.LeaderPatience, services.Time);
-        _leases = new LeaseReads(_reads, services.Time);
-        _watches = new WatchPath(_replicas, runtime.Watches, _reads);
-        _writes = runtime.Writes;
-        Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, _reads);
-        runtime.Calls.Checks = new RangeChecks(this, _reads);
-        runtime.LeaseAdmissions.Groups = Groups = new KnownGroups(_replicas, _reads);
-        Users = new KnownUsers(_replicas, _reads, services.Time);
+        Scans = new ScanPath(_replicas, Reads, runtime.Transactions, options.LeaderPatience, services.Time);
+        Leases = new LeaseReads(Reads, services.Time);
+        Watches = new WatchPath(_replicas, runtime.Watches, Reads, () => runtime.IsStopping);
+        Locks = new NodeLocks(_replicas, runtime.Calls, runtime.LockWaits, Reads);
+        runtime.Calls.Checks = new RangeChecks(this, Reads);
+        runtime.LeaseAdmissions.Groups = Groups = new KnownGroups(_replicas, Reads);
+        Users = new KnownUsers(_replicas, Reads, services.Time);
         Scrubber = Scrubbing.Scrubber.Of(options, services, wal.Integrity, runtime, failure);
         failure.Reported += _ => runtime.WakeAll();
     }
@@ -182,6 +172,16 @@ public sealed class KvNode : IDisposable
     /// <summary>Whether the node is joining, a member, or removed.</summary>
     public NodeMembership Membership => _runtime.Membership;
 
+    internal WritePath Writes => _runtime.Writes;
+
+    internal ReadPath Reads { get; }
+
+    internal ScanPath Scans { get; }
+
+    internal WatchPath Watches { get; }
+
+    internal LeaseReads Leases { get; }
+
     /// <summary>Locks and elections.</summary>
     public NodeLocks Locks { get; }
 
@@ -247,176 +247,11 @@ public sealed class KvNode : IDisposable
     public TimeSpan LeaderPatience => _options.LeaderPatience;
 
     /// <summary>
-    /// Takes a batch; its callbacks tell the outcome, possibly before this returns. Refused at once when this node does
-    /// not lead the range's group (NotLeader with a hint), the epoch is stale, or queues are full.
-    /// </summary>
-    public void Propose(WriteBatch batch)
-    {
-        ArgumentNullException.ThrowIfNull(batch);
-        _writes.Propose(batch);
-    }
-
-    /// <summary>What the group knows of a lease, linearizably; null: nothing. Only at the group's leader.</summary>
-    /// <exception cref="NodeException">Why it cannot be answered here and now.</exception>
-    public Task<LeaseView?> FindLeaseAsync(GroupId group, LeaseId lease, int keysMax,
-        CancellationToken cancellationToken)
-    {
-        ThrowIfFailed();
-        return _leases.FindAsync(group, lease, keysMax, cancellationToken);
-    }
-
-    /// <summary>
-    /// Live leases of the group with greater ids, in order, linearizably. Only at the group's leader.
-    /// </summary>
-    /// <exception cref="NodeException">Why it cannot be answered here and now.</exception>
-    public Task<IReadOnlyList<LeaseId>> ListLeasesAsync(GroupId group, LeaseId after, int limit, uint? granter,
-        CancellationToken cancellationToken, KeyspaceId keyspace = default)
-    {
-        ThrowIfFailed();
-        return _leases.ListAsync(group, after, limit, granter, cancellationToken, keyspace);
-    }
-
-    /// <summary>Opens a client session in a group; the callback gets the session's index, or an error.</summary>
-    public void OpenSession(GroupId group, MonotonicTime deadline, Action<LogIndex, NodeError?> completed,
-        uint user = 0)
-    {
-        ArgumentNullException.ThrowIfNull(completed);
-        _writes.OpenSession(group, deadline, completed, user);
-    }
-
-    /// <summary>
-    /// Proposes a command that no range owns to the group, wherever it is led. The callback is called once, with the
-    /// entry's index and the result or with an error, on a worker of the node: it must be quick and must not throw.
-    /// </summary>
-    public void Propose(GroupId group, GroupCommand command, MonotonicTime deadline, CallRetry retry,
-        Action<LogIndex, CommandResult, NodeError?> completed)
-    {
-        ArgumentNullException.ThrowIfNull(command);
-        ArgumentNullException.ThrowIfNull(completed);
-        if (_failure.Exception is not null)
-            completed(LogIndex.None, default, _failure.AsError() with { OutcomeUnknown = false });
-        else if (_runtime.IsStopping) completed(LogIndex.None, default, NodeError.Stopping);
-        else _runtime.Calls.Call(group, command, deadline, retry, completed);
-    }
-
-    /// <summary>
-    /// Proposes a change of the cluster map, if this node leads the meta group: nobody else knows whether all nodes can
-    /// apply it. The callback is called as <see cref="Propose(GroupId, GroupCommand, MonotonicTime, CallRetry,
-    /// Action{LogIndex, CommandResult, NodeError})"/> does it.
-    /// </summary>
-    public void ChangeMap(ChangeClusterMap change, MonotonicTime deadline, Action<CommandResult, NodeError?> completed)
-    {
-        ArgumentNullException.ThrowIfNull(completed);
-        if (_writes.ValidateLeader(GroupId.Meta, out var replica) is { } error)
-        {
-            completed(default, error);
-            return;
-        }
-        var proposal =
-            new GroupProposal(new GroupCommand { ChangeClusterMap = change }, deadline,
-                (_, result, failure) => completed(result, failure));
-        replica!.Loop.Post(LoopInput.Propose(replica, proposal));
-    }
-
-    /// <exception cref="NodeException">Why it cannot be answered here and now.</exception>
-    public ValueTask<GetAnswer> GetAsync(GetQuery query, CancellationToken cancellationToken)
-    {
-        ThrowIfFailed();
-        return _reads.GetAsync(query, cancellationToken);
-    }
-
-    /// <summary>
-    /// Many reads of one range at once, for which the right to read is found out once. <paramref name="read"/> is
-    /// called as soon as a read of that consistency may be served from this node's applied state, and again if it took
-    /// so long that what it read may be old: then its first answer is thrown away.
-    /// </summary>
-    /// <exception cref="NodeException">Why it cannot be answered here and now. What the engine throws in
-    /// <paramref name="read"/> becomes one.</exception>
-    public ValueTask<TAnswer> ReadAsync<TQuery, TAnswer>(RangeRoute route, AwaitedKeys keys,
-        ReadConsistency consistency, TimeSpan maxStaleness, TQuery query,
-        Func<OwnedRange, TQuery, ValueTask<TAnswer>> read, CancellationToken cancellationToken)
-    {
-        ThrowIfFailed();
-        return _reads.ReadRangeAsync(route, consistency, maxStaleness, query, read, keys, cancellationToken);
-    }
-
-    /// <summary>The same for a read that may touch any key, and so waits for all write locks of the range.</summary>
-    public ValueTask<TAnswer> ReadAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
-        TimeSpan maxStaleness, TQuery query, Func<OwnedRange, TQuery, ValueTask<TAnswer>> read,
-        CancellationToken cancellationToken) =>
-        ReadAsync(route, _reads.WholeRange, consistency, maxStaleness, query, read, cancellationToken);
-
-    /// <summary>What this node has applied of a group, as old as it may be.</summary>
-    /// <exception cref="NodeException">There is nothing here now.</exception>
-    internal OwnedRanges Applied(GroupId group)
-    {
-        ThrowIfFailed();
-        return _reads.Applied(group);
-    }
-
-    /// <exception cref="NodeException">Why it cannot be answered here and now.</exception>
-    public ValueTask<ScanAnswer> ScanAsync(ScanQuery query, CancellationToken cancellationToken)
-    {
-        ThrowIfFailed();
-        return _scans.ScanAsync(query, cancellationToken);
-    }
-
-    /// <summary>
-    /// A range as it is now, or was at a revision, from a replica of this node. The caller disposes it as soon as it
-    /// can: until then the node keeps in memory what is written over.
-    /// </summary>
-    /// <exception cref="NodeException">Why it cannot be read here and now.</exception>
-    public ValueTask<PinnedRange> PinRangeAsync(RangeRoute route, Storage.Engine.Revision? at,
-        CancellationToken cancellationToken)
-    {
-        ThrowIfFailed();
-        return _reads.PinRangeAsync(route, at, cancellationToken);
-    }
-
-    /// <summary>
-    /// Begins a watch of one range, from a replica of this node. What it tells goes to <paramref name="sink"/> until it
-    /// has ended or was cancelled.
-    /// </summary>
-    /// <exception cref="NodeException">Why it cannot begin here: bad input, Compacted (with the revision),
-    /// FutureRevision, EpochNotMatch, NotLeader (no replica here), Unavailable, ResourceExhausted.</exception>
-    public ValueTask<Watch> WatchAsync(WatchQuery query, IWatchSink sink, CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(query);
-        ThrowIfFailedOrStopping();
-        return _watches.OpenAsync(query, sink, cancellationToken);
-    }
-
-    /// <summary>
-    /// Asks for a bookmark of a watch that covers all that was acknowledged anywhere before the call.
-    /// </summary>
-    /// <exception cref="NodeException">How far that is cannot be found out here now.</exception>
-    public ValueTask RequestProgressAsync(Watch watch, CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(watch);
-        ThrowIfFailedOrStopping();
-        return _watches.RequestProgressAsync(watch, cancellationToken);
-    }
-
-    /// <summary>
     /// It has found that its clock or another node's runs outside the bound, and asks a quorum for every read.
     /// </summary>
     internal bool HasSeenWrongClock => _options.LeaseReads && !_runtime.LeaseTrust.Holds;
 
     internal long BackupHistoryBytesMax => _options.BackupHistoryBytesMax;
-
-    /// <summary>Watches that are open on this node.</summary>
-    public long Watches => _runtime.Watches.Count;
-
-    private void ThrowIfFailedOrStopping()
-    {
-        ThrowIfFailed();
-        if (_runtime.IsStopping) throw new NodeException(NodeError.Stopping);
-    }
-
-    private void ThrowIfFailed()
-    {
-        if (_failure.Exception is not null) throw new NodeException(_failure.AsError() with { OutcomeUnknown = false });
-    }
 
     /// <summary>
     /// Asks the group's leader, if it is this node, to hand leadership to another node. False: not leader here or no
@@ -435,7 +270,7 @@ public sealed class KvNode : IDisposable
     /// Makes this node take over a group that has permanently lost its quorum. Returns why it was refused, or null.
     /// </summary>
     public Task<string?> TakeOverAsync(GroupId group, RecoveryMark recovery) =>
-        TakeOver.RequestAsync(this, _replicas, _reads, group, recovery, _services.Time.Now);
+        TakeOver.RequestAsync(this, _replicas, Reads, group, recovery, _services.Time.Now);
 
     /// <summary>Below this revision a range's history is gone; null when this node does not hold the range.</summary>
     public Storage.Engine.Revision? CompactRevisionOf(RangeId range) =>

@@ -71,9 +71,9 @@ internal sealed class NodeBackups(KvNode node)
     /// <inheritdoc cref="ChangePage.Read"/>
     public ValueTask<ChangePage> ReadChangesAsync(RangeRoute route, Revision after, ulong skip, Revision through,
         CancellationToken cancellationToken) =>
-        node.ReadAsync(route, AwaitedKeys.None, ReadConsistency.Follower, TimeSpan.Zero, (after, skip, through),
+        node.Reads.ReadRangeAsync(route, ReadConsistency.Follower, TimeSpan.Zero, (after, skip, through),
             static (owned, asked) =>
-                ValueTask.FromResult(ChangePage.Read(owned, asked.after, asked.skip, asked.through)),
+                ValueTask.FromResult(ChangePage.Read(owned, asked.after, asked.skip, asked.through)), AwaitedKeys.None,
             cancellationToken);
 
     public async Task StartAboveAsync(ulong number, ulong leaseNumber, MonotonicTime deadline)
@@ -120,7 +120,7 @@ internal sealed class NodeBackups(KvNode node)
     private Task<CommandResult> ProposeAsync(GroupId group, GroupCommand command, MonotonicTime deadline)
     {
         var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Propose(group, command, deadline, CallRetry.UntilAnswered, (_, result, error) =>
+        node.Writes.Propose(group, command, deadline, CallRetry.UntilAnswered, (_, result, error) =>
         {
             if (error is null) done.SetResult(result);
             else done.SetException(new NodeException(error));

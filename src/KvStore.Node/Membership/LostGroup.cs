@@ -50,7 +50,8 @@ internal static class LostGroup
         Task<ulong> ChangeMapAsync(ChangeClusterMap change)
         {
             var done = new TaskCompletionSource<ulong>(TaskCreationOptions.RunContinuationsAsynchronously);
-            node.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, deadline, CallRetry.WhenRefused,
+            node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, deadline,
+                CallRetry.WhenRefused,
                 (_, result, error) =>
                 {
                     if (error is null && result.Status == CommandStatus.Ok) done.SetResult(result.Id);

@@ -4,6 +4,7 @@ using KvStore.Node.HandOffs;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions;
+using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Ranges;
@@ -15,24 +16,27 @@ namespace KvStore.Node.Reads;
 /// What happens to a read, in order (docs/internals/promises.md), on the thread of who asks. Under a leader lease
 /// nothing but published numbers is looked at: the lease, then the commit index, then the applied index, so that all
 /// that was committed when the read arrived is applied in the state that it sees. Everything else waits for a ReadIndex
-/// round of the replica's loop.
+/// round of the replica's loop. A read that cannot be answered here and now throws <see cref="NodeException"/>.
 /// </summary>
 internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, LockedReads lockedReads,
-    HandOffWaits handOffWaits, TimeSpan lockPatience, ITimeSource time)
+    HandOffWaits handOffWaits, NodeFailure nodeFailure, TimeSpan lockPatience, ITimeSource time)
 {
     /// <summary>Returns the keys whose write locks a query must wait for, or null if it need not wait.</summary>
     private delegate (RangeRoute Route, AwaitedKeys Keys)? KeysOf<in TQuery>(ReadPath path, TQuery query);
 
-    public AwaitedKeys WholeRange { get; } = new([KeySpan.All], lockPatience);
+    private readonly AwaitedKeys _wholeRange = new([KeySpan.All], lockPatience);
 
     public AwaitedKeys Awaited(KeySpan keys) => new([keys], lockPatience);
 
     private ValueTask<TAnswer> ReadAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
         TimeSpan maxStaleness, TQuery query, Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read,
-        KeysOf<TQuery> keysOf, CancellationToken cancellationToken) =>
-        consistency != ReadConsistency.Stale && replicas.View.Map is { HandOffs.Count: > 0 }
+        KeysOf<TQuery> keysOf, CancellationToken cancellationToken)
+    {
+        nodeFailure.ThrowIfReported();
+        return consistency != ReadConsistency.Stale && replicas.View.Map is { HandOffs.Count: > 0 }
             ? ReadDuringHandOffAsync(route, consistency, maxStaleness, query, read, keysOf, cancellationToken)
             : ReadAsync(Find(route), consistency, maxStaleness, query, read, keysOf, cancellationToken);
+    }
 
     /// <summary>Waits while the range is closed or has not arrived yet, and then starts again.</summary>
     private async ValueTask<TAnswer> ReadDuringHandOffAsync<TQuery, TAnswer>(RangeRoute route,
@@ -160,8 +164,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
             cancellationToken);
 
     /// <summary>
-    /// Reads of one range by a caller who knows how; <paramref name="read"/> is called again when what it read may be
-    /// old.
+    /// Calls <paramref name="read"/> once the range may be served at this consistency and the keys have no write lock.
+    /// If its answer may have become outdated meanwhile, the answer is discarded and it is called again.
     /// </summary>
     public ValueTask<TAnswer> ReadRangeAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
         TimeSpan maxStaleness, TQuery query,
@@ -171,8 +175,15 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
                 asked.read(path.Owned(replica, asked.route, asked.consistency), asked.query),
             static (_, asked) => (asked.route, asked.keys), cancellationToken);
 
+    /// <summary>The same for a read that may touch any key, and so waits for all write locks of the range.</summary>
+    public ValueTask<TAnswer> ReadRangeAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
+        TimeSpan maxStaleness, TQuery query, Func<OwnedRange, TQuery, ValueTask<TAnswer>> read,
+        CancellationToken cancellationToken) =>
+        ReadRangeAsync(route, consistency, maxStaleness, query, read, _wholeRange, cancellationToken);
+
     /// <summary>
-    /// A range as it is once all that was acknowledged before the call is applied here, or as it was at a revision.
+    /// Pins a range with all writes that were acknowledged before the call, or at a revision. The node keeps
+    /// overwritten versions in memory until the caller disposes the result.
     /// </summary>
     public async ValueTask<PinnedRange> PinRangeAsync(RangeRoute route, Revision? at,
         CancellationToken cancellationToken)
@@ -187,7 +198,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
                     var owned = path.Owned(replica, asked.route, ReadConsistency.Follower);
                     held = new PinnedRange(replica, owned, asked.at);
                     return ValueTask.FromResult(held);
-                }, static (path, asked) => asked.at is null ? (asked.route, path.WholeRange) : null, cancellationToken);
+                }, static (path, asked) => asked.at is null ? (asked.route, path._wholeRange) : null, cancellationToken);
         }
         catch
         {
@@ -202,10 +213,13 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     /// <param name="inspect">Called on the apply worker.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
     public ValueTask<TAnswer> InspectAsync<TAnswer>(GroupId group, ReadConsistency consistency,
-        Func<GroupStateMachine, GroupReplica, TAnswer> inspect, CancellationToken cancellationToken) =>
-        ReadAsync(Find(group), consistency, TimeSpan.Zero, (inspect, cancellationToken),
+        Func<GroupStateMachine, GroupReplica, TAnswer> inspect, CancellationToken cancellationToken)
+    {
+        nodeFailure.ThrowIfReported();
+        return ReadAsync(Find(group), consistency, TimeSpan.Zero, (inspect, cancellationToken),
             static (path, replica, asked) => path.InspectAsync(replica, asked.inspect, asked.cancellationToken),
             keysOf: null, cancellationToken);
+    }
 
     /// <summary>
     /// Waits until the group has applied the writes of every acknowledged transaction, for a read that may depend on
@@ -220,12 +234,16 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
                 throw new NodeException(refusal);
 
         List<ReadWaiter> FindWriters(GroupStateMachine machine, GroupReplica _) => machine.Parts.Open is not { } open
-            ? [] : [.. machine.Owned.All.Select(range => lockedReads.Find(open, range.Descriptor, WholeRange))
+            ? [] : [.. machine.Owned.All.Select(range => lockedReads.Find(open, range.Descriptor, _wholeRange))
                 .OfType<ReadWaiter>()];
     }
 
-    /// <summary>What this node has applied, as old as it may be.</summary>
-    public OwnedRanges Applied(GroupId group) => Owned(Find(group));
+    /// <summary>Returns the group's ranges as this node has applied them, without any guarantee of freshness.</summary>
+    public OwnedRanges Applied(GroupId group)
+    {
+        nodeFailure.ThrowIfReported();
+        return Owned(Find(group));
+    }
 
     private async ValueTask<GetAnswer> GetAsync(GroupReplica replica, GetQuery query)
     {

@@ -11,8 +11,11 @@ namespace KvStore.Node.Watches;
 /// taken first, so that "from now" means after the call, and a revision that some node has answered is never said to be
 /// in the future.
 /// </summary>
-internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath reads)
+internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath reads, Func<bool> isStopping)
 {
+    /// <summary>The number of watches that are open on this node.</summary>
+    public long Count => hub.Count;
+
     /// <exception cref="NodeException">Why the watch cannot begin here.</exception>
     public async ValueTask<Watch> OpenAsync(WatchQuery query, IWatchSink sink, CancellationToken cancellationToken)
     {
@@ -43,9 +46,12 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
     /// <summary>A transaction that still locks a watched key may have been acknowledged before the call.</summary>
     private AwaitedKeys KeysOf(WatchQuery query) => reads.Awaited(KeySpan.Interval(query.Start, query.End));
 
-    private ValueTask<OwnedRange> OwnedAsync(RangeRoute route, AwaitedKeys keys, CancellationToken cancellationToken) =>
-        reads.ReadRangeAsync(route, ReadConsistency.Follower, TimeSpan.Zero, 0,
+    private ValueTask<OwnedRange> OwnedAsync(RangeRoute route, AwaitedKeys keys, CancellationToken cancellationToken)
+    {
+        if (isStopping()) throw new NodeException(NodeError.Stopping);
+        return reads.ReadRangeAsync(route, ReadConsistency.Follower, TimeSpan.Zero, 0,
             static (owned, _) => ValueTask.FromResult(owned.ForClients()), keys, cancellationToken);
+    }
 
     private static bool Lies(WatchQuery query, RangeDescriptor range) =>
         range.Contains(query.Start.Span) && (query.End.IsEmpty || range.Keys.Covers(query.Keys));

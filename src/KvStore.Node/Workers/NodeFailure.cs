@@ -26,6 +26,12 @@ internal sealed class NodeFailure(ILogger logger)
         Reported?.Invoke(exception);
     }
 
+    /// <exception cref="NodeException">The node has stopped by itself.</exception>
+    public void ThrowIfReported()
+    {
+        if (Exception is not null) throw new NodeException(AsError() with { OutcomeUnknown = false });
+    }
+
     /// <summary>What a caller hears whose write may have been appended.</summary>
     public NodeError AsError() =>
         NodeError.Stopping with { Message = $"the node has stopped: {Exception?.Message}", OutcomeUnknown = true };

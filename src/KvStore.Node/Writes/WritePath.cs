@@ -43,6 +43,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
 {
     private readonly FenceRegistrations _fences = new(() => replicas.View, calls, time);
 
+    /// <summary>Takes a batch, whose callbacks report the outcome, possibly before this method returns.</summary>
     public void Propose(WriteBatch batch)
     {
         Invariant.That(batch.Commands.Count > 0, "only validated commands are proposed");
@@ -50,8 +51,38 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
         else Enqueue(batch);
     }
 
+    /// <summary>
+    /// Proposes a command to a group, wherever it is led. The callback is called once, on a worker of the node, with
+    /// the entry's index and the result or with an error. It must be quick and must not throw.
+    /// </summary>
+    public void Propose(GroupId group, GroupCommand command, MonotonicTime deadline, CallRetry retry,
+        Action<LogIndex, CommandResult, NodeError?> completed)
+    {
+        if (failure.Exception is not null)
+            completed(LogIndex.None, default, failure.AsError() with { OutcomeUnknown = false });
+        else if (isStopping()) completed(LogIndex.None, default, NodeError.Stopping);
+        else calls.Call(group, command, deadline, retry, completed);
+    }
+
+    /// <summary>
+    /// Proposes a change of the cluster map if this node leads the meta group. Only that leader knows whether all nodes
+    /// can apply the change. The callback is called as for any other command.
+    /// </summary>
+    public void ChangeMap(ChangeClusterMap change, MonotonicTime deadline, Action<CommandResult, NodeError?> completed)
+    {
+        if (ValidateLeader(GroupId.Meta, out var replica) is { } error)
+        {
+            completed(default, error);
+            return;
+        }
+        var proposal = new GroupProposal(new GroupCommand { ChangeClusterMap = change }, deadline,
+            (_, result, refusal) => completed(result, refusal));
+        replica!.Loop.Post(LoopInput.Propose(replica, proposal));
+    }
+
     /// <summary>Opens a client session in a group. The callback gets the session's index, or an error.</summary>
-    public void OpenSession(GroupId group, MonotonicTime deadline, Action<LogIndex, NodeError?> completed, uint user)
+    public void OpenSession(GroupId group, MonotonicTime deadline, Action<LogIndex, NodeError?> completed,
+        uint user = 0)
     {
         if (ValidateLeader(group, out var replica) is { } error)
         {
@@ -176,7 +207,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
         new(NodeErrorCode.FailedPrecondition, message) { RetryAfter = TimeSpan.FromMilliseconds(100) };
 
     /// <summary>Returns why this node cannot propose to the group now, or null if it can.</summary>
-    public NodeError? ValidateLeader(GroupId group, out GroupReplica? replica)
+    private NodeError? ValidateLeader(GroupId group, out GroupReplica? replica)
     {
         replica = replicas.View.Find(group);
         if (failure.Exception is not null) return failure.AsError() with { OutcomeUnknown = false };

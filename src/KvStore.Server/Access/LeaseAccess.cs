@@ -102,7 +102,8 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
             new Routing(ReplicaWanted.Leader, CallEffect.Reads, Forwarding.Again), () => owner,
             static group => group,
             async group =>
-                await node.FindLeaseAsync(group, lease, 0, context.CancellationToken).ConfigureAwait(false) is { } view
+                await node.Leases.FindAsync(group, lease, 0,
+                    context.CancellationToken).ConfigureAwait(false) is { } view
                 && view.Keyspace == (keyspace?.Id ?? default) ? view.Granter : null,
             async (channel, options) =>
             {

@@ -60,7 +60,7 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
     private Task<bool> TryProposeAsync(ChangeUsers change, ServerCallContext context)
     {
         var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = change }, CallTime.Deadline(context, time),
+        node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = change }, CallTime.Deadline(context, time),
             CallRetry.WhenRefused, (_, result, error) =>
             {
                 if ((error ?? CommandResponses.ErrorOf(result)) is { } refusal)

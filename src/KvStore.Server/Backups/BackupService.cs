@@ -169,7 +169,7 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
     {
         var range = Find(request.Route);
         using var pinned =
-            await node.PinRangeAsync(new RangeRoute(range.Id, range.Epoch),
+            await node.Reads.PinRangeAsync(new RangeRoute(range.Id, range.Epoch),
                 request.Revision == 0 ? null : new Revision(request.Revision), cancellationToken).ConfigureAwait(false);
         var header =
             new ResponseHeader { RangeId = range.Id.Value, Epoch = range.Epoch, Revision = pinned.Revision.Value };

@@ -10,14 +10,14 @@ internal sealed class EtcdRevisions(KvNode node)
     /// <summary>Returns a revision that includes every write that was acknowledged before the call.</summary>
     /// <exception cref="NodeException">This node has no replica, or cannot reach the leader.</exception>
     public ValueTask<long> ReadAsync(EtcdKeyspace keyspace, CancellationToken cancellationToken) =>
-        node.ReadAsync(keyspace.Route, ReadConsistency.Follower, TimeSpan.Zero, 0,
+        node.Reads.ReadRangeAsync(keyspace.Route, ReadConsistency.Follower, TimeSpan.Zero, 0,
             static (owned, _) => ValueTask.FromResult((long)owned.ForClients().Store.Revision.Value),
             cancellationToken);
 
     /// <exception cref="NodeException">This node's replica shows that the keyspace is being migrated.</exception>
     public void RequireOpen(EtcdKeyspace keyspace)
     {
-        if (node.Hears(keyspace.Group)) node.Applied(keyspace.Group).Find(keyspace.Range.Id)?.ForClients();
+        if (node.Hears(keyspace.Group)) node.Reads.Applied(keyspace.Group).Find(keyspace.Range.Id)?.ForClients();
     }
 
     /// <summary>Returns the newest revision that this node has applied.</summary>
@@ -26,7 +26,7 @@ internal sealed class EtcdRevisions(KvNode node)
 
     /// <exception cref="NodeException">This node has no replica.</exception>
     public RangeReader StoreOf(EtcdKeyspace keyspace) =>
-        node.Applied(keyspace.Group).Find(keyspace.Range.Id)?.Store
+        node.Reads.Applied(keyspace.Group).Find(keyspace.Range.Id)?.Store
         ?? throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
             $"this node does not hold the keyspace '{keyspace.Name}' at the moment"));
 }

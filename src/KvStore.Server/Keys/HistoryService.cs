@@ -47,7 +47,7 @@ internal sealed class HistoryService(KvNode node, RangeResolver ranges, ITimeSou
 
     public Task<DescribeHistoryResponse> DescribeAsync(RangeDescriptor range, DescribeHistoryRequest request,
         CancellationToken cancellationToken) =>
-        node.ReadAsync(new RangeRoute(range.Id, range.Epoch), (ReadConsistency)request.Consistency,
+        node.Reads.ReadRangeAsync(new RangeRoute(range.Id, range.Epoch), (ReadConsistency)request.Consistency,
             TimeSpan.FromMilliseconds(request.MaxStalenessMs), 0,
             static (owned, _) => ValueTask.FromResult(Describe(owned.ForClients())), cancellationToken).AsTask();
 

@@ -37,7 +37,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     private readonly SnapshotService _snapshots = new(node, ranges, time, SnapshotService.ClientHoldsMax);
     private readonly HistoryService _history = new(node, ranges, time);
     private readonly WriteCompletions _completions = new(slow, time);
-    private readonly WriteProposals _proposals = new(node.Propose, TimeProvider.System);
+    private readonly WriteProposals _proposals = new(node.Writes.Propose, TimeProvider.System);
 
     public override Task<GetResponse> Get(GetRequest request, ServerCallContext context)
     {
@@ -154,7 +154,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         var user = gate.UserIdOf(caller);
         var completion =
             new TaskCompletionSource<OpenSessionResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.OpenSession(range.Group, deadline, (index, error) =>
+        node.Writes.OpenSession(range.Group, deadline, (index, error) =>
         {
             if (error is not null) completion.TrySetException(new NodeException(error));
             else
@@ -227,7 +227,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         CancellationToken cancellationToken)
     {
         var answer =
-            await node.GetAsync(
+            await node.Reads.GetAsync(
                 new GetQuery(new RangeRoute(range.Id, range.Epoch), request.Key.Memory,
                     (ReadConsistency)request.Consistency,
             TimeSpan.FromMilliseconds(request.MaxStalenessMs),

@@ -53,7 +53,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         (start, end) = new KeyBounds(start, end).Within(range.Keys);
         var revision = request.Revision == 0 ? position.Revision : request.Revision;
         var at = revision == 0 ? (Revision?)null : new Revision(revision);
-        var answer = await node.ScanAsync(new ScanQuery(new RangeRoute(range.Id, range.Epoch), start, end,
+        var answer = await node.Scans.ScanAsync(new ScanQuery(new RangeRoute(range.Id, range.Epoch), start, end,
             request.Limit == 0 ? PageKeysMax : (int)Math.Min(request.Limit, PageKeysMax), PageBytesMax,
             request.KeysOnly ? ScanContent.KeysOnly : ScanContent.KeysAndValues,
             request.Descending ? ScanOrder.Descending : ScanOrder.Ascending,

@@ -94,7 +94,7 @@ internal sealed class GroupRenewals(KvNode node, ClaimAccess claims, ITimeSource
         {
             KeepLeasesAlive = new KeepLeasesAlive { Leases = { leases }, KeyspaceId = keyspace?.Id.Value ?? 0 },
         };
-        node.Propose(group, command, time.Now + Timeout, CallRetry.UntilAnswered, (_, result, error) =>
+        node.Writes.Propose(group, command, time.Now + Timeout, CallRetry.UntilAnswered, (_, result, error) =>
         {
             if (error is not null) done.TrySetException(new NodeException(error));
             else done.TrySetResult(result);

@@ -123,7 +123,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
             {
                 var page = new LeaseListResponse();
                 page.Leases.AddRange(
-                    (await node.ListLeasesAsync(new GroupId(next), new LeaseId(after), LeasesPerPageMax,
+                    (await node.Leases.ListAsync(new GroupId(next), new LeaseId(after), LeasesPerPageMax,
                         access.ListedUser(context), context.CancellationToken, keyspace?.Id ?? default)
                         .ConfigureAwait(false))
                     .Select(lease => lease.Value));
@@ -149,7 +149,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         ServerCallContext context)
     {
         var lease =
-            await node.FindLeaseAsync(group, new LeaseId(request.Lease), request.Keys ? KeysPerGroupMax : 0,
+            await node.Leases.FindAsync(group, new LeaseId(request.Lease), request.Keys ? KeysPerGroupMax : 0,
                 context.CancellationToken).ConfigureAwait(false);
         if (lease is null || !IsMeant(lease, request) || (request.Group == 0 && lease.HasEnded))
             return request.Group == 0

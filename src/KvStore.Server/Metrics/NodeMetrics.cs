@@ -49,7 +49,7 @@ internal sealed class NodeMetrics : IDisposable
             + "`kvstore_disk_reserve_bytes`.");
         Gauge("kvstore_disk_reserve_bytes", () => disk.Reserve,
             "The free space below which writes are refused (`DiskReserveMebibytes`).");
-        Gauge("kvstore_watches", () => node.Watches, "Watches open on this node.");
+        Gauge("kvstore_watches", () => node.Watches.Count, "Watches open on this node.");
         Gauge("kvstore_clock_wrong", () => node.HasSeenWrongClock ? 1 : 0,
             "1 if clock drift beyond the configured bound was detected since the node started. Investigate if it is 1, "
             + "because every linearizable read then waits for a quorum.");

@@ -16,7 +16,7 @@ internal static class GroupProposals
         MonotonicTime deadline, ServerCallContext context)
     {
         var done = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Propose(group, command, deadline, CallRetry.WhenRefused, (_, result, error) =>
+        node.Writes.Propose(group, command, deadline, CallRetry.WhenRefused, (_, result, error) =>
         {
             if (error is not null) done.TrySetException(new NodeException(error));
             else done.TrySetResult(result);

@@ -53,9 +53,9 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                 bool isRead;
                 try
                 {
-                    isRead = await node.ReadAsync(route, new AwaitedKeys(piece.Keys(), LockPatience(piece.Left)),
-                        ReadConsistency.Linearizable, TimeSpan.Zero, piece,
-                        static (owned, piece) => piece.ReadAsync(owned.ForClients()), cancellationToken)
+                    isRead = await node.Reads.ReadRangeAsync(route, ReadConsistency.Linearizable, TimeSpan.Zero, piece,
+                        static (owned, piece) => piece.ReadAsync(owned.ForClients()),
+                            new AwaitedKeys(piece.Keys(), LockPatience(piece.Left)), cancellationToken)
                         .ConfigureAwait(false);
                 }
                 catch (NodeException e) when (e.Error.LockedKeys is { Count: > 0 } locked)
@@ -181,7 +181,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     {
         if (GetsTogether.KeyError(get.Key.Span) is { } error) throw new NodeException(error);
         var answer =
-            await node.GetAsync(
+            await node.Reads.GetAsync(
                 new GetQuery(new RangeRoute(range.Id, range.Epoch), get.Key.Memory, (ReadConsistency)get.Consistency,
             TimeSpan.FromMilliseconds(get.MaxStalenessMs), get.Revision == 0 ? null : new Revision(get.Revision)),
             cancellationToken).ConfigureAwait(false);

@@ -180,7 +180,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
             return;
         }
 
-        node.Propose(new SessionWrite(output, header.Ids, header.Kinds, telemetry)
+        node.Writes.Propose(new SessionWrite(output, header.Ids, header.Kinds, telemetry)
         {
             Commands = validated,
             IsBulk = output.IsBulk,

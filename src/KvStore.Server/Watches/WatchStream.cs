@@ -120,7 +120,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
                 // The users may have changed since the decision, and this watch been passed over.
                 EndIfWithdrawn(watch);
             }
-            var begun = await node.WatchAsync(query, watch, cancellationToken).ConfigureAwait(false);
+            var begun = await node.Watches.OpenAsync(query, watch, cancellationToken).ConfigureAwait(false);
             bool isCancelled;
             lock (_lock)
             {
@@ -160,7 +160,7 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     {
         try
         {
-            await node.RequestProgressAsync(watch.Watch!, cancellationToken).ConfigureAwait(false);
+            await node.Watches.RequestProgressAsync(watch.Watch!, cancellationToken).ConfigureAwait(false);
         }
         catch (NodeException failed)
         {

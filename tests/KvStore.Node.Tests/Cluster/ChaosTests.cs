@@ -118,7 +118,7 @@ public class ChaosTests
                 if (cluster.LeaderOf(range.Group) is { } leader)
                 {
                     var opened = new TaskCompletionSource<LogIndex>();
-                    leader.Node.OpenSession(range.Group, cluster.SoonEnough,
+                    leader.Node.Writes.OpenSession(range.Group, cluster.SoonEnough,
                         (index, error) => opened.TrySetResult(error is null ? index : LogIndex.None));
                     if (await Task.WhenAny(opened.Task, cluster.DelayAsync(Patience)) == opened.Task
                         && opened.Task.Result != LogIndex.None)
@@ -133,7 +133,7 @@ public class ChaosTests
             if (cluster.LeaderOf(range.Group) is not { } leader) return false;
             var batch =
                 TestBatch.Of(range, cluster.SoonEnough, (session, range.Group), TestBatch.Increment(key, sequence));
-            leader.Node.Propose(batch);
+            leader.Node.Writes.Propose(batch);
             if (await Task.WhenAny(batch.Done, cluster.DelayAsync(Patience)) != batch.Done
                 || !batch.Done.IsCompletedSuccessfully)
                 return false;
@@ -156,6 +156,6 @@ public class ChaosTests
         }
 
         private static async Task<GetAnswer> ReadAsync(VirtualNode node, GetQuery query) =>
-            await node.Node.GetAsync(query, CancellationToken.None);
+            await node.Node.Reads.GetAsync(query, CancellationToken.None);
     }
 }

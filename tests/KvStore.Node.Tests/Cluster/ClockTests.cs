@@ -81,7 +81,7 @@ public sealed class ClockTests : IDisposable
     }
 
     /// <summary>Then it is answered at once, without a message.</summary>
-    private bool AnswersByLease(VirtualNode node) => node.Node.GetAsync(
+    private bool AnswersByLease(VirtualNode node) => node.Node.Reads.GetAsync(
         new GetQuery(new RangeRoute(_range.Id, _range.Epoch), Encoding.UTF8.GetBytes("apple"),
             ReadConsistency.Linearizable, default, null), CancellationToken.None).IsCompletedSuccessfully;
 }

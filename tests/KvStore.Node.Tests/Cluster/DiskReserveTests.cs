@@ -26,7 +26,7 @@ public sealed class DiskReserveTests
         Fill(world, ReserveBytes - 1, full);
 
         var session = new TaskCompletionSource<NodeError?>();
-        cluster.LeaderOf(a).Node.OpenSession(
+        cluster.LeaderOf(a).Node.Writes.OpenSession(
             cluster.GroupOf(a), world.SoonEnough, (_, error) => session.SetResult(error));
         Assert.Null(world.Run(session.Task));
         Send(new Command { Delete = new() { Key = Bytes(a + 1) } });
@@ -71,7 +71,7 @@ public sealed class DiskReserveTests
         Assert.True(cluster.Call(owner, new() { KeepLeasesAlive = new() { Leases = { lease } } }).Flag);
         Assert.Equal(CommandStatus.Ok, cluster.Call(owner, new() { RevokeLease = new() { Lease = lease } }).Status);
         var range = cluster.RangeOf("a");
-        world.RunUntil(() => world.Nodes[0].Node.Applied(range.Group).Find(range.Id)!.Store.Keys == 0,
+        world.RunUntil(() => world.Nodes[0].Node.Reads.Applied(range.Group).Find(range.Id)!.Store.Keys == 0,
             KeyspaceCluster.Enough);
         var compact = new CompactRange
         {
@@ -140,7 +140,7 @@ public sealed class DiskReserveTests
     {
         foreach (var node in nodes.Select(index => world.Nodes[index]))
             node.Disk.CapacityBytes = node.Disk.UsedBytes + free;
-        world.Nodes[0].Node.Propose(GroupId.Meta, new GroupCommand { CompareHash = new() }, world.SoonEnough,
+        world.Nodes[0].Node.Writes.Propose(GroupId.Meta, new GroupCommand { CompareHash = new() }, world.SoonEnough,
             Calls.CallRetry.WhenRefused, static (_, _, _) => { });
         world.RunFor(TimeSpan.FromSeconds(2));
     }

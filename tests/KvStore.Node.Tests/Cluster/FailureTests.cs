@@ -120,7 +120,7 @@ public class FailureTests
             var leader = cluster.WaitForLeaderOf(range.Group);
             var command = TestBatch.Increment("apple", sequence);
             var first = TestBatch.Of(range, cluster.SoonEnough, session, command);
-            leader.Node.Propose(first);
+            leader.Node.Writes.Propose(first);
             cluster.RunFor(TimeSpan.FromMicroseconds(cluster.Random.Next(3000)));
             leader.Crash();
             leader.Start();
@@ -137,7 +137,7 @@ public class FailureTests
             try
             {
                 var retry = TestBatch.Of(range, cluster.SoonEnough, session, command);
-                cluster.WaitForLeaderOf(range.Group).Node.Propose(retry);
+                cluster.WaitForLeaderOf(range.Group).Node.Writes.Propose(retry);
                 Assert.Equal(expected, cluster.Run(retry.Done)[0].Number);
                 return;
             }
@@ -218,7 +218,7 @@ public class FailureTests
         var batch =
             TestBatch.Of(range, new MonotonicTime(cluster.Clock.Now.Nanoseconds - 1), null,
                 TestBatch.Put("apple", "late"));
-        leader.Node.Propose(batch);
+        leader.Node.Writes.Propose(batch);
         var error = Assert.Throws<NodeException>(() => cluster.Run(batch.Done)).Error;
         Assert.Equal((NodeErrorCode.DeadlineExceeded, false), (error.Code, error.OutcomeUnknown));
         Assert.Null(cluster.Get("apple"));

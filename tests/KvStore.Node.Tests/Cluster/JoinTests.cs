@@ -212,7 +212,7 @@ public class JoinTests
     {
         var done = new TaskCompletionSource<CommandResult>();
         var asked = cluster.Up.First();
-        asked.Node.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change },
+        asked.Node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change },
             asked.Clock.Now + TimeSpan.FromSeconds(20), CallRetry.UntilAnswered, (_, result, error) =>
         {
             if (error is null) done.SetResult(result);

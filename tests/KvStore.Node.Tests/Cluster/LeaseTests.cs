@@ -337,7 +337,7 @@ public class LeaseTests
         try
         {
             return cluster.LeaderOf(group) is { } leader
-                ? cluster.Run(leader.Node.FindLeaseAsync(group, lease, 0, CancellationToken.None)) : group;
+                ? cluster.Run(leader.Node.Leases.FindAsync(group, lease, 0, CancellationToken.None)) : group;
         }
         catch (NodeException)
         {
@@ -349,7 +349,7 @@ public class LeaseTests
         GroupCommand command)
     {
         var done = new TaskCompletionSource<CommandResult>();
-        node.Node.Propose(group, command, cluster.SoonEnough, CallRetry.UntilAnswered, (_, result, error) =>
+        node.Node.Writes.Propose(group, command, cluster.SoonEnough, CallRetry.UntilAnswered, (_, result, error) =>
         {
             if (error is null) done.SetResult(result);
             else done.SetException(new NodeException(error));

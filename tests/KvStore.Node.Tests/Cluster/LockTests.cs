@@ -177,7 +177,7 @@ public sealed class LockTests : IDisposable
         return new LeaseId(
             (ulong)_cluster.Run(
                 Answer<CommandResult>(
-                    done => Anyone.Node.Propose(group, command, _cluster.SoonEnough, CallRetry.UntilAnswered,
+                    done => Anyone.Node.Writes.Propose(group, command, _cluster.SoonEnough, CallRetry.UntilAnswered,
                         (_, result, error) => done(result, error)))).Number);
     }
 

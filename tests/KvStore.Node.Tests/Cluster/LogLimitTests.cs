@@ -107,7 +107,8 @@ public sealed class LogLimitTests : IDisposable
         var third = _cluster.Nodes[2];
         var old = _cluster.StatusOf(third, Idle).Replica;
         var reseed = new ReseedReplica { GroupId = Idle.Value, ReplicaId = old.Value };
-        third.Node.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { ReseedReplica = reseed } },
+        third.Node.Writes.Propose(GroupId.Meta,
+            new GroupCommand { ChangeClusterMap = new() { ReseedReplica = reseed } },
             _cluster.SoonEnough, CallRetry.UntilAnswered, static (_, _, error) => Assert.Null(error));
         _cluster.RunFor(TimeSpan.FromSeconds(20));
         Assert.NotEqual(old, _cluster.StatusOf(third, Idle).Replica);

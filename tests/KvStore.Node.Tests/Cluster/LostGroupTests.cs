@@ -66,7 +66,7 @@ public sealed class LostGroupTests : IDisposable
                 && group.Replicas.All(replica => !mark.LostNodes.Contains(replica.Node))
                 && World.StatusOf(survivor, _group).Reconciliation is null,
             MovingCluster.Enough, () => $"{string.Join(", ", World.Map.Find(_group)!.Replicas)}");
-        Assert.Empty(survivor.Node.Applied(_group).All);
+        Assert.Empty(survivor.Node.Reads.Applied(_group).All);
         Assert.Equal("the group still has a quorum of voters", World.Run(survivor.Node.TakeOverAsync(_group, mark)));
         Assert.True(GrantLease() > lostLease);
         Assert.Equal(HandOffPhase.Committed, _cluster.End(_cluster.Begin("d", target: _group)));
@@ -123,7 +123,7 @@ public sealed class LostGroupTests : IDisposable
     private long GrantLease()
     {
         var granted = new TaskCompletionSource<long>();
-        World.WaitForLeaderOf(_group).Node.Propose(_group,
+        World.WaitForLeaderOf(_group).Node.Writes.Propose(_group,
             new GroupCommand { GrantLease = new() { TimeToLiveUs = 60_000_000 } }, World.SoonEnough,
             Calls.CallRetry.UntilAnswered, (_, result, _) => granted.SetResult(result.Number));
         return World.Run(granted.Task);

@@ -406,7 +406,7 @@ public class MemberTests
         var before = cluster.Map.Revision;
         var done = new TaskCompletionSource<CommandResult>();
         cluster.Up.First()
-            .Node.Propose(
+            .Node.Writes.Propose(
             GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, cluster.Up.First()
             .Clock.Now + TimeSpan.FromSeconds(20), CallRetry.UntilAnswered, (_, result, error) =>
         {

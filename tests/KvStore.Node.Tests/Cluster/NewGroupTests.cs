@@ -138,7 +138,7 @@ public sealed class NewGroupTests
     private static CommandResult Call(VirtualCluster cluster, VirtualNode node, GroupId group, GroupCommand command)
     {
         var done = new TaskCompletionSource<CommandResult>();
-        node.Node.Propose(group, command, node.Clock.Now + Limit, CallRetry.WhenRefused, (_, result, error) =>
+        node.Node.Writes.Propose(group, command, node.Clock.Now + Limit, CallRetry.WhenRefused, (_, result, error) =>
         {
             if (error is null) done.SetResult(result);
             else done.SetException(new NodeException(error));

@@ -65,7 +65,7 @@ public sealed class PatienceTests : IDisposable
         var deadline = _follower.Clock.Now + TimeSpan.FromMinutes(10);
         var grant = new GroupCommand { GrantLease = new GrantLease { TimeToLiveUs = 10_000_000 } };
         foreach (var retry in Enum.GetValues<CallRetry>())
-            _follower.Node.Propose(_range.Group, grant, deadline, retry, (_, _, error) => errors.Add(error));
+            _follower.Node.Writes.Propose(_range.Group, grant, deadline, retry, (_, _, error) => errors.Add(error));
         _follower.Node.Locks.Release("job", 1, deadline, (_, error) => errors.Add(error));
         _cluster.RunFor(Patience);
         Assert.Equal(3, errors.Count);
@@ -74,7 +74,7 @@ public sealed class PatienceTests : IDisposable
     }
 
     private Task<GetAnswer> Read(VirtualNode node, ReadConsistency consistency) =>
-        node.Node.GetAsync(
+        node.Node.Reads.GetAsync(
             new GetQuery(new RangeRoute(_range.Id, _range.Epoch), Encoding.UTF8.GetBytes("apple"), consistency, default,
                 null), CancellationToken.None).AsTask();
 

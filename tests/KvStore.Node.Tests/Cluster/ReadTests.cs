@@ -66,7 +66,7 @@ public class ReadTests
         var range = cluster.RangeOf("apple");
         var leader = cluster.WaitForLeaderOf(range.Group);
         var read =
-            leader.Node.GetAsync(
+            leader.Node.Reads.GetAsync(
                 new GetQuery(new RangeRoute(range.Id, range.Epoch), "apple"u8.ToArray(), ReadConsistency.Linearizable,
                     default, null), CancellationToken.None);
         Assert.True(read.IsCompletedSuccessfully);
@@ -81,7 +81,8 @@ public class ReadTests
         var leader = cluster.WaitForLeaderOf(range.Group);
         var times = 0;
         var read =
-            leader.Node.ReadAsync(new RangeRoute(range.Id, range.Epoch), ReadConsistency.Linearizable, default,
+            leader.Node.Reads.ReadRangeAsync(new RangeRoute(range.Id, range.Epoch), ReadConsistency.Linearizable,
+                default,
                 leader.Clock, (_, clock) =>
         {
             if (++times == 1) clock.Jump(TimeSpan.FromMilliseconds(500));
@@ -119,7 +120,8 @@ public class ReadTests
         void Read(Exception failure)
         {
             var read =
-                leader.Node.ReadAsync(new RangeRoute(range.Id, range.Epoch), ReadConsistency.Linearizable, default,
+                leader.Node.Reads.ReadRangeAsync(new RangeRoute(range.Id, range.Epoch), ReadConsistency.Linearizable,
+                    default,
                     failure, static (OwnedRange _, Exception failure) => ValueTask.FromException<int>(failure),
                     default);
             read.GetAwaiter().GetResult();
@@ -140,12 +142,12 @@ public class ReadTests
         var query =
             new GetQuery(new RangeRoute(range.Id, range.Epoch), "apple"u8.ToArray(), ReadConsistency.Bounded, bound,
                 null);
-        Assert.True(follower.Node.GetAsync(query, CancellationToken.None).IsCompletedSuccessfully);
+        Assert.True(follower.Node.Reads.GetAsync(query, CancellationToken.None).IsCompletedSuccessfully);
 
         cluster.Network.Isolate(follower.Id, cluster.Nodes.Select(node => node.Id));
         cluster.Put("apple", "green");
         cluster.RunFor(bound + bound);
-        var late = follower.Node.GetAsync(query, CancellationToken.None);
+        var late = follower.Node.Reads.GetAsync(query, CancellationToken.None);
         cluster.RunFor(TimeSpan.FromSeconds(1));
         Assert.False(late.IsCompletedSuccessfully);
         Assert.Equal("red", cluster.Get("apple", ReadConsistency.Stale, follower));
@@ -164,7 +166,7 @@ public class ReadTests
         var next = cluster.Nodes.First(node => node != old && node.Node.Leads(range.Group));
         cluster.Run(cluster.Propose(next, range, TestBatch.Put("apple", "green")));
         var read =
-            old.Node.GetAsync(
+            old.Node.Reads.GetAsync(
                 new GetQuery(new RangeRoute(range.Id, range.Epoch), "apple"u8.ToArray(), ReadConsistency.Linearizable,
                     default, null), CancellationToken.None).AsTask();
         cluster.RunFor(TimeSpan.FromSeconds(3));
@@ -181,7 +183,7 @@ public class ReadTests
         var refused =
             Assert.Throws<NodeException>(
                 () => cluster.Run(
-                    leader.Node.GetAsync(
+                    leader.Node.Reads.GetAsync(
                         new GetQuery(new RangeRoute(range.Id, range.Epoch + 1), "apple"u8.ToArray(),
                             ReadConsistency.Stale, default, null), CancellationToken.None)));
         Assert.Equal(NodeErrorCode.EpochNotMatch, refused.Error.Code);
@@ -199,19 +201,19 @@ public class ReadTests
             new ScanQuery(new RangeRoute(range.Id, range.Epoch), "a"u8.ToArray(), "b"u8.ToArray(), 4, 1 << 20,
                 Storage.Engine.ScanContent.KeysAndValues, Storage.Engine.ScanOrder.Ascending, ScanResultKind.Records,
                 ReadConsistency.Linearizable, default, null);
-        var first = cluster.Run(leader.Node.ScanAsync(query, CancellationToken.None));
+        var first = cluster.Run(leader.Node.Scans.ScanAsync(query, CancellationToken.None));
         Assert.Equal((4, true), (first.Values.Count, first.More));
         cluster.Put("a5", "changed");
         var last = first.Values[^1].Key.ToArray().Append((byte)0).ToArray();
         var second =
             cluster.Run(
-                leader.Node.ScanAsync(query with { Start = last, At = first.Revision, Limit = 100 },
+                leader.Node.Scans.ScanAsync(query with { Start = last, At = first.Revision, Limit = 100 },
                     CancellationToken.None));
         Assert.Equal(["4", "5", "6", "7", "8", "9"],
             second.Values.Select(value => System.Text.Encoding.UTF8.GetString(value.Value.Span)));
         Assert.False(second.More);
         Assert.Equal(10,
             cluster.Run(
-                leader.Node.ScanAsync(query with { Kind = ScanResultKind.Count }, CancellationToken.None)).Count);
+                leader.Node.Scans.ScanAsync(query with { Kind = ScanResultKind.Count }, CancellationToken.None)).Count);
     }
 }

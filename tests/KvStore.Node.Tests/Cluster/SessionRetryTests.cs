@@ -61,7 +61,7 @@ public class SessionRetryTests
         while (true)
         {
             var batch = VirtualBatch.Of(range, cluster.SoonEnough, (session, range.Group), command);
-            cluster.WaitForLeaderOf(range.Group).Node.Propose(batch);
+            cluster.WaitForLeaderOf(range.Group).Node.Writes.Propose(batch);
             try
             {
                 return cluster.Run(batch.Done)[0];

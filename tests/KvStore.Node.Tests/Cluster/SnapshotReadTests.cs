@@ -142,7 +142,7 @@ public class SnapshotReadTests
         var (range, revision) = snapshot.Single(part => part.Range.Id == cluster.RangeOf(key).Id);
         var query = new GetQuery(new RangeRoute(range.Id, range.Epoch), Encoding.UTF8.GetBytes(key),
             ReadConsistency.Linearizable, TimeSpan.Zero, revision);
-        var answer = cluster.Run(cluster.WaitForLeaderOf(range.Group).Node.GetAsync(query, default));
+        var answer = cluster.Run(cluster.WaitForLeaderOf(range.Group).Node.Reads.GetAsync(query, default));
         return answer.Value is { } value ? Encoding.UTF8.GetString(value.Value.Span) : null;
     })];
 

@@ -23,7 +23,7 @@ public sealed class StaleSurvivorTests
         WithholdEntries(cluster, GroupId.Meta, survivor);
         cluster.RunFor(TimeSpan.FromSeconds(1));
         var raised = new TaskCompletionSource<NodeError?>();
-        cluster.WaitForLeaderOf(GroupId.Meta).Node.ChangeMap(
+        cluster.WaitForLeaderOf(GroupId.Meta).Node.Writes.ChangeMap(
             new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.Reconciling }, cluster.SoonEnough,
             (_, error) => raised.SetResult(error));
         Assert.Null(cluster.Run(raised.Task));

@@ -100,7 +100,7 @@ public sealed class KeyExpiryTests
         var leader = cluster.WaitForLeaderOf(range.Group);
         const int Keys = 10 * ExpiryDuties.BatchKeys;
         cluster.Run(cluster.Propose(leader, range, [.. Enumerable.Range(0, Keys).Select(i => PutOf($"a/{i}", 1))]));
-        var store = leader.Node.Applied(range.Group).Find(range.Id)!.Store;
+        var store = leader.Node.Reads.Applied(range.Group).Find(range.Id)!.Store;
         cluster.RunUntil(() => store.Keys < Keys, TimeSpan.FromSeconds(2));
         Assert.Equal(Keys - ExpiryDuties.BatchKeys, store.Keys);
         cluster.Put(Key, "written meanwhile");
@@ -147,7 +147,8 @@ public sealed class KeyExpiryTests
         cluster.RunUntil(
             () => cluster.LeaderOf(range.Group) is { } leader
                 && cluster.StatusOf(leader, range.Group) is var status && status.Applied == status.Last
-                && cluster.Run(leader.Node.Applied(range.Group).Find(range.Id)!.Store.GetAsync(key, null)) is null,
+                && cluster.Run(leader.Node.Reads.Applied(range.Group).Find(range.Id)!.Store.GetAsync(key,
+                    null)) is null,
             TimeSpan.FromSeconds(90));
         return cluster.Clock.Now;
     }

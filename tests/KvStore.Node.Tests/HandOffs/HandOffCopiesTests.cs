@@ -73,8 +73,8 @@ public sealed class HandOffCopiesTests
         var key = ((string[])["h", "p", "z"]).First(each => world.RangeOf(each).Group != target);
         while (world.Map.FindHandOff(handOff.Id) is not null)
             cluster.End(cluster.Begin(key, target: others.First(group => group != world.RangeOf(key).Group)));
-        Assert.Null(survivor.Node.Applied(target).Find(handOff.Moved.Id));
-        Assert.Null(survivor.Node.Applied(source).Find(handOff.Moved.Id));
+        Assert.Null(survivor.Node.Reads.Applied(target).Find(handOff.Moved.Id));
+        Assert.Null(survivor.Node.Reads.Applied(source).Find(handOff.Moved.Id));
 
         foreach (var node in world.Nodes.Take(2)) node.Crash();
         world.RunUntil(() => survivor.Node.Status().Replicas.All(replica => replica.Leader == NodeId.None),

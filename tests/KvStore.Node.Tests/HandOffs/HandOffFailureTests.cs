@@ -113,7 +113,7 @@ public sealed class HandOffFailureTests
         Assert.Equal(HandOffPhase.Aborted, cluster.End(handOff));
         Assert.False(IsClosed());
 
-        bool IsClosed() => survivor.Node.Applied(handOff.SourceGroup).Find(handOff.Source.Id)!.IsClosed;
+        bool IsClosed() => survivor.Node.Reads.Applied(handOff.SourceGroup).Find(handOff.Source.Id)!.IsClosed;
     }
 
     [Fact]

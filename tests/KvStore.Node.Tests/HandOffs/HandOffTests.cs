@@ -233,7 +233,7 @@ public sealed class HandOffTests
         var query = new WatchQuery(MovingCluster.RouteOf(world.RangeOf("a")), Encoding.UTF8.GetBytes("a"), default,
             from is { } first ? new(first) : null);
         var sink = new TestWatch(query);
-        sink.Watch = world.Run(world.Nodes[2].Node.WatchAsync(query, sink, CancellationToken.None));
+        sink.Watch = world.Run(world.Nodes[2].Node.Watches.OpenAsync(query, sink, CancellationToken.None));
         return sink;
     }
 }

@@ -100,7 +100,7 @@ internal class MovingCluster(VirtualCluster world) : IDisposable
             if (World.LeaderOf(range.Group) is { } leader)
             {
                 var batch = VirtualBatch.Of(range, World.SoonEnough, session, command);
-                leader.Node.Propose(batch);
+                leader.Node.Writes.Propose(batch);
                 await Task.WhenAny(batch.Done, World.DelayAsync(TimeSpan.FromSeconds(3)));
                 if (batch.Done is { IsCompletedSuccessfully: true, Result: [var result] }
                     && result.Status != CommandStatus.EpochNotMatch) return result;
@@ -110,7 +110,7 @@ internal class MovingCluster(VirtualCluster world) : IDisposable
     }
 
     public Task<GetAnswer> Read(RangeDescriptor range, string key, ReadConsistency consistency) =>
-        World.WaitForLeaderOf(range.Group).Node.GetAsync(
+        World.WaitForLeaderOf(range.Group).Node.Reads.GetAsync(
             new GetQuery(RouteOf(range), Encoding.UTF8.GetBytes(key), consistency, Enough, null),
             CancellationToken.None).AsTask();
 
@@ -126,7 +126,7 @@ internal class MovingCluster(VirtualCluster world) : IDisposable
             node.Node.Map!.Ranges.Select(range => (range.Id, range.Epoch, range.Group)).Order();
 
         static IEnumerable<(RangeId, ulong, GroupId)> Owned(VirtualNode node) =>
-            node.Node.Map!.Groups.SelectMany(group => node.Node.Applied(group.Id).All)
+            node.Node.Map!.Groups.SelectMany(group => node.Node.Reads.Applied(group.Id).All)
                 .Select(owned => (owned.Descriptor.Id, owned.IsClosed ? 0 : owned.Descriptor.Epoch,
                     owned.Descriptor.Group)).Order();
     }

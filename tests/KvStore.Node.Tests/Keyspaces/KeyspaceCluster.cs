@@ -46,7 +46,7 @@ internal sealed class KeyspaceCluster(ulong seed) : MovingCluster(seed)
     {
         var range = RangeOf(key);
         var batch = VirtualBatch.Of(range, World.SoonEnough, session, command);
-        World.WaitForLeaderOf(range.Group).Node.Propose(batch);
+        World.WaitForLeaderOf(range.Group).Node.Writes.Propose(batch);
         return World.Run(batch.Done)[0];
     }
 
@@ -57,7 +57,8 @@ internal sealed class KeyspaceCluster(ulong seed) : MovingCluster(seed)
     public CommandResult Call(GroupId group, GroupCommand command)
     {
         var done = new TaskCompletionSource<CommandResult>();
-        World.Up.First().Node.Propose(group, command, World.SoonEnough, CallRetry.UntilAnswered, (_, result, error) =>
+        World.Up.First().Node.Writes.Propose(group, command, World.SoonEnough, CallRetry.UntilAnswered,
+            (_, result, error) =>
         {
             if (error is null) done.SetResult(result);
             else done.SetException(new NodeException(error));

@@ -65,7 +65,7 @@ public sealed class KeyspaceTests
             cluster.Create();
         }
         Assert.Equal(CommandStatus.SessionExpired, cluster.Send("n", VirtualBatch.Increment("n", 1), session).Status);
-        var fresh = world.WaitForLeaderOf(old.Group).Node.Applied(old.Group).Find(cluster.RangeOf("n").Id)!.Store;
+        var fresh = world.WaitForLeaderOf(old.Group).Node.Reads.Applied(old.Group).Find(cluster.RangeOf("n").Id)!.Store;
         Assert.Equal(0, fresh.Keys);
         Assert.True(fresh.CompactRevision > applied.Revision);
     }
@@ -106,7 +106,7 @@ public sealed class KeyspaceTests
         world.RunFor(TimeSpan.FromSeconds(4));
         cluster.AwaitGone();
         Assert.Equal(HandOffPhase.Aborted, world.Map.FindHandOff(handOff.Id)!.Phase);
-        Assert.Null(world.Run(world.WaitForLeaderOf(home).Node.FindLeaseAsync(home, new(lease), 0, default)));
+        Assert.Null(world.Run(world.WaitForLeaderOf(home).Node.Leases.FindAsync(home, new(lease), 0, default)));
     }
 
     [Theory]

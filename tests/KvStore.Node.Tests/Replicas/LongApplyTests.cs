@@ -67,7 +67,7 @@ public sealed class LongApplyTests
 
         cluster.RunFor(TimeSpan.FromSeconds(3));
         Assert.All(cluster.Nodes,
-            node => Assert.Equal(0, node.Node.Applied(range.Group).Find(range.Id)!.Store.RecordBytes));
+            node => Assert.Equal(0, node.Node.Reads.Applied(range.Group).Find(range.Id)!.Store.RecordBytes));
     }
 
     public static TheoryData<Command, bool> Commands => new()

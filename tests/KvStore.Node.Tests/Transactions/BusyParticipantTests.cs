@@ -12,7 +12,7 @@ public sealed class BusyParticipantTests
         var backlog = Enumerable.Range(0, 300).Select(i => TestBatch.Of(cluster.World.RangeOf(cluster.B),
             cluster.World.SoonEnough, null, GroupHarness.Put(cluster.B + i, new string('x', 512)))).ToList();
         var leader = cluster.LeaderOf(cluster.B);
-        foreach (var batch in backlog) leader.Node.Propose(batch);
+        foreach (var batch in backlog) leader.Node.Writes.Propose(batch);
         cluster.World.Run(cluster.PutAll("1", cluster.A, cluster.B))[0].Response();
         Assert.Equal("1", TransactionCluster.TextOf(cluster.World.Run(cluster.Read(cluster.B))));
         Assert.False(backlog[^1].Done.IsCompleted);

@@ -69,7 +69,7 @@ public class CoordinatorTests
         using var cluster = new TransactionCluster(5);
         var granted = new TaskCompletionSource<ulong>();
         var grant = new GroupCommand { GrantLease = new GrantLease { TimeToLiveUs = 2_000_000 } };
-        cluster.World.Nodes[0].Node.Propose(cluster.GroupOf(cluster.C), grant, cluster.World.SoonEnough,
+        cluster.World.Nodes[0].Node.Writes.Propose(cluster.GroupOf(cluster.C), grant, cluster.World.SoonEnough,
             CallRetry.WhenRefused, (_, result, _) => granted.SetResult((ulong)result.Number));
         var leased = Put(cluster.B, "1");
         leased.Put.Lease = cluster.World.Run(granted.Task);

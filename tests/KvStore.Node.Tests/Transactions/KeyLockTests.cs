@@ -24,7 +24,7 @@ public class KeyLockTests
         var node = cluster.LeaderOf(b).Node;
         var get = cluster.Read(b);
         var scan = cluster.Scan(b, cluster.LeaderOf(b), ReadConsistency.Linearizable);
-        var pinned = node.PinRangeAsync(cluster.RouteOf(b), null, CancellationToken.None).AsTask();
+        var pinned = node.Reads.PinRangeAsync(cluster.RouteOf(b), null, CancellationToken.None).AsTask();
         Assert.Null(world.Run(cluster.Read(b, ReadConsistency.Stale)).Value);
         Assert.Null(world.Get(b + "-other"));
         world.RunFor(TimeSpan.FromMilliseconds(300));
@@ -44,14 +44,14 @@ public class KeyLockTests
         using var cluster = new TransactionCluster(30);
         var (world, node, group) = (cluster.World, cluster.LeaderOf(cluster.B).Node, cluster.GroupOf(cluster.B));
         var granted = new TaskCompletionSource<ulong>();
-        node.Propose(group, new GroupCommand { GrantLease = new GrantLease { TimeToLiveUs = 60_000_000 } },
+        node.Writes.Propose(group, new GroupCommand { GrantLease = new GrantLease { TimeToLiveUs = 60_000_000 } },
             world.SoonEnough, CallRetry.UntilAnswered, (_, result, _) => granted.SetResult((ulong)result.Number));
         var leased = Put(cluster.B, "1");
         leased.Put.Lease = world.Run(granted.Task);
         cluster.Drop(command => command.FinishPart is not null || command.ResolvePart is not null);
         world.Run(cluster.Submit(cluster.A, Of(Put(cluster.A, "1"), leased)))[0].Response();
 
-        var found = node.FindLeaseAsync(group, new LeaseId(leased.Put.Lease), keysMax: 10, CancellationToken.None);
+        var found = node.Leases.FindAsync(group, new LeaseId(leased.Put.Lease), keysMax: 10, CancellationToken.None);
         world.RunFor(TimeSpan.FromMilliseconds(300));
         cluster.DropNothing();
 
@@ -113,10 +113,10 @@ public class KeyLockTests
         var (world, b) = (cluster.World, cluster.B);
         var node = cluster.LeaderOf(b).Node;
         var query = new WatchQuery(cluster.RouteOf(b), Encoding.UTF8.GetBytes(b), Encoding.UTF8.GetBytes(b + 0), null);
-        var earlier = world.Run(node.WatchAsync(query, new TestWatch(query), CancellationToken.None));
+        var earlier = world.Run(node.Watches.OpenAsync(query, new TestWatch(query), CancellationToken.None));
         cluster.CommitWithoutFinish("new");
-        var start = node.WatchAsync(query, new TestWatch(query), CancellationToken.None).AsTask();
-        var progress = node.RequestProgressAsync(earlier, CancellationToken.None).AsTask();
+        var start = node.Watches.OpenAsync(query, new TestWatch(query), CancellationToken.None).AsTask();
+        var progress = node.Watches.RequestProgressAsync(earlier, CancellationToken.None).AsTask();
         world.RunFor(TimeSpan.FromMilliseconds(300));
         Assert.False(start.IsCompleted || progress.IsCompleted);
 

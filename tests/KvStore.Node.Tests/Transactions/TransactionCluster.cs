@@ -57,7 +57,7 @@ internal sealed class TransactionCluster : MovingCluster
         var (leader, range) = (LeaderOf(firstKey), World.RangeOf(firstKey));
         var batch = TestBatch.Of(range, World.SoonEnough, session is { } index ? (index, range.Group) : null,
             new Command { Transaction = transaction, Sequence = sequence });
-        leader.Node.Propose(batch);
+        leader.Node.Writes.Propose(batch);
         return batch.Done;
     }
 
@@ -69,11 +69,12 @@ internal sealed class TransactionCluster : MovingCluster
         KeyspaceId.Default, [.. keys.Select(key => new KeySpan(Encoding.UTF8.GetBytes(key)))], World.SoonEnough);
 
     public Task<GetAnswer> Read(string key, ReadConsistency consistency = ReadConsistency.Linearizable) =>
-        LeaderOf(key).Node.GetAsync(new GetQuery(RouteOf(key), Encoding.UTF8.GetBytes(key), consistency, default, null),
+        LeaderOf(key).Node.Reads.GetAsync(new GetQuery(RouteOf(key), Encoding.UTF8.GetBytes(key), consistency, default,
+            null),
             CancellationToken.None).AsTask();
 
     /// <summary>Scans the keys that start with <paramref name="key"/>.</summary>
-    public Task<ScanAnswer> Scan(string key, VirtualNode at, ReadConsistency consistency) => at.Node.ScanAsync(
+    public Task<ScanAnswer> Scan(string key, VirtualNode at, ReadConsistency consistency) => at.Node.Scans.ScanAsync(
         new ScanQuery(RouteOf(key), Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(key + "~"), 100, 1 << 20,
             ScanContent.KeysAndValues, ScanOrder.Ascending, ScanResultKind.Records, consistency, default, null),
         CancellationToken.None).AsTask();

@@ -91,7 +91,8 @@ public sealed class WithdrawalTests
             Roles = { new RoleRecord { Name = "r", Permissions = { permission } } },
         };
         if (next % 2 == 0) change.DeletedUsers.Add($"{next - 1}");
-        node.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = change }, cluster.SoonEnough, CallRetry.WhenRefused,
+        node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = change }, cluster.SoonEnough,
+            CallRetry.WhenRefused,
             (_, result, error) =>
             {
                 if (error is null && result.Status == CommandStatus.Ok) made(next);

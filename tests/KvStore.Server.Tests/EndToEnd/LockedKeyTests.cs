@@ -68,7 +68,7 @@ public sealed class LockedKeyTests(SingleNode node) : IClassFixture<SingleNode>
         var plan = TransactionPlan.Cut(write, KeyspaceId.Default, server.Map!.Ranges);
         var prepare = new TransactionAttempt(plan, new AttemptId(new GroupId(99), 1, 1)).Prepare(0, unixSecond: 1);
         var done = new TaskCompletionSource<CommandStatus?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        server.Propose(plan.Parts[0].Group, prepare, new MonotonicTime(long.MaxValue), CallRetry.UntilAnswered,
+        server.Writes.Propose(plan.Parts[0].Group, prepare, new MonotonicTime(long.MaxValue), CallRetry.UntilAnswered,
             (_, result, error) => done.SetResult(error is null ? result.Status : null));
         Assert.Equal(CommandStatus.Ok, await done.Task);
     }

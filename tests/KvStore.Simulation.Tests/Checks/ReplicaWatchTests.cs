@@ -18,7 +18,8 @@ public class ReplicaWatchTests
         var (node, group) = (cluster.Nodes[2], cluster.RangeOf("a").Group);
         var removed = cluster.StatusOf(node, group).Replica;
         var reseed = new ReseedReplica { GroupId = group.Value, ReplicaId = removed.Value };
-        node.Node.Propose(Raft.GroupId.Meta, new GroupCommand { ChangeClusterMap = new() { ReseedReplica = reseed } },
+        node.Node.Writes.Propose(Raft.GroupId.Meta,
+            new GroupCommand { ChangeClusterMap = new() { ReseedReplica = reseed } },
             cluster.SoonEnough, CallRetry.UntilAnswered, static (_, _, error) => Assert.Null(error));
         cluster.RunFor(TimeSpan.FromSeconds(20));
         var next = book.Find(group, cluster.StatusOf(node, group).Replica)!;

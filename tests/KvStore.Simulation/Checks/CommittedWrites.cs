@@ -74,7 +74,7 @@ internal sealed class CommittedWrites(VirtualCluster cluster)
     {
         try
         {
-            Look(node.Node.Applied(group));
+            Look(node.Node.Reads.Applied(group));
         }
         catch (Exception none) when (none is NodeException or SnapshotEndedException or ObjectDisposedException)
         {

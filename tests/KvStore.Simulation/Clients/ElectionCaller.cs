@@ -68,7 +68,7 @@ internal sealed class ElectionCaller(SimulatedClient client)
 
     private static void Propose(VirtualNode node, LeaseId lease, GroupCommand command,
         Action<Reply<CommandResult>> answer) =>
-        node.Node.Propose(lease.Owner, command, ClientBatch.DeadlineOf(node, HomeCaller.AttemptTime),
+        node.Node.Writes.Propose(lease.Owner, command, ClientBatch.DeadlineOf(node, HomeCaller.AttemptTime),
             CallRetry.UntilAnswered,
             (_, result, error) =>
                 answer(error is null ? Reply<CommandResult>.Of(result) : Reply<CommandResult>.Refused(error)));

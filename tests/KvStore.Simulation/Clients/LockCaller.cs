@@ -20,7 +20,7 @@ internal sealed class LockCaller(SimulatedClient client)
         var reply =
             await _home.RepeatAsync<ulong>(name,
                 (node, home, answer) =>
-                    node.Node.Propose(home, command, ClientBatch.DeadlineOf(node, HomeCaller.AttemptTime),
+                    node.Node.Writes.Propose(home, command, ClientBatch.DeadlineOf(node, HomeCaller.AttemptTime),
                         CallRetry.UntilAnswered,
             (_, result, error) =>
                 answer(error is null ? Reply<ulong>.Of((ulong)result.Number) : Reply<ulong>.Refused(error))));

@@ -42,7 +42,7 @@ internal sealed class SharedWatchStream(SimulatedClient client, RangeDescriptor 
         var (member, acknowledged) = (new Member(leg, _ready), Acknowledged());
         var reply = await CallAsync(async node =>
         {
-            var watch = await node.WatchAsync(query, member, CancellationToken.None);
+            var watch = await node.Watches.OpenAsync(query, member, CancellationToken.None);
             if (_isClosed) watch.Cancel();
             else _opened.Add(watch);
             return watch;
@@ -62,7 +62,7 @@ internal sealed class SharedWatchStream(SimulatedClient client, RangeDescriptor 
     {
         if (!IsOpen) return;
         var acknowledged = Acknowledged();
-        var reply = await CallAsync(node => node.ReadAsync(new RangeRoute(range.Id, range.Epoch),
+        var reply = await CallAsync(node => node.Reads.ReadRangeAsync(new RangeRoute(range.Id, range.Epoch),
             ReadConsistency.Follower, TimeSpan.Zero, 0, static (owned, _) => ValueTask.FromResult(owned.Store.Revision),
             CancellationToken.None).AsTask());
         if (!reply.IsAnswered)

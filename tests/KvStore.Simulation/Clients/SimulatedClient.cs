@@ -195,7 +195,7 @@ internal sealed class SimulatedClient
                 if (result.IsAnswered) _run.SessionAnswers.Answered(session, sequence, result.Answer);
                 answer(result);
             });
-            node.Node.Propose(new ClientBatch(answers, what => _run.Findings.Report("answers", what))
+            node.Node.Writes.Propose(new ClientBatch(answers, what => _run.Findings.Report("answers", what))
             {
                 Commands = commands, Deadline = ClientBatch.DeadlineOf(node, TimeSpan.FromSeconds(1)),
             });
@@ -211,7 +211,7 @@ internal sealed class SimulatedClient
             var route = new RangeRoute(range.Id, range.Epoch);
             answer(Reply<GetAnswer>.Of(Random.Chance(30)
                 ? await GetTogetherAsync(node, route, bytes, consistency, maxStaleness)
-                : await node.Node.GetAsync(new GetQuery(route, bytes, consistency, maxStaleness, null),
+                : await node.Node.Reads.GetAsync(new GetQuery(route, bytes, consistency, maxStaleness, null),
                     CancellationToken.None)));
         }
         catch (NodeException refused)
@@ -227,7 +227,7 @@ internal sealed class SimulatedClient
     /// <summary>As the server's batched reads, with values that are all found at once.</summary>
     private static ValueTask<GetAnswer> GetTogetherAsync(VirtualNode node, RangeRoute route, byte[] key,
         ReadConsistency consistency, TimeSpan maxStaleness) =>
-        node.Node.ReadAsync(route, consistency, maxStaleness, (node.Life, Key: key), static (owned, query) =>
+        node.Node.Reads.ReadRangeAsync(route, consistency, maxStaleness, (node.Life, Key: key), static (owned, query) =>
         {
             query.Life.Yield(YieldPoint.Clock);
             var revision = owned.Store.Revision;
@@ -244,7 +244,7 @@ internal sealed class SimulatedClient
         while (!_sessions.ContainsKey(group))
         {
             var reply = await _run.ClientNetwork.CallAsync<LogIndex>(Target(group), AttemptTime(), (node, answer) =>
-                node.Node.OpenSession(group, ClientBatch.DeadlineOf(node, TimeSpan.FromSeconds(1)),
+                node.Node.Writes.OpenSession(group, ClientBatch.DeadlineOf(node, TimeSpan.FromSeconds(1)),
                     (index, error) =>
                         answer(error is null ? Reply<LogIndex>.Of(index) : Reply<LogIndex>.Refused(error))));
             if (reply.IsAnswered) _sessions[group] = new SessionId(group, reply.Answer.Value);

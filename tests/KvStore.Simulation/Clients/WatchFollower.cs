@@ -67,7 +67,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
     {
         try
         {
-            var watch = await node.Node.WatchAsync(query, consumer, CancellationToken.None);
+            var watch = await node.Node.Watches.OpenAsync(query, consumer, CancellationToken.None);
             if (consumer.IsGone) watch.Cancel();
             else answer(Reply<Watch>.Of(watch));
         }
@@ -119,7 +119,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
     {
         try
         {
-            await node.Node.RequestProgressAsync(watch, CancellationToken.None);
+            await node.Node.Watches.RequestProgressAsync(watch, CancellationToken.None);
         }
         catch (Exception none) when (none is NodeException or LifeEndedException)
         {

@@ -82,7 +82,8 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
             BytesMax, ScanContent.KeysAndValues, ScanOrder.Ascending, ScanResultKind.Records, consistency, default, at);
         var reply = await client.CallRoutedAsync(
             () => consistency == ReadConsistency.Follower ? null : client.Map.RangeOf(keys.Start)!.Group,
-            node => node.Node.ScanAsync(query with { Route = RouteOf(keys.Start) }, CancellationToken.None).AsTask());
+            node => node.Node.Scans.ScanAsync(query with { Route = RouteOf(keys.Start) },
+                CancellationToken.None).AsTask());
         if (reply is not { IsAnswered: true, Answer: { } page }) return null;
         if (at is null)
             Scene.Freshness.Observed("scan", Scene.RangeOf(keys.Start).Id, keys, called, page.Revision.Value);

@@ -49,7 +49,7 @@ internal sealed class CrowdAtFullDisk : IFault
         var run = scene.Run;
         try
         {
-            node.Node.Propose(
+            node.Node.Writes.Propose(
                 new ClientBatch(run.Answers.Watch<CommandResult>(node, static _ => { }),
                     what => run.Findings.Report("answers", what))
             {

@@ -40,7 +40,7 @@ internal sealed class LateSteps(SimulationRun run)
         {
             if (run.IsOver || run.IsHalted || _random.Pick(run.Cluster.Nodes) is not { MayRun: true } node) return;
             run.Cluster.Trace.Line(() => $"node {node.Id} proposes a late command to group {group}: {command}");
-            node.Node.Propose(group, command, node.Clock.Now + AnswerTime, CallRetry.UntilAnswered,
+            node.Node.Writes.Propose(group, command, node.Clock.Now + AnswerTime, CallRetry.UntilAnswered,
                 static (_, _, _) => { });
         });
 }

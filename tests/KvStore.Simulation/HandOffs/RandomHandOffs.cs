@@ -85,7 +85,8 @@ internal sealed class RandomHandOffs(SimulationRun run, FaultPlan plan)
         if (_random.Pick(run.Cluster.Nodes) is not { MayRun: true, Node.Map: { } map } asked) return;
         var change = Pick(map);
         run.Cluster.Trace.Line(() => $"node {asked.Id} is asked for {change}");
-        asked.Node.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, asked.Clock.Now + AnswerTime,
+        asked.Node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change },
+            asked.Clock.Now + AnswerTime,
             CallRetry.UntilAnswered, static (_, _, _) => { });
     }
 

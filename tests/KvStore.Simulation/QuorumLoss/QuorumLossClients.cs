@@ -153,7 +153,8 @@ internal sealed class QuorumLossClients(VirtualCluster cluster, Findings finding
     private Task<CommandResult?> CallAsync(GroupId group, GroupCommand command) => AskAsync(group, node =>
     {
         var done = new TaskCompletionSource<CommandResult>();
-        node.Node.Propose(group, command, node.Clock.Now + ShortTime, CallRetry.WhenRefused, (_, result, error) =>
+        node.Node.Writes.Propose(group, command, node.Clock.Now + ShortTime, CallRetry.WhenRefused,
+            (_, result, error) =>
         {
             if (error is null) done.SetResult(result);
             else done.SetException(new NodeException(error));
@@ -173,7 +174,7 @@ internal sealed class QuorumLossClients(VirtualCluster cluster, Findings finding
     {
         var route = new RangeRoute(RangeOf(key).Id, RangeOf(key).Epoch);
         var query = new GetQuery(route, Encoding.UTF8.GetBytes(key), ReadConsistency.Linearizable, default, null);
-        return (await node.Node.GetAsync(query, CancellationToken.None)).Value is not null;
+        return (await node.Node.Reads.GetAsync(query, CancellationToken.None)).Value is not null;
     });
 
     /// <summary>Null if the group has no leader, refuses the request, or does not answer in time.</summary>

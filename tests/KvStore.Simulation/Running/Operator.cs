@@ -63,7 +63,7 @@ internal sealed class Operator(SimulationRun run)
     private void Ask(ChangeClusterMap change)
     {
         if (_random.Pick(run.Cluster.Nodes) is not { MayRun: true } asked) return;
-        asked.Node.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, asked.Clock.Now + Look,
+        asked.Node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, asked.Clock.Now + Look,
             CallRetry.UntilAnswered, static (_, _, _) => { });
     }
 }

@@ -141,7 +141,7 @@ internal sealed class Recovery(SimulationRun run)
                     var batch =
                         VirtualBatch.Of(range, leader.Clock.Now + TimeSpan.FromSeconds(5), null,
                             VirtualBatch.Put(key, "healed"));
-                    leader.Node.Propose(batch);
+                    leader.Node.Writes.Propose(batch);
                     try
                     {
                         await batch.Done;

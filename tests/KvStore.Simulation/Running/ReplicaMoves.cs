@@ -36,7 +36,7 @@ internal sealed class ReplicaMoves(SimulationRun run)
         var change = map.ClusterVersion < ClusterVersions.ChangingMap
             ? new ChangeClusterMap { RaiseClusterVersion = ClusterVersions.ChangingMap } : Pick(map);
         run.Cluster.Trace.Line(() => $"node {asked.Id} is asked for {change}");
-        asked.Node.Propose(
+        asked.Node.Writes.Propose(
             GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, asked.Clock.Now + AnswerTime,
             CallRetry.UntilAnswered, (_, result, error) =>
         {

@@ -91,7 +91,7 @@ internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
         var put = await CallAsync(client, id, async (node, range) =>
         {
             var batch = VirtualBatch.Of(range, Deadline(node), null, VirtualBatch.Put(Key, value));
-            node.Node.Propose(batch);
+            node.Node.Writes.Propose(batch);
             return (await batch.Done)[0];
         });
         if (put is not { IsAnswered: true, Answer: { Status: CommandStatus.Ok, Revision: var revision } }) return null;
@@ -133,7 +133,7 @@ internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
             Route = new() { RangeId = range.Id.Value, Epoch = range.Epoch }, Part = HandOffPart.Whole,
             TargetGroup = client.Random.Pick(map.Groups).Id.Value, RequestId = client.Random.Next(),
         };
-        node.Node.Propose(GroupId.Meta, KeyspaceProposals.ForMap(new() { BeginHandOff = move }), Deadline(node),
+        node.Node.Writes.Propose(GroupId.Meta, KeyspaceProposals.ForMap(new() { BeginHandOff = move }), Deadline(node),
             CallRetry.UntilAnswered, static (_, _, _) => { });
     }
 
@@ -144,7 +144,7 @@ internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
         {
             RangeId = range.Id.Value, Epoch = range.Epoch, Revision = revision.Value, Requested = true,
         };
-        node.Node.Propose(range.Group, new GroupCommand { CompactRange = compact }, Deadline(node),
+        node.Node.Writes.Propose(range.Group, new GroupCommand { CompactRange = compact }, Deadline(node),
             CallRetry.UntilAnswered, (_, result, error) =>
         {
             if (error is null && result.Status is CommandStatus.Ok or CommandStatus.Compacted) done.SetResult(true);
@@ -157,7 +157,7 @@ internal sealed class KeyspaceWorkload(SimulationRun run) : IWorkload
     {
         var query = new GetQuery(new RangeRoute(range.Id, range.Epoch), Encoding.UTF8.GetBytes(Key),
             ReadConsistency.Quorum, default, revision);
-        return (await node.Node.GetAsync(query, CancellationToken.None)).Value is { } found
+        return (await node.Node.Reads.GetAsync(query, CancellationToken.None)).Value is { } found
             ? Encoding.UTF8.GetString(found.Value.Span) : null;
     }
 

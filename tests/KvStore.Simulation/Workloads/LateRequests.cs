@@ -88,7 +88,7 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
             OpenSession = new OpenSession { TimeToLiveUs = (ulong)SessionTimeToLive.TotalMicroseconds },
         };
         var reply = await run.ClientNetwork.CallAsync<CommandResult>(client.Random.Pick(run.Cluster.Nodes), AnswerTime,
-            (node, answer) => node.Node.Propose(group, open, ClientBatch.DeadlineOf(node, AnswerTime),
+            (node, answer) => node.Node.Writes.Propose(group, open, ClientBatch.DeadlineOf(node, AnswerTime),
                 CallRetry.UntilAnswered, (_, result, error) =>
                     answer(error is null ? Reply<CommandResult>.Of(result) : Reply<CommandResult>.Refused(error))));
         return reply.IsAnswered ? new SessionId(group, (ulong)reply.Answer.Number) : null;
@@ -112,7 +112,7 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
         });
         var leader = run.Cluster.LeaderOf(range.Group) ?? client.Random.Pick(run.Cluster.Nodes);
         var reply = await run.ClientNetwork.CallAsync<CommandResult>(leader, AnswerTime, (node, answer) =>
-            node.Node.Propose(new ClientBatch(answer, what => run.Findings.Report("answers", what))
+            node.Node.Writes.Propose(new ClientBatch(answer, what => run.Findings.Report("answers", what))
             {
                 Commands = commands, Deadline = ClientBatch.DeadlineOf(node, AnswerTime),
             }));
@@ -131,7 +131,7 @@ internal sealed class LateRequests(SimulationRun run) : IWorkload
         async Task<long> ReadAtAsync(VirtualNode node)
         {
             var range = run.RangeOf(counter.Key)!;
-            return await node.Node.ReadAsync(new RangeRoute(range.Id, range.Epoch), ReadConsistency.Follower,
+            return await node.Node.Reads.ReadRangeAsync(new RangeRoute(range.Id, range.Epoch), ReadConsistency.Follower,
                 TimeSpan.Zero, (node.Life, Key: Encoding.UTF8.GetBytes(counter.Key)), async (owned, query) =>
                 {
                     await run.Cluster.DelayAsync(client.Random.Between(TimeSpan.Zero, StallMax));

@@ -162,7 +162,7 @@ internal sealed class LeaseDeadlines(SimulationRun run) : IWorkload
             try
             {
                 // A replica that has not seen the key yet does not count.
-                var store = node.Node.Applied(held.Range.Group).Find(held.Range.Id)?.Store;
+                var store = node.Node.Reads.Applied(held.Range.Group).Find(held.Range.Id)?.Store;
                 if (store is not null && store.Revision >= held.Put
                     && !store.TryGet(Encoding.UTF8.GetBytes(held.Key), null, out _))
                     return true;
@@ -227,7 +227,7 @@ internal sealed class LeaseDeadlines(SimulationRun run) : IWorkload
         CallRetry retry) =>
         client.Run.ClientNetwork.CallAsync<CommandResult>(client.Random.Pick(client.Run.Cluster.Nodes), CallTime,
             (node, answer) =>
-            node.Node.Propose(group, command, ClientBatch.DeadlineOf(node, CallTime), retry,
+            node.Node.Writes.Propose(group, command, ClientBatch.DeadlineOf(node, CallTime), retry,
                 (_, result, error) =>
                     answer(error is null ? Reply<CommandResult>.Of(result) : Reply<CommandResult>.Refused(error))));
 }

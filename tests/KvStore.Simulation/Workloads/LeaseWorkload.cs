@@ -202,7 +202,7 @@ internal sealed class LeaseWorkload(SimulationRun run) : IWorkload
         CallRetry retry) =>
         client.Run.ClientNetwork.CallAsync<CommandResult>(client.Random.Pick(client.Run.Cluster.Nodes), CallTime * 1.5,
             (node, answer) =>
-            node.Node.Propose(group, command, ClientBatch.DeadlineOf(node, CallTime), retry,
+            node.Node.Writes.Propose(group, command, ClientBatch.DeadlineOf(node, CallTime), retry,
                 (_, result, error) =>
                     answer(error is null ? Reply<CommandResult>.Of(result) : Reply<CommandResult>.Refused(error))));
 }

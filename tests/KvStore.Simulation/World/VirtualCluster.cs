@@ -285,7 +285,7 @@ internal sealed class VirtualCluster : IDisposable
         params Command[] commands)
     {
         var batch = VirtualBatch.Of(range, SoonEnough, null, commands);
-        node.Node.Propose(batch);
+        node.Node.Writes.Propose(batch);
         return batch.Done;
     }
 
@@ -295,7 +295,7 @@ internal sealed class VirtualCluster : IDisposable
         var range = RangeOf(key);
         var node = at ?? WaitForLeaderOf(range.Group);
         var answer =
-            Run(node.Node.GetAsync(
+            Run(node.Node.Reads.GetAsync(
                 new GetQuery(new RangeRoute(range.Id, range.Epoch), Encoding.UTF8.GetBytes(key), consistency,
                     maxStaleness, null), CancellationToken.None));
         return answer.Value is { } value ? Encoding.UTF8.GetString(value.Value.Span) : null;
@@ -304,7 +304,7 @@ internal sealed class VirtualCluster : IDisposable
     public LogIndex OpenSession(GroupId group)
     {
         var done = new TaskCompletionSource<LogIndex>();
-        WaitForLeaderOf(group).Node.OpenSession(group, SoonEnough, (index, error) =>
+        WaitForLeaderOf(group).Node.Writes.OpenSession(group, SoonEnough, (index, error) =>
         {
             if (error is null) done.SetResult(index);
             else done.SetException(new NodeException(error));

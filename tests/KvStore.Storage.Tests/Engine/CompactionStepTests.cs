@@ -118,7 +118,7 @@ public sealed class CompactionStepTests
             stepped.Drop(compacted, random.Next(20));
             foreach (var index in (KeyIndex[])[stepped, whole])
             {
-                if (revision == Revisions / 2) index.Clip(new KeyBounds(KeyOf(KeysMax / 2), []));
+                if (revision == Revisions / 2) index.Clip(new KeyBounds(KeyOf(KeysMax / 2), default));
                 index.FreeHiddenKeys(1);
             }
             Assert.Equal(Contents(whole, compacted), Contents(stepped, compacted));

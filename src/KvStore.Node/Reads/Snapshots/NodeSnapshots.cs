@@ -104,7 +104,7 @@ internal sealed class NodeSnapshots(KvNode node)
     private async Task HoldAsync(RangeDescriptor range, HoldSnapshot hold, MonotonicTime deadline)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        node.Propose(range.Group, new GroupCommand { HoldSnapshot = hold }, deadline, CallRetry.UntilAnswered,
+        node.Writes.Propose(range.Group, new GroupCommand { HoldSnapshot = hold }, deadline, CallRetry.UntilAnswered,
             (_, result, error) =>
             {
                 if (error is not null) done.SetException(new NodeException(error));

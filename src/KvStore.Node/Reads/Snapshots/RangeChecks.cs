@@ -40,9 +40,10 @@ internal sealed class RangeChecks(KvNode node, ReadPath reads)
     private ValueTask<CommandResult> CheckAsync(RangeCheck check)
     {
         var keys = check.Intervals.Select(interval => new KeySpan(interval.Start.Memory, interval.End.Memory));
-        return node.ReadAsync(new RangeRoute(new RangeId(check.Route.RangeId), check.Route.Epoch),
-            new AwaitedKeys(keys, node.LeaderPatience), ReadConsistency.Linearizable, TimeSpan.Zero, check,
-            static (owned, check) => ValueTask.FromResult(Evaluate(owned, check)), CancellationToken.None);
+        return node.Reads.ReadRangeAsync(new RangeRoute(new RangeId(check.Route.RangeId), check.Route.Epoch),
+            ReadConsistency.Linearizable, TimeSpan.Zero, check,
+            static (owned, check) => ValueTask.FromResult(Evaluate(owned, check)),
+            new AwaitedKeys(keys, node.LeaderPatience), CancellationToken.None);
     }
 
     private ValueTask<CommandResult> ListAsync(GroupId group) =>

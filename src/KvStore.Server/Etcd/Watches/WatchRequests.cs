@@ -60,7 +60,7 @@ internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevi
         {
             if (access is not null)
                 watch.Admission = await access.AdmitAsync(query, cancellationToken).ConfigureAwait(false);
-            var source = await node.WatchAsync(query, watch, cancellationToken).ConfigureAwait(false);
+            var source = await node.Watches.OpenAsync(query, watch, cancellationToken).ConfigureAwait(false);
             watch.Attach(source);
             return new WatchStep.Create(watch);
         }
