@@ -198,7 +198,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
                     var owned = path.Owned(replica, asked.route, ReadConsistency.Follower);
                     held = new PinnedRange(replica, owned, asked.at);
                     return ValueTask.FromResult(held);
-                }, static (path, asked) => asked.at is null ? (asked.route, path._wholeRange) : null, cancellationToken);
+                }, static (path, asked) => asked.at is null ? (asked.route, path._wholeRange) : null,
+                cancellationToken);
         }
         catch
         {

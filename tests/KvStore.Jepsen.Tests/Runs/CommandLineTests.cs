@@ -27,7 +27,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("--workload cas --nemesis kill --out /", "--out /: already exists")]
     [InlineData("--workload cas --nemesis kill --color red",
         "--color: unknown option; expected one of --workload, --nemesis, --time, --nodes, --clients, --seed, --out, "
-        + "--plant, --server, --secure, --kvctl")]
+        + "--plant, --server, --secure, --kvctl, --upgrade-from")]
     [InlineData("--workload cas --secure yes", "'yes': expected --option value")]
     [InlineData("--workload etcd --nemesis kill --secure", "--secure: the clients of the workload etcd do not use TLS")]
     [InlineData("--workload cas --nemesis", "--nemesis: expected a value after it")]
