@@ -178,6 +178,10 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
         if (batch.Commands.UsesSelectedGets && map.ClusterVersion < ClusterVersions.Etcd)
             return VersionTooLow(ClusterVersions.EtcdRequired(map.ClusterVersion,
                 "a get with a revision, a total count, a sort order or a filter"));
+        if (batch.Commands.UsesIncrementingPuts && map.ClusterVersion < ClusterVersions.IncrementingPuts)
+            return VersionTooLow(
+                $"the cluster version is {map.ClusterVersion}, but an increment in a transaction requires version "
+                + $"{ClusterVersions.IncrementingPuts}: run kvctl cluster upgrade");
         if (ValidateLeader(range.Group, out replica) is { } refusal) return refusal;
         if (wal.Disk is var disk && !ReserveRules.Permits(disk, batch.Commands))
             return FullDisk.Error(options.Id, disk);

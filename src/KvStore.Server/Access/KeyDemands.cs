@@ -50,8 +50,8 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
         {
             if (operation.Get is { } get) Add("get", KeyRights.Read, get.Key, get.HasEnd ? get.End : null);
             else if (operation.Put is { } put)
-                Add("put", put.ReturnPrevious || put.KeepValue || put.KeepLease ? KeyRights.ReadWrite : KeyRights.Write,
-                    put.Key.Memory);
+                Add("put", put.ReturnPrevious || put.KeepValue || put.KeepLease || put.HasIncrement
+                    ? KeyRights.ReadWrite : KeyRights.Write, put.Key.Memory);
             else if (operation.Delete is { } delete)
                 Add("delete", delete.ReturnPrevious || delete.HasEnd ? KeyRights.ReadWrite : KeyRights.Write,
                     delete.Key, delete.HasEnd ? delete.End : null);

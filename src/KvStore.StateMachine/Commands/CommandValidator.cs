@@ -22,7 +22,10 @@ public static class CommandValidator
 
     /// <summary>What the commands use that a cluster version or a full disk may not permit.</summary>
     [Flags]
-    private enum Features { None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4, SelectedGet = 8, Value = 16 }
+    private enum Features
+    {
+        None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4, SelectedGet = 8, Value = 16, Increment = 32,
+    }
 
     /// <returns>Null when all is well.</returns>
     /// <param name="colocation">Of the range that the caller named; null: not known here, so apply alone decides what
@@ -61,6 +64,7 @@ public static class CommandValidator
             UsesTtl = (features & Features.Ttl) != 0, AcrossRanges = (features & Features.AcrossRanges) != 0,
             UsesCrossRangeFeatures = (features & (Features.AcrossRanges | Features.UnchangedSince)) != 0,
             UsesSelectedGets = (features & Features.SelectedGet) != 0, StoresValues = (features & Features.Value) != 0,
+            UsesIncrementingPuts = (features & Features.Increment) != 0,
         };
         return null;
     }
@@ -121,6 +125,7 @@ public static class CommandValidator
             if (operation.Get is { } get && SelectedGet.Is(get)) features |= Features.SelectedGet;
             if (operation.Put is not null) features |= Features.Value;
             if (operation.Put is { TtlMs: not 0 } or { KeepTtl: true }) features |= Features.Ttl;
+            if (operation.Put is { HasIncrement: true }) features |= Features.Increment;
             if (operation.Put is { Lease: not LeaseAttachments.None } put) (leases ??= []).Add(new LeaseId(put.Lease));
             else if (operation.Transaction is { } nested) Inspect(nested, ref leases, ref features);
         }

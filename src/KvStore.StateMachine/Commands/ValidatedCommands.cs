@@ -38,4 +38,6 @@ public readonly record struct ValidatedCommands
     public bool UsesCrossRangeFeatures { get; internal init; }
     /// <summary>Whether any get of a transaction has a revision, a total count, a sort order or a filter.</summary>
     public bool UsesSelectedGets { get; internal init; }
+    /// <summary>Whether any put of a transaction has `increment`.</summary>
+    public bool UsesIncrementingPuts { get; internal init; }
 }

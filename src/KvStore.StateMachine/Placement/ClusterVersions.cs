@@ -51,6 +51,9 @@ public static class ClusterVersions
     /// </summary>
     public const uint CompleteHandOffs = 4;
 
+    /// <summary>A put in a transaction can add to the stored integer.</summary>
+    public const uint IncrementingPuts = 4;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 4;
 

@@ -48,7 +48,7 @@ internal static class TransactionFields
         (Message.Compare, 1 or 2 or 4, B) or (Message.Compare, 3 or (>= 5 and <= 10), V) => true,
         (Message.Get or Message.Put or Message.Delete, 1 or 2, B) => true,
         (Message.Get or Message.Put, >= 3 and <= 6, V) => true,
-        (Message.Put, 7 or 8, V) or (Message.Get, >= 7 and <= 13, V) => true,
+        (Message.Put, 7 or 8 or 9, V) or (Message.Get, >= 7 and <= 13, V) => true,
         (Message.Delete, 3, V) => true,
         _ => false,
     };

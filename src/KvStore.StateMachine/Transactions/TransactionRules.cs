@@ -107,6 +107,8 @@ internal sealed class TransactionRules
         CheckValue(put.Value);
         if (put.KeepValue && !put.Value.IsEmpty)
             throw TransactionRefusedException.Invalid($"value: must be empty with keep_value");
+        if (put.HasIncrement && (put.KeepValue || !put.Value.IsEmpty))
+            throw TransactionRefusedException.Invalid($"increment: cannot be combined with value or keep_value");
         if (put.KeepLease && put.Lease != LeaseAttachments.None)
             throw TransactionRefusedException.Invalid($"lease: must be 0 with keep_lease");
         if (put.KeepLease && put.TtlMs != 0)

@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text;
 using Google.Protobuf;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Entries;
@@ -95,8 +97,10 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
                 $"put: there is no key {KeyText.Of(put.Key.Span)} whose {(put.KeepValue ? "value" : "lease")} "
                 + RefusalTexts.KeyNotFound);
         KeyValue previous = default;
-        if (exists && (put.KeepValue || put.ReturnPrevious)) reads.TryRead(put.Key.Memory, out previous);
+        if (exists && (put.KeepValue || put.ReturnPrevious || put.HasIncrement))
+            reads.TryRead(put.Key.Memory, out previous);
         var value = put.KeepValue ? previous.Value : put.Value.Memory;
+        if (put.HasIncrement) value = Sum(put, exists ? previous.Value.Span : "0"u8);
         var lease = put.KeepLease ? before.Lease : put.Lease;
         var deadline = new TtlRequest(put.TtlMs, put.KeepTtl).Deadline(before.Deadline, entry.Now);
         staged.Add(
@@ -108,6 +112,17 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
         {
             Previous = exists && put.ReturnPrevious ? ToProto(previous, keysOnly: false) : null,
         };
+    }
+
+    private static byte[] Sum(TransactionPut put, ReadOnlySpan<byte> stored)
+    {
+        var isNumber = CommandExecutor.TryParse(stored, out var before);
+        var sum = (Int128)before + put.Increment;
+        if (isNumber && sum >= long.MinValue && sum <= long.MaxValue)
+            return Encoding.ASCII.GetBytes(((long)sum).ToString(CultureInfo.InvariantCulture));
+        throw new TransactionRefusedException(CommandStatus.FailedPrecondition,
+            $"put.increment: the value of {KeyText.Of(put.Key.Span)} "
+            + (isNumber ? "would overflow a 64-bit integer" : "is not a 64-bit decimal integer"));
     }
 
     private void CheckLease(TransactionPut put)
