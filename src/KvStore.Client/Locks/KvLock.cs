@@ -12,6 +12,7 @@ public sealed class KvLock : IAsyncDisposable
 {
     private readonly ILockHold _hold;
     private int _released;
+    private volatile bool _isReleased;
 
     /// <summary>
     /// Creates a lock without a cluster, for tests. <see cref="KvLocks.AcquireAsync"/> returns real ones.
@@ -50,6 +51,9 @@ public sealed class KvLock : IAsyncDisposable
 
     internal KvLeaseId Lease => _hold.Lease.Id;
 
+    /// <summary>Whether a release has finished, even if the cluster could not be reached.</summary>
+    internal bool IsReleased => _isReleased;
+
     /// <summary>Converts a lock to its <see cref="Fence"/>.</summary>
     /// <exception cref="ArgumentNullException"><paramref name="held"/> is null.</exception>
     public static implicit operator KvFence(KvLock held)
@@ -70,7 +74,7 @@ public sealed class KvLock : IAsyncDisposable
         }
         finally
         {
-            await _hold.LetGoAsync(Fence).ConfigureAwait(false);
+            await LetGoAsync().ConfigureAwait(false);
         }
     }
 
@@ -81,7 +85,13 @@ public sealed class KvLock : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _released, 1) != 0) return;
-        // The end of its lease releases it, too.
+        await LetGoAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Revokes the lease, which also releases the lock.</summary>
+    private async Task LetGoAsync()
+    {
         await _hold.LetGoAsync(Fence).ConfigureAwait(false);
+        _isReleased = true;
     }
 }

@@ -16,8 +16,8 @@ namespace KvStore.Client.Recipes;
 /// election timeout late after a leader change.
 /// </para>
 /// <para>
-/// Every grant writes one key, which limits the throughput. Split a higher limit across several names. Waiters are not
-/// served in any particular order.
+/// Every grant writes one key, and concurrent requests to one object share a write. Waiters are not served in any
+/// particular order.
 /// </para>
 /// </remarks>
 /// <example>
@@ -32,9 +32,8 @@ public sealed class KvRateLimiter
     private readonly IKvClient _client;
     private readonly RecipeEnvironment _environment;
     private readonly string _key;
-    /// <summary>Serializes this object's requests, so that their swaps do not conflict.</summary>
-    private readonly CallGate _gate = new();
-    /// <summary>The key as it was last seen, or null if it must be read. Guarded by the gate.</summary>
+    private readonly PermitBatcher _batcher;
+    /// <summary>The key as it was last seen, or null if it must be read. Only the current batch uses it.</summary>
     private KvEntry? _seen;
 
     /// <summary>Creates a rate limiter. All clients must use the same settings for the same name.</summary>
@@ -55,6 +54,7 @@ public sealed class KvRateLimiter
                 $"The window is {window}; it must be from {KvLeases.TimeToLiveMin} to {KvLeases.TimeToLiveMax}.");
         (_client, Name, Permits, Window) = (client, RecipeNames.Part(name, "rate limiter name"), permits, window);
         _key = $"limits/{name}";
+        _batcher = new PermitBatcher(ServeAsync);
     }
 
     /// <inheritdoc cref="KvRateLimiter(IKvClient, string, int, TimeSpan)"/>
@@ -84,18 +84,8 @@ public sealed class KvRateLimiter
         if (permits < 1 || permits > Permits)
             throw new KvInvalidArgumentException(
                 $"The number of permits is {permits}; it must be from 1 to {Permits}.");
-        return await _gate.RunAsync(async () =>
-        {
-            try
-            {
-                return await TakeAsync(permits, cancellationToken).ConfigureAwait(false);
-            }
-            catch
-            {
-                _seen = null;
-                throw;
-            }
-        }, cancellationToken).ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+        return await _batcher.RequestAsync(permits, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Waits until the permits are granted.</summary>
@@ -114,60 +104,71 @@ public sealed class KvRateLimiter
         }
     }
 
-    private async Task<KvRateLimit> TakeAsync(int permits, CancellationToken cancellationToken)
-    {
-        _seen ??= await _client.GetAsync(_key, cancellationToken: cancellationToken).ConfigureAwait(false);
-        while (true)
-        {
-            if (_seen is { } entry && WindowCount.Read(entry) is var count)
-            {
-                if (count.Given <= Permits - permits)
-                {
-                    if (await SwapAsync(KvExpectation.ModRevision(entry.ModRevision),
-                        count with { Given = count.Given + permits }, cancellationToken).ConfigureAwait(false))
-                        return new(true, Permits - count.Given - permits, default);
-                    continue;
-                }
-                if (await RemainingAsync(count.Window, cancellationToken).ConfigureAwait(false) is { } remaining)
-                {
-                    // Only what is stored now can say no.
-                    var now =
-                        await _client.GetAsync(_key, cancellationToken: cancellationToken).ConfigureAwait(false);
-                    if (now?.ModRevision == entry.ModRevision)
-                        return new(false, Math.Max(0, Permits - count.Given), remaining);
-                    _seen = now;
-                    continue;
-                }
-            }
-            // The next window's lease is granted after the last one has ended, and counts for nothing unless it is
-            // swapped in.
-            var expected = _seen is { } last ? KvExpectation.ModRevision(last.ModRevision) : KvExpectation.Absent;
-            var window =
-                await _client.Leases.GrantUnattendedAsync(Window,
-                    new KvLeaseOptions { NearKey = _key }, cancellationToken)
-                    .ConfigureAwait(false);
-            if (await SwapAsync(expected, new WindowCount(window, permits), cancellationToken).ConfigureAwait(false))
-                return new(true, Permits - permits, default);
-        }
-    }
-
-    private async Task<bool> SwapAsync(KvExpectation expected, WindowCount count, CancellationToken cancellationToken)
-    {
-        var value = count.Value;
-        var result =
-            await _client.CompareAndSwapAsync(_key, expected, value, cancellationToken: cancellationToken)
-                .ConfigureAwait(false);
-        _seen = result.Swapped ? new KvEntry(_key, value, 0, result.Revision, 0, default) : result.Current;
-        return result.Swapped;
-    }
-
-    /// <returns>Null: the window is over.</returns>
-    private async Task<TimeSpan?> RemainingAsync(KvLeaseId window, CancellationToken cancellationToken)
+    private async Task ServeAsync(List<PermitRequest> requests)
     {
         try
         {
-            return (await _client.Leases.TimeToLiveAsync(window, cancellationToken: cancellationToken)
-                .ConfigureAwait(false)).Remaining;
+            _seen ??= await _client.GetAsync(_key).ConfigureAwait(false);
+            while (requests.FindAll(request => request.IsAwaited) is { Count: > 0 } open)
+                await StepAsync(open).ConfigureAwait(false);
+        }
+        catch
+        {
+            _seen = null;
+            throw;
+        }
+    }
+
+    /// <summary>Answers some of the requests, or learns that another client has changed the key.</summary>
+    private async Task StepAsync(List<PermitRequest> requests)
+    {
+        if (_seen is { } entry && WindowCount.Read(entry) is var count)
+        {
+            if (requests.Exists(request => request.Permits <= Permits - count.Given))
+            {
+                await GrantAsync(requests, count).ConfigureAwait(false);
+                return;
+            }
+            if (await RemainingAsync(count.Window).ConfigureAwait(false) is { } remaining)
+            {
+                // Only the current state justifies a refusal.
+                _seen = await _client.GetAsync(_key).ConfigureAwait(false);
+                if (_seen?.ModRevision != entry.ModRevision) return;
+                foreach (var request in requests)
+                    request.Answer(new(false, Math.Max(0, Permits - count.Given), remaining));
+                return;
+            }
+        }
+        // The next window's lease is granted after the last one has expired, and has no effect until it is stored.
+        var window = await _client.Leases.GrantUnattendedAsync(Window, new KvLeaseOptions { NearKey = _key })
+            .ConfigureAwait(false);
+        await GrantAsync(requests, new WindowCount(window, 0)).ConfigureAwait(false);
+    }
+
+    /// <summary>Grants the requests that fit into the window with one swap, unless the key has changed.</summary>
+    private async Task GrantAsync(List<PermitRequest> requests, WindowCount count)
+    {
+        List<(PermitRequest Request, int Left)> granted = [];
+        foreach (var request in requests)
+        {
+            if (request.Permits > Permits - count.Given) continue;
+            count = count with { Given = count.Given + request.Permits };
+            granted.Add((request, Permits - count.Given));
+        }
+        var expected = _seen is { } last ? KvExpectation.ModRevision(last.ModRevision) : KvExpectation.Absent;
+        var value = count.Value;
+        var result = await _client.CompareAndSwapAsync(_key, expected, value).ConfigureAwait(false);
+        _seen = result.Swapped ? new KvEntry(_key, value, 0, result.Revision, 0, default) : result.Current;
+        if (!result.Swapped) return;
+        foreach (var (request, left) in granted) request.Answer(new(true, left, default));
+    }
+
+    /// <returns>The rest of the window, or null if it is over.</returns>
+    private async Task<TimeSpan?> RemainingAsync(KvLeaseId window)
+    {
+        try
+        {
+            return (await _client.Leases.TimeToLiveAsync(window).ConfigureAwait(false)).Remaining;
         }
         catch (KvLeaseNotFoundException)
         {

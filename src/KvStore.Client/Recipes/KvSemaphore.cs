@@ -33,6 +33,7 @@ public sealed class KvSemaphore
 
     private readonly IKvClient _client;
     private readonly TimeProvider _time;
+    private readonly SlotHints _hints;
 
     /// <summary>Creates a semaphore.</summary>
     /// <param name="client">The client of the cluster that holds the semaphore.</param>
@@ -48,6 +49,7 @@ public sealed class KvSemaphore
                 $"The number of permits is {permits}; it must be from 1 to {PermitsMax}.");
         (_client, _time, Name, Permits) = (client, new RecipeEnvironment(client).Time,
             RecipeNames.Part(name, "semaphore name"), permits);
+        _hints = new SlotHints(permits);
     }
 
     /// <inheritdoc cref="KvSemaphore(IKvClient, string, int)"/>
@@ -76,10 +78,12 @@ public sealed class KvSemaphore
     {
         options ??= new();
         var started = _time.GetTimestamp();
-        // One at a time stands in line at all slots, the others here. Losing the gate costs the order, not the limit.
+        if (await HasSparePermitAsync(cancellationToken).ConfigureAwait(false)
+            && await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false) is { } permit)
+            return permit;
+        // The gate's holder waits at all slots, and the others wait here. Losing the gate affects only their order.
         await using var gate =
-            await _client.Locks.AcquireAsync($"semaphore/{Name}/gate", options, cancellationToken)
-                .ConfigureAwait(false);
+            await _client.Locks.AcquireAsync(GateName, Left(options, started), cancellationToken).ConfigureAwait(false);
         return await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false)
             ?? await FirstAsync(Left(options, started), cancellationToken).ConfigureAwait(false);
     }
@@ -91,35 +95,53 @@ public sealed class KvSemaphore
     public async Task<KvLock?> TryAcquireAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        var first = Random.Shared.Next(Permits);
-        for (var i = 0; i < Permits; i++)
+        var tried = new bool[Permits];
+        KvLock? permit = null;
+        for (var i = 0; i < Permits && permit is null; i++)
         {
-            var slot = SlotName((first + i) % Permits);
-            if ((await _client.Locks.DescribeAsync(slot, 1, cancellationToken)
-                .ConfigureAwait(false)).Holder is not null)
-                continue;
-            if (await _client.Locks.TryAcquireAsync(slot, options, cancellationToken)
-                .ConfigureAwait(false) is { } permit)
-                return permit;
+            var (slot, wasReleased) = _hints.Pick(tried);
+            try
+            {
+                if (wasReleased || await IsFreeAsync(slot, cancellationToken).ConfigureAwait(false))
+                    permit = await _client.Locks.TryAcquireAsync(SlotName(slot), options, cancellationToken)
+                        .ConfigureAwait(false);
+            }
+            finally
+            {
+                _hints.Tried(slot, permit);
+            }
         }
-        return null;
+        return permit;
     }
 
     /// <summary>
-    /// Counts the permits that are held. The slots are read one after another, so the count is not a snapshot.
+    /// Counts the permits that are held. The slots are read separately, so the count is not a snapshot.
     /// </summary>
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public async Task<int> CountHeldAsync(CancellationToken cancellationToken = default)
     {
-        var held = 0;
-        for (var slot = 0; slot < Permits; slot++)
-            if ((await _client.Locks.DescribeAsync(SlotName(slot), 1, cancellationToken)
-                .ConfigureAwait(false)).Holder is not null)
-                held++;
-        return held;
+        var slots = Enumerable.Range(0, Permits).Select(slot => IsFreeAsync(slot, cancellationToken));
+        return (await Task.WhenAll(slots).ConfigureAwait(false)).Count(isFree => !isFree);
     }
 
+    private string GateName => $"semaphore/{Name}/gate";
+
     private string SlotName(int slot) => $"semaphore/{Name}/{slot}";
+
+    private async Task<bool> IsFreeAsync(int slot, CancellationToken cancellationToken) =>
+        (await _client.Locks.DescribeAsync(SlotName(slot), 1, cancellationToken).ConfigureAwait(false)).Holder is null;
+
+    /// <summary>
+    /// Whether a caller can skip the gate, which admits one caller at a time, without taking a waiter's permit. If only
+    /// an empty gate allowed that, the gate would never become empty again under load.
+    /// </summary>
+    private async Task<bool> HasSparePermitAsync(CancellationToken cancellationToken)
+    {
+        var gate = await _client.Locks.DescribeAsync(GateName, 1, cancellationToken).ConfigureAwait(false);
+        var waiters = gate.WaitingCount + (gate.Holder is null ? 0 : 1);
+        return waiters == 0 || (waiters < Permits
+            && Permits - await CountHeldAsync(cancellationToken).ConfigureAwait(false) > waiters);
+    }
 
     private KvLockOptions Left(KvLockOptions options, long started)
     {
@@ -128,13 +150,16 @@ public sealed class KvSemaphore
         return options with { Wait = left > TimeSpan.Zero ? left : TimeSpan.Zero };
     }
 
-    /// <summary>Stands in line at all slots and takes the first that comes.</summary>
+    /// <summary>Waits at all slots, and takes the first that is granted.</summary>
     private async Task<KvLock> FirstAsync(KvLockOptions options, CancellationToken cancellationToken)
     {
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var waiting =
-            Enumerable.Range(0, Permits)
-                .Select(slot => _client.Locks.AcquireAsync(SlotName(slot), options, enough.Token)).ToList();
+        var waiting = Enumerable.Range(0, Permits).Select(async slot =>
+        {
+            var permit = await _client.Locks.AcquireAsync(SlotName(slot), options, enough.Token).ConfigureAwait(false);
+            _hints.Granted(slot, permit);
+            return permit;
+        }).ToList();
         Task<KvLock> first;
         do
         {

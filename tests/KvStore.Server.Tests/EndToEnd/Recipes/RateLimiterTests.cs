@@ -27,6 +27,18 @@ public sealed class RateLimiterTests(SingleNode node)
     }
 
     [Fact]
+    public async Task Concurrent_requests_share_a_write_and_a_large_one_does_not_block_smaller_ones()
+    {
+        await using var client = await node.ConnectAsync();
+        var limiter = new KvRateLimiter(client, "batch", 30, LongWindow);
+        var limits = await Task.WhenAll(Enumerable.Range(0, 32).Select(i => limiter.TryAcquireAsync(i == 5 ? 30 : 1)));
+        Assert.Equal(Enumerable.Range(0, 30).Reverse(), limits.Where(each => each.Granted).Select(each => each.Left));
+        Assert.Equal((false, false), (limits[5].Granted, limits[31].Granted));
+        // The first request waits for a read, a lease and a write while the others arrive.
+        Assert.InRange((await client.GetAsync("limits/batch"))!.Value.Version, 1UL, 8UL);
+    }
+
+    [Fact]
     public async Task The_next_window_begins_when_the_last_is_over_and_somebody_asks()
     {
         await using var one = await node.ConnectAsync();

@@ -33,6 +33,26 @@ public sealed class SemaphoreTests(SingleNode node)
     }
 
     [Fact]
+    public async Task A_caller_skips_the_gate_only_if_a_permit_is_left_for_each_waiter()
+    {
+        await using var client = await node.ConnectAsync();
+        var semaphore = new KvSemaphore(client, "gate", 9);
+        // A waiter of any release holds the gate.
+        var gate = await client.Locks.AcquireAsync("semaphore/gate/gate", RecipeNode.Long);
+        var permits = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => semaphore.AcquireAsync(RecipeNode.Long)))
+            .WaitAsync(RecipeNode.Patience);
+        Assert.Equal(8, permits.DistinctBy(permit => permit.Name).Count());
+        var last = semaphore.AcquireAsync(RecipeNode.Long);
+        await Patiently.UntilAsync(async () => (await client.Locks.DescribeAsync(gate.Name)).WaitingCount == 1,
+            "the last caller waits at the gate");
+        await gate.DisposeAsync();
+        await using var ninth = await last;
+        await permits[3].DisposeAsync();
+        await using var again = await semaphore.AcquireAsync(RecipeNode.Long);
+        Assert.Equal(permits[3].Name, again.Name);
+    }
+
+    [Fact]
     public async Task A_permit_whose_lease_was_lost_goes_to_who_waits_and_its_fence_is_refused()
     {
         var clock = new ClientClock();
