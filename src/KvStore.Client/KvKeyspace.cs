@@ -244,9 +244,10 @@ public sealed class KvKeyspace : IKvKeyspace
     /// written.
     /// </para>
     /// <para>
-    /// After three conflicts, the client reserves the keys for up to 1 s before each further attempt, so that a short
-    /// body finishes under any contention. The reads and writes together have the limits of
-    /// <see cref="KvTransaction"/>.
+    /// The client's transactions on a contended key take turns and may share a commit (see
+    /// <see cref="KvRunOptions.CommitSeparately"/>). After three conflicts, the client reserves the keys for up to 1 s
+    /// before each further attempt, so that a short body finishes under any contention. The reads and writes together
+    /// have the limits of <see cref="KvTransaction"/>.
     /// </para>
     /// </remarks>
     /// <param name="body">The transaction's code.</param>
@@ -269,8 +270,8 @@ public sealed class KvKeyspace : IKvKeyspace
             throw new KvInvalidArgumentException(
                 $"{nameof(KvRunOptions.MaxAttempts)} is {options.MaxAttempts}; it must be at least 1.");
         if (options.Fence is { } fence) Checked(fence);
-        return new TransactionRunner(_client, this, options, _client.TimeoutOf(options.Timeout))
-            .RunAsync(body, cancellationToken);
+        var run = new RunSettings(this, options, _client.TimeoutOf(options.Timeout), cancellationToken);
+        return new TransactionRunner(run).RunAsync(body);
     }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using KvStore.Client.Internal.Transactions;
 
 namespace KvStore.Client;
 
@@ -9,7 +10,7 @@ public static class KvReaderExtensions
     /// <returns>The value, or null if the key does not exist.</returns>
     public static async ValueTask<string?> GetStringAsync(this IKvReader reader, KvBytes key,
         CancellationToken cancellationToken = default) =>
-        (await reader.GetAsync(key, cancellationToken).ConfigureAwait(false))?.ValueText;
+        (await IValueReader.ReadAsync(reader, key, cancellationToken).ConfigureAwait(false))?.ValueText;
 
     /// <summary>Reads several keys concurrently.</summary>
     /// <returns>One element per key, in the order of the keys. The element is null if the key does not exist.</returns>

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using KvStore.Client.Internal;
+using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Internal.Values;
 using KvStore.Client.Transactions;
 
@@ -19,7 +20,7 @@ public static class KvReaderValueExtensions
     /// <inheritdoc cref="KvValueExtensions.GetValueAsync"/>
     public static ValueTask<T?> GetValueAsync<T>(this IKvReader reader, KvBytes key,
         CancellationToken cancellationToken = default) =>
-        TypedValues.ReadValueAsync<T>(reader.Serializer, reader.GetAsync(key, cancellationToken));
+        TypedValues.ReadValueAsync<T>(reader.Serializer, IValueReader.ReadAsync(reader, key, cancellationToken));
 
     /// <inheritdoc cref="KvValueExtensions.ScanAsync{T}(IKvOperations, KvRange, KvScanOptions?, CancellationToken)"/>
     public static IAsyncEnumerable<KvEntry<T>> ScanAsync<T>(this IKvReader reader, KvRange range,

@@ -20,4 +20,11 @@ public sealed record KvRunOptions
     /// conflicts, the call throws <see cref="KvConflictException"/>.
     /// </summary>
     public int MaxAttempts { get; init; } = 50;
+
+    /// <summary>
+    /// Whether the transaction always gets a commit of its own. By default, concurrent transactions of one client that
+    /// update a contended key may share a commit. They then have one revision, the key's version rises by one, and
+    /// watchers see only the last of their values.
+    /// </summary>
+    public bool CommitSeparately { get; init; }
 }

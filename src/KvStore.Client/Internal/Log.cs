@@ -33,6 +33,9 @@ internal static partial class Log
         "A transaction could not reserve its keys after {Conflicts} conflicts and is retried anyway: {Reason}")]
     public static partial void NotReserved(ILogger logger, int conflicts, string reason);
 
+    [LoggerMessage(31, LogLevel.Debug, "A key reservation could not be released and will expire: {Reason}")]
+    public static partial void ReservationLeft(ILogger logger, string reason);
+
     [LoggerMessage(21, LogLevel.Warning,
         "The lease of lock {Name} could not be revoked and will expire after its TTL: {Reason}")]
     public static partial void LeaseLeft(ILogger logger, string name, string reason);

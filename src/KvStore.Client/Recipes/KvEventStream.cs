@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using KvStore.Client.Internal.Recipes;
+using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Recipes;
@@ -9,8 +10,8 @@ namespace KvStore.Client.Recipes;
 /// <remarks>
 /// Events have consecutive versions from 1 on. An append can be part of any transaction, which is the outbox pattern.
 /// A consumer group handles the events in order, and its checkpoint commits together with the handler's writes, so
-/// those writes take effect exactly once. Effects outside the store happen at least once. All appends write one key, so
-/// spread a heavy load over several streams.
+/// those writes take effect exactly once. Effects outside the store happen at least once. Concurrent appends of one
+/// client share a commit, and those of different clients take turns.
 /// </remarks>
 /// <example>
 /// <code>
@@ -73,7 +74,9 @@ public sealed class KvEventStream
     {
         ArgumentNullException.ThrowIfNull(transaction);
         ArgumentNullException.ThrowIfNull(events);
-        var version = NumberOf(await transaction.GetAsync(_versionKey, cancellationToken).ConfigureAwait(false));
+        // Reading only the value lets concurrent appends share a commit.
+        var version =
+            NumberOf(await IValueReader.ReadAsync(transaction, _versionKey, cancellationToken).ConfigureAwait(false));
         if (expectedVersion is { } expected && expected != version)
             throw new KvPreconditionFailedException(
                 $"append to stream '{Name}': the stream has version {version}, but {expected} was expected");

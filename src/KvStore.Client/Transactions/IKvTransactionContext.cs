@@ -33,7 +33,7 @@ public interface IKvTransactionContext : IKvReader
 
     /// <summary>
     /// Reads an integer that is stored as decimal ASCII text, and puts the sum. A missing key counts as 0. Like any
-    /// read, it conflicts with a concurrent write of the key.
+    /// read, it conflicts with a concurrent write of the key. If you do not need the sum, use <see cref="AddAsync"/>.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="delta">The amount to add, which may be negative.</param>
@@ -44,4 +44,14 @@ public interface IKvTransactionContext : IKvReader
     /// overflow.</exception>
     ValueTask<long> IncrementAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Adds to an integer at the commit, without reading it, so concurrent additions never conflict. A missing key
+    /// counts as 0. If the value is not a signed 64-bit integer or the final sum would overflow, the transaction fails
+    /// with <see cref="KvPreconditionFailedException"/>. Below cluster version 4, the key is read.
+    /// </summary>
+    /// <inheritdoc cref="IncrementAsync" path="/param"/>
+    async ValueTask AddAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        await IncrementAsync(key, delta, options, cancellationToken).ConfigureAwait(false);
 }

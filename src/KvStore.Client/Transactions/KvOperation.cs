@@ -127,6 +127,12 @@ public sealed class KvOperation
         return new(new V1.TransactionOperation { Put = put });
     }
 
+    /// <summary>A put of the stored integer plus a delta. It requires cluster version 4.</summary>
+    internal static KvOperation Increment(KvBytes key, long delta, KvLeaseId lease) => new(new V1.TransactionOperation
+    {
+        Put = new V1.TransactionPut { Key = Bytes(key), Increment = delta, Lease = lease.Value },
+    });
+
     private V1.TransactionPut CopyOfPut() => Message.Put switch
     {
         null => throw new KvInvalidArgumentException("Only a put accepts a TTL."),

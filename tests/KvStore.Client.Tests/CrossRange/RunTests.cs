@@ -179,6 +179,15 @@ public sealed class RunTests(SingleNode node) : CrossRangeTest(node)
         await Assert.ThrowsAsync<KvPreconditionFailedException>(async () => await Client.IncrementAsync("a"));
         await Assert.ThrowsAsync<KvPreconditionFailedException>(
             () => Client.RunAsync(async tx => await tx.IncrementAsync("a")));
+        foreach (var other in (string[])["a/1", "u"])
+        {
+            await Assert.ThrowsAsync<KvPreconditionFailedException>(() => Client.RunAsync(async tx =>
+            {
+                await tx.AddAsync(other);
+                await tx.AddAsync("a");
+            }));
+        }
+        Assert.Equal($"a={value}", await StoredAsync());
     }
 
     private static async Task StepAsync(IKvTransactionContext tx, SortedDictionary<string, int> model, Random random)
@@ -189,6 +198,10 @@ public sealed class RunTests(SingleNode node) : CrossRangeTest(node)
             && (end == "" || string.CompareOrdinal(entry.Key, end) < 0)).ToList();
         switch (random.Next(12))
         {
+            case 0:
+                model[key] = model.GetValueOrDefault(key) + 3;
+                await tx.AddAsync(key, 3);
+                break;
             case < 3:
                 tx.Put(key, $"{model[key] = random.Next(100)}");
                 break;

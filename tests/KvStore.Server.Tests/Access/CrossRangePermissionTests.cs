@@ -37,6 +37,15 @@ public sealed class CrossRangePermissionTests(UserCluster cluster) : IClassFixtu
     }
 
     [Fact]
+    public async Task A_blind_increment_needs_permission_to_read_because_its_failure_reveals_the_value()
+    {
+        var writer = cluster.Connect(await cluster.AddAsync("adder", On("a/add/", KvAccess.Write)));
+        await writer.PutAsync("a/add/1", "1");
+        await Assert.ThrowsAsync<KvPermissionDeniedException>(
+            () => writer.RunAsync(async tx => await tx.AddAsync("a/add/1")));
+    }
+
+    [Fact]
     public async Task A_reader_takes_snapshots_of_its_own_keys_and_retries_without_a_reservation()
     {
         var reader = cluster.Connect(

@@ -1,10 +1,11 @@
+using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Internal.Keys;
 
 /// <summary>A running transaction of a client that has a prefix.</summary>
 internal sealed class PrefixedTransactionContext(IKvTransactionContext stored, KeyPrefix prefix)
-    : PrefixedReader(stored, prefix), IKvTransactionContext
+    : PrefixedReader(stored, prefix), IKvTransactionContext, IValueReader
 {
     public int Attempt => stored.Attempt;
 
@@ -18,4 +19,11 @@ internal sealed class PrefixedTransactionContext(IKvTransactionContext stored, K
     public ValueTask<long> IncrementAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default) =>
         stored.IncrementAsync(Prefix.Add(key), delta, options, cancellationToken);
+
+    public ValueTask AddAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        stored.AddAsync(Prefix.Add(key), delta, options, cancellationToken);
+
+    public ValueTask<KvEntry?> GetWithoutMetadataAsync(KvBytes key, CancellationToken cancellationToken) =>
+        Prefix.Strip(IValueReader.ReadAsync(stored, Prefix.Add(key), cancellationToken));
 }

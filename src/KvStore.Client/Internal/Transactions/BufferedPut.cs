@@ -5,7 +5,12 @@ namespace KvStore.Client.Internal.Transactions;
 /// <summary>A put that waits for the commit. It owns its key and its value.</summary>
 internal sealed record BufferedPut(KvBytes Key, KvBytes Value, KvLeaseId Lease, TimeSpan? TimeToLive, bool KeepsTtl)
 {
-    /// <summary>The entry that reads of the same transaction return.</summary>
+    /// <summary>The amount that a blind increment adds to the stored value, or null for a put of the value.</summary>
+    public long? Delta { get; init; }
+
+    public bool IsAddition => Delta is not null;
+
+    /// <summary>The entry that reads of the same transaction return. An addition has no value yet.</summary>
     public KvEntry Entry => new(Key, Value, 0, 0, 0, Lease) { TimeToLive = TimeToLive };
 
     /// <exception cref="KvInvalidArgumentException">The key, the value or an option is invalid.</exception>
@@ -26,9 +31,25 @@ internal sealed record BufferedPut(KvBytes Key, KvBytes Value, KvLeaseId Lease, 
             options?.KeepTimeToLive ?? false);
     }
 
+    /// <summary>Returns the put of the sum if this is an addition, and otherwise this put.</summary>
+    /// <exception cref="KvPreconditionFailedException">The value is not an integer, or the sum overflows.</exception>
+    public BufferedPut AppliedTo(KvEntry? stored) =>
+        Delta is { } delta ? this with { Value = Counter.ToValue(Counter.Add(stored, delta)), Delta = null } : this;
+
+    /// <summary>Returns the net effect of this put after a write of the same key, where null is a delete.</summary>
+    /// <exception cref="KvPreconditionFailedException">The value is not an integer, or the sum overflows.</exception>
+    public BufferedPut After(BufferedPut? earlier)
+    {
+        var put = (earlier?.Delta, Delta) is ({ } first, { } second)
+            ? this with { Delta = Counter.Add(Key, first, second) } : AppliedTo(earlier?.Entry);
+        // The TTL to keep is the one that the earlier write left, which need not be the stored one.
+        return KeepsTtl
+            ? put with { TimeToLive = earlier?.TimeToLive ?? TimeToLive, KeepsTtl = earlier?.KeepsTtl ?? false } : put;
+    }
+
     public KvOperation ToOperation()
     {
-        var put = KvOperation.Put(Key, Value, Lease);
+        var put = Delta is { } delta ? KvOperation.Increment(Key, delta, Lease) : KvOperation.Put(Key, Value, Lease);
         if (TimeToLive is { } timeToLive) put = put.WithTimeToLive(timeToLive);
         return KeepsTtl ? put.KeepingTimeToLive() : put;
     }

@@ -18,6 +18,12 @@ internal sealed class ReadSet
     public IEnumerable<KvRange> Footprint =>
         _keys.Keys.Select(KvRange.Single).Concat(_intervals.Select(each => each.Interval));
 
+    public bool IsEmpty => _keys.Count == 0 && _intervals.Count == 0;
+
+    /// <summary>The keys that were read by gets, with the revision of their last write or 0.</summary>
+    public IEnumerable<(KvBytes Key, ulong Revision)> Revisions =>
+        _keys.Select(read => (read.Key, RevisionOf(read.Value)));
+
     public bool TryFind(KvBytes key, out KvEntry? entry) => _keys.TryGetValue(key, out entry);
 
     /// <summary>Records a get. The first result for a key stands, so that reads are repeatable.</summary>
@@ -38,7 +44,29 @@ internal sealed class ReadSet
         return added;
     }
 
+    /// <summary>Adds the reads of a closed attempt, which must not contradict these.</summary>
+    /// <returns>The number of key bytes that were added.</returns>
+    public long Add(ReadSet other)
+    {
+        var bytes = 0L;
+        foreach (var (key, entry) in other._keys)
+            if (_keys.TryAdd(key, entry)) bytes += key.Length;
+        foreach (var read in other._intervals) bytes += read.Interval.Start.Length + read.Interval.End.Length;
+        _intervals.AddRange(other._intervals);
+        return bytes;
+    }
+
+    /// <summary>Whether the two sets have read different states of a key.</summary>
+    public bool Contradicts(ReadSet other) => _keys.Any(
+        read => other._keys.TryGetValue(read.Key, out var entry) && RevisionOf(entry) != RevisionOf(read.Value));
+
+    /// <summary>Whether the writes change anything that was read.</summary>
+    public bool Overlaps(WriteBuffer writes) => _keys.Keys.Any(key => writes.TryFind(key, out _))
+        || _intervals.Exists(read => !writes.Within(read.Interval).IsEmpty);
+
     public IEnumerable<KvCompare> ToConditions() =>
-        _keys.Select(read => KvCompare.ModRevision(read.Key).EqualTo(read.Value?.ModRevision ?? 0))
+        _keys.Select(read => KvCompare.ModRevision(read.Key).EqualTo(RevisionOf(read.Value)))
             .Concat(_intervals.Select(read => KvCompare.UnchangedSince(read.Interval, read.Revision)));
+
+    private static ulong RevisionOf(KvEntry? entry) => entry?.ModRevision ?? 0;
 }

@@ -1,21 +1,47 @@
-using System.Buffers.Text;
-using System.Globalization;
 using System.Runtime.CompilerServices;
+using KvStore.Client.Internal.Transactions.Turns;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Internal.Transactions;
 
 /// <summary>One run of a transaction's body, which records its reads and buffers its writes.</summary>
-internal sealed class TransactionAttempt(KvKeyspace keyspace, int number, TimeSpan timeout, CancellationToken run)
-    : IKvTransactionContext
+/// <param name="run">The call that the attempt belongs to.</param>
+/// <param name="number">The attempt's number, from 1.</param>
+/// <param name="hotKeys">The client's hot keys, or null if the attempt must not queue for any.</param>
+/// <param name="turn">A turn that has already started, if there is one.</param>
+/// <param name="updated">The result of <see cref="FindUpdatedKeys"/> for the attempt that conflicted last.</param>
+internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? hotKeys, Turn? turn,
+    Dictionary<KvBytes, ulong>? updated) : IKvTransactionContext, IValueReader
 {
+    /// <summary>The cluster version from which a transaction's put can increment.</summary>
+    private const uint AdditionsVersion = 4;
+
     private readonly Lock _gate = new();
-    private readonly KvReadOptions _readOptions = new() { Timeout = timeout };
+    private readonly KvKeyspace _keyspace = run.Keyspace;
+    private readonly KvReadOptions _readOptions = new() { Timeout = run.Timeout };
+
+    /// <summary>The values that the attempt has read from earlier members of its commit.</summary>
+    private Dictionary<KvBytes, KvEntry?>? _uncommitted;
     private bool _isClosed;
 
     public int Attempt => number;
 
-    public IKvSerializer Serializer => keyspace.Serializer;
+    public IKvSerializer Serializer => _keyspace.Serializer;
+
+    /// <summary>An attempt takes at most one turn, so that queues cannot wait for each other.</summary>
+    public Turn? Turn { get; private set; } = turn;
+
+    public bool HasReadUncommitted => _uncommitted is not null;
+
+    /// <summary>Whether the body has asked for anything but the values of single keys.</summary>
+    public bool HasReadMetadata { get; private set; }
+
+    /// <summary>All keys and intervals that the closed attempt has used.</summary>
+    public IEnumerable<KvRange> Footprint => Reads.Footprint.Concat(Writes.Footprint)
+        .Concat(_uncommitted?.Keys.Select(KvRange.Single) ?? []);
+
+    /// <summary>The part of the footprint that is read or incremented, which other clients may have reserved.</summary>
+    public IEnumerable<KvRange> ContestableKeys => Reads.Footprint.Concat(Writes.AddedKeys.Select(KvRange.Single));
 
     /// <summary>Other classes may use it only after <see cref="Close"/>.</summary>
     public ReadSet Reads { get; } = new();
@@ -29,11 +55,24 @@ internal sealed class TransactionAttempt(KvKeyspace keyspace, int number, TimeSp
         lock (_gate) _isClosed = true;
     }
 
-    public async ValueTask<KvEntry?> GetAsync(KvBytes key, CancellationToken cancellationToken = default)
+    /// <summary>Returns the keys that the closed attempt has read and written, with the revisions it read.</summary>
+    public Dictionary<KvBytes, ulong> FindUpdatedKeys() => Reads.Revisions
+        .Where(read => Writes.TryFind(read.Key, out _)).ToDictionary(read => read.Key, read => read.Revision);
+
+    /// <summary>Queues a closed attempt that has blind increments, so that it can share a commit with others.</summary>
+    public Turn? TryQueueAdditions()
     {
-        await FetchAsync(key, cancellationToken).ConfigureAwait(false);
-        lock (_gate) return Find(key);
+        if (hotKeys is null || Writes.AddedKeys.ToList() is not { Count: > 0 } keys) return null;
+        Turn = new Turn(run, number, hotKeys.Choose(_keyspace.Name, keys), TurnNeed.Nothing, Footprint);
+        hotKeys.Enqueue(Turn, keys);
+        return Turn;
     }
+
+    public ValueTask<KvEntry?> GetAsync(KvBytes key, CancellationToken cancellationToken = default) =>
+        GetAsync(key, ReadScope.Entry, cancellationToken);
+
+    public ValueTask<KvEntry?> GetWithoutMetadataAsync(KvBytes key, CancellationToken cancellationToken) =>
+        GetAsync(key, ReadScope.Value, cancellationToken);
 
     public void Put(KvBytes key, KvBytes value, KvWriteOptions? options = null)
     {
@@ -67,13 +106,29 @@ internal sealed class TransactionAttempt(KvKeyspace keyspace, int number, TimeSp
     public async ValueTask<long> IncrementAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        await FetchAsync(key, cancellationToken).ConfigureAwait(false);
+        await FetchAsync(key, ReadScope.Value, cancellationToken).ConfigureAwait(false);
         // One critical section reads and writes, so that concurrent increments of a key within the body add up.
         lock (_gate)
         {
-            var sum = Add(Find(key), delta);
-            Writes.Put(BufferedPut.Of(key, sum.ToString(CultureInfo.InvariantCulture), options));
+            var sum = Counter.Add(Find(key), delta);
+            Writes.Put(BufferedPut.Of(key, Counter.ToValue(sum), options));
             return sum;
+        }
+    }
+
+    public async ValueTask AddAsync(KvBytes key, long delta = 1, KvWriteOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        if (_keyspace.Client.Dispatcher.Topology.ClusterVersion < AdditionsVersion)
+        {
+            await IncrementAsync(key, delta, options, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+        var addition = BufferedPut.Of(key, default, options) with { Delta = delta };
+        lock (_gate)
+        {
+            ThrowIfClosed();
+            Writes.Put(addition);
         }
     }
 
@@ -83,7 +138,7 @@ internal sealed class TransactionAttempt(KvKeyspace keyspace, int number, TimeSp
         lock (_gate) ThrowIfClosed();
         options = KvKeyspace.Checked((options ?? new()) with
         {
-            Consistency = KvConsistency.Linearizable, Timeout = options?.Timeout ?? timeout,
+            Consistency = KvConsistency.Linearizable, Timeout = options?.Timeout ?? run.Timeout,
         });
         return ReadAsync(KeyIntervals.Copy(range), options, cancellationToken);
     }
@@ -98,7 +153,7 @@ internal sealed class TransactionAttempt(KvKeyspace keyspace, int number, TimeSp
             return count;
         }
         if (KeyIntervals.WithValidStart(range) is not { } interval) return 0;
-        var pages = keyspace.Pager(new KvScanOptions { Timeout = timeout })
+        var pages = _keyspace.Pager(new KvScanOptions { Timeout = run.Timeout })
             .CountPagesAsync(KeyIntervals.Copy(interval), TokenOf(cancellationToken));
         await foreach (var page in pages.ConfigureAwait(false))
         {
@@ -117,7 +172,7 @@ internal sealed class TransactionAttempt(KvKeyspace keyspace, int number, TimeSp
         // Buffered deletes may hide stored keys, so the limit can only size the pages.
         var pageSize = options is { PageSize: 0, Limit: > 0 and < int.MaxValue } && !own.DeletesIntervals
             ? (int)Math.Min(options.Limit + own.KeyCount, int.MaxValue) : options.PageSize;
-        var pages = keyspace.Pager(options with { PageSize = pageSize })
+        var pages = _keyspace.Pager(options with { PageSize = pageSize })
             .ReadPagesAsync(interval, TokenOf(cancellationToken));
         ScannedInterval? scanned = null;
         await foreach (var page in pages.ConfigureAwait(false))
@@ -138,8 +193,9 @@ internal sealed class TransactionAttempt(KvKeyspace keyspace, int number, TimeSp
     {
         var stored = page.Response.Kvs.Select(KvEntry.From);
         if (own.IsEmpty) return stored;
-        var written = own.PutsIn(page.Covered)
-            .Select(put => options.Content == KvScanContent.KeysOnly ? put.Entry with { Value = default } : put.Entry);
+        var byKey = own.AddedKeys.Any() ? stored.ToDictionary(entry => entry.Key, entry => (KvEntry?)entry) : null;
+        var written = own.PutsIn(page.Covered).Select(put => options.Content == KvScanContent.KeysOnly
+            ? put.Entry with { Value = default } : put.AppliedTo(byKey?.GetValueOrDefault(put.Key)).Entry);
         var all = stored.Where(entry => !own.TryFind(entry.Key, out _)).Concat(written);
         return options.Order == KvScanOrder.Ascending
             ? all.OrderBy(entry => entry.Key, KeyIntervals.KeyOrder)
@@ -160,25 +216,66 @@ internal sealed class TransactionAttempt(KvKeyspace keyspace, int number, TimeSp
         lock (_gate)
         {
             ThrowIfClosed();
+            HasReadMetadata = true;
             return Writes.Within(range);
         }
     }
 
-    /// <summary>Reads a key from the cluster, unless this attempt has already read or written it.</summary>
-    private async ValueTask FetchAsync(KvBytes key, CancellationToken cancellationToken)
+    private async ValueTask<KvEntry?> GetAsync(KvBytes key, ReadScope scope, CancellationToken cancellationToken)
+    {
+        await FetchAsync(key, scope, cancellationToken).ConfigureAwait(false);
+        lock (_gate) return Find(key);
+    }
+
+    /// <summary>Makes a key known to <see cref="Find"/>. If the key is hot, it first waits for a turn.</summary>
+    private async ValueTask FetchAsync(KvBytes key, ReadScope scope, CancellationToken cancellationToken)
     {
         KvKeyspace.CheckKey(key);
+        KvBytes copy;
+        Turn? awaited;
         lock (_gate)
         {
             ThrowIfClosed();
-            if (Writes.TryFind(key, out _) || Reads.TryFind(key, out _)) return;
+            if ((Writes.TryFind(key, out var put) && put is not { IsAddition: true }) || Reads.TryFind(key, out _))
+                return;
+            HasReadMetadata |= scope == ReadScope.Entry;
+            copy = key.ToArray();
+            if (Turn is null && hotKeys?.IsHot(_keyspace.Name, copy) == true)
+                hotKeys.Enqueue(Turn = NewTurn(copy, scope), []);
+            awaited = Turn;
         }
-        KvBytes copy = key.ToArray();
-        var entry = await keyspace.GetAsync(copy, _readOptions, TokenOf(cancellationToken)).ConfigureAwait(false);
+        var token = TokenOf(cancellationToken);
+        if (awaited is not null && await awaited.Started.WaitAsync(token).ConfigureAwait(false) is { } commit
+            && TryFetchFrom(commit, copy, scope))
+            return;
+        var entry = await _keyspace.GetAsync(copy, _readOptions, token).ConfigureAwait(false);
         lock (_gate)
         {
             ThrowIfClosed();
-            Reads.Add(copy, entry);
+            if (Turn is not null || hotKeys is null || updated is null || !updated.TryGetValue(copy, out var revision)
+                || revision == (entry?.ModRevision ?? 0))
+            {
+                Reads.Add(copy, entry);
+                return;
+            }
+            // Another writer has changed a key that this transaction updates, so the key is contended.
+            hotKeys.EnqueueAfterConflict(Turn = NewTurn(copy, scope));
+        }
+        await FetchAsync(copy, scope, cancellationToken).ConfigureAwait(false);
+    }
+
+    private Turn NewTurn(KvBytes key, ReadScope scope) =>
+        new(run, number, key, scope == ReadScope.Value ? TurnNeed.Value : TurnNeed.Entry, Reads.Footprint.ToList());
+
+    private bool TryFetchFrom(SharedCommit commit, KvBytes key, ReadScope scope)
+    {
+        lock (_gate)
+        {
+            ThrowIfClosed();
+            if (!commit.TryRead(key, scope, out var entry, out var isStored)) return false;
+            if (isStored) Reads.Add(key, entry);
+            else (_uncommitted ??= []).TryAdd(key, entry);
+            return true;
         }
     }
 
@@ -186,27 +283,11 @@ internal sealed class TransactionAttempt(KvKeyspace keyspace, int number, TimeSp
     private KvEntry? Find(KvBytes key)
     {
         ThrowIfClosed();
-        if (Writes.TryFind(key, out var put)) return put?.Entry;
-        return Reads.TryFind(key, out var entry) ? entry : null;
+        if (!Reads.TryFind(key, out var entry)) _uncommitted?.TryGetValue(key, out entry);
+        return Writes.TryFind(key, out var put) ? put?.AppliedTo(entry).Entry : entry;
     }
 
-    /// <summary>Accepts the same numbers as an increment outside a transaction.</summary>
-    private static long Add(KvEntry? entry, long delta)
-    {
-        if (entry is not { } stored) return delta;
-        var text = stored.Value.Span;
-        if (text is [] or [(byte)'+', ..] || !Utf8Parser.TryParse(text, out long number, out var consumed)
-            || consumed != text.Length)
-            throw new KvPreconditionFailedException(
-                $"increment {FailureTranslation.Show(stored.Key.Span)}: the value is not a 64-bit decimal integer");
-        var sum = (Int128)number + delta;
-        return sum >= long.MinValue && sum <= long.MaxValue
-            ? (long)sum
-            : throw new KvPreconditionFailedException(
-                $"increment {FailureTranslation.Show(stored.Key.Span)}: the sum would overflow a 64-bit integer");
-    }
-
-    private CancellationToken TokenOf(CancellationToken call) => call.CanBeCanceled ? call : run;
+    private CancellationToken TokenOf(CancellationToken call) => call.CanBeCanceled ? call : run.Cancellation;
 
     private void ThrowIfClosed()
     {

@@ -20,17 +20,33 @@ internal sealed class WriteBuffer
     /// <summary>All keys and intervals that the attempt writes.</summary>
     public IEnumerable<KvRange> Footprint => _keys.Keys.Select(KvRange.Single).Concat(_deleted);
 
-    public void Put(BufferedPut put)
+    /// <summary>The keys that get a blind increment.</summary>
+    public IEnumerable<KvBytes> AddedKeys =>
+        _keys.Where(write => write.Value is { IsAddition: true }).Select(write => write.Key);
+
+    public long Bytes => _keys.Sum(write => (long)write.Key.Length + (write.Value?.Value.Length ?? 0));
+
+    /// <exception cref="KvPreconditionFailedException">An addition cannot follow the key's earlier write.</exception>
+    public void Put(BufferedPut put) => _keys[put.Key] = TryFind(put.Key, out var earlier) ? put.After(earlier) : put;
+
+    /// <summary>
+    /// Adds the writes of a later transaction, or changes nothing and returns false. Only a put without a lease can be
+    /// replaced, and only by a put, so watchers see every creation and deletion, and the nodes check every lease.
+    /// </summary>
+    public bool TryAppend(WriteBuffer later)
     {
-        if (put.KeepsTtl && TryFind(put.Key, out var earlier))
+        if (!IsEmpty && (DeletesIntervals || later.DeletesIntervals) && !later.IsEmpty) return false;
+        var combined = new List<(KvBytes Key, BufferedPut? Put)>(later._keys.Count);
+        foreach (var (key, put) in later._keys)
         {
-            // The TTL to keep is the one that the earlier write left, which need not be the stored one.
-            put = put with
-            {
-                TimeToLive = earlier?.TimeToLive ?? put.TimeToLive, KeepsTtl = earlier?.KeepsTtl ?? false,
-            };
+            if (!_keys.TryGetValue(key, out var earlier)) combined.Add((key, put));
+            else if (put is not null && earlier is { Lease.IsNone: true } && TryCombine(earlier, put) is { } both)
+                combined.Add((key, both));
+            else return false;
         }
-        _keys[put.Key] = put;
+        foreach (var (key, put) in combined) _keys[key] = put;
+        if (later.DeletesIntervals) _deleted = later._deleted;
+        return true;
     }
 
     public void Delete(KvBytes key) => _keys[key.ToArray()] = null;
@@ -75,6 +91,20 @@ internal sealed class WriteBuffer
                 rest = rest with { Start = KvRange.Single(key).End };
             }
             if (KeyIntervals.WithValidStart(rest) is { } last) yield return KvOperation.Delete(last);
+        }
+    }
+
+    /// <returns>Null if an addition would fail, or if its failure on the nodes would be hidden.</returns>
+    private static BufferedPut? TryCombine(BufferedPut earlier, BufferedPut later)
+    {
+        if (earlier.IsAddition && !later.IsAddition) return null;
+        try
+        {
+            return later.After(earlier);
+        }
+        catch (KvPreconditionFailedException)
+        {
+            return null;
         }
     }
 }

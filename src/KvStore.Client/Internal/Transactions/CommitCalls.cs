@@ -1,0 +1,66 @@
+using Google.Protobuf;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Internal.Transactions;
+
+/// <summary>The calls that commit buffered writes and reserve keys.</summary>
+internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, CancellationToken cancellationToken)
+{
+    /// <summary>The number of conflicts after which every attempt of a transaction runs under a reservation.</summary>
+    public const int ConflictsBeforeReservation = 3;
+
+    /// <summary>Applies the writes if the reads are still valid. Without writes, it only validates.</summary>
+    /// <returns>False if there was a conflict.</returns>
+    public async Task<bool> CommitAsync(ReadSet reads, WriteBuffer? writes, KvFence? fence, ByteString reservation)
+    {
+        var transaction = keyspace.Transaction().AcrossRanges().When(reads.ToConditions())
+            .Then(writes?.ToOperations() ?? []).TakingOver(reservation);
+        if (transaction.IsEmpty) return true;
+        var commit = new KvWriteOptions { Timeout = timeout, Fence = fence };
+        return (await transaction.CommitAsync(commit, cancellationToken).ConfigureAwait(false)).Succeeded;
+    }
+
+    /// <summary>Keeps other writers away from the keys. The nodes grant reservations in order of arrival.</summary>
+    /// <param name="intervals">Sorted and disjoint intervals, at least one.</param>
+    /// <param name="conflicts">The number of conflicts so far, which sets the pause after a failure.</param>
+    /// <returns>The reservation, or an empty string if the next attempt has to run without one.</returns>
+    public async Task<ByteString> ReserveAsync(List<KvRange> intervals, int conflicts)
+    {
+        var client = keyspace.Client;
+        var request = new ReserveKeysRequest { Keyspace = keyspace.Name };
+        request.Intervals.AddRange(intervals.Select(KeyIntervals.ToMessage));
+        try
+        {
+            var response = await new RepeatedCalls(client).CallForKeyAsync("reserve_keys", keyspace.Name,
+                intervals[0].Start, timeout,
+                (invoker, call) => new Kv.KvClient(invoker).ReserveKeysAsync(request, call).ResponseAsync,
+                cancellationToken, attemptMax: timeout).ConfigureAwait(false);
+            return response.Reservation;
+        }
+        catch (KvException e)
+        {
+            // Isolation does not depend on the reservation. If the cause persists, the next read or commit reports it.
+            Log.NotReserved(client.Dispatcher.Log, conflicts, e.Message);
+            await Task.Delay(client.Dispatcher.Pause(Math.Max(0, conflicts - ConflictsBeforeReservation)),
+                client.Options.TimeProvider, cancellationToken).ConfigureAwait(false);
+            return ByteString.Empty;
+        }
+    }
+
+    /// <summary>Releases a reservation that no commit has taken over, with a transaction that writes nothing.</summary>
+    /// <param name="reservation">The reservation.</param>
+    /// <param name="key">One of the reserved keys.</param>
+    public async Task ReleaseAsync(ByteString reservation, KvBytes key)
+    {
+        var reads = new ReadSet();
+        reads.Add(key, null);
+        try
+        {
+            await CommitAsync(reads, null, null, reservation).ConfigureAwait(false);
+        }
+        catch (KvException e)
+        {
+            Log.ReservationLeft(keyspace.Client.Dispatcher.Log, e.Message);
+        }
+    }
+}

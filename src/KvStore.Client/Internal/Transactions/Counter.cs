@@ -1,0 +1,32 @@
+using System.Buffers.Text;
+using System.Globalization;
+
+namespace KvStore.Client.Internal.Transactions;
+
+/// <summary>The arithmetic of increments. It accepts the same numbers as the nodes.</summary>
+internal static class Counter
+{
+    /// <exception cref="KvPreconditionFailedException">The value is not an integer, or the sum overflows.</exception>
+    public static long Add(KvEntry? entry, long delta)
+    {
+        if (entry is not { } stored) return delta;
+        var text = stored.Value.Span;
+        if (text is [] or [(byte)'+', ..] || !Utf8Parser.TryParse(text, out long number, out var consumed)
+            || consumed != text.Length)
+            throw new KvPreconditionFailedException(
+                $"increment {FailureTranslation.Show(stored.Key.Span)}: the value is not a 64-bit decimal integer");
+        return Add(stored.Key, number, delta);
+    }
+
+    /// <exception cref="KvPreconditionFailedException">The sum overflows.</exception>
+    public static long Add(KvBytes key, long number, long delta)
+    {
+        var sum = (Int128)number + delta;
+        return sum >= long.MinValue && sum <= long.MaxValue
+            ? (long)sum
+            : throw new KvPreconditionFailedException(
+                $"increment {FailureTranslation.Show(key.Span)}: the sum would overflow a 64-bit integer");
+    }
+
+    public static KvBytes ToValue(long number) => number.ToString(CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,91 @@
+namespace KvStore.Client.Internal.Transactions.Turns;
+
+/// <summary>Attempts that have run one after another, and that commit as one transaction.</summary>
+/// <remarks>
+/// The commit has the conditions of all members and the net effect of their writes. No member has read from the cluster
+/// what an earlier member writes. If the conditions hold, every member has therefore seen the stored state plus the
+/// writes of its predecessors, as if the members had run in order at the moment of the commit. That moment lies within
+/// the call of each member, because none returns before the commit.
+/// </remarks>
+/// <param name="first">The first turn, whose fence and timeout apply to the commit.</param>
+/// <param name="reserved">The reserved intervals, or null without a reservation.</param>
+internal sealed class SharedCommit(Turn first, List<KvRange>? reserved)
+{
+    public const int MembersMax = 256;
+
+    /// <summary>The size from which the commit admits no further member.</summary>
+    private const int BytesEnough = 256 << 10;
+
+    /// <summary>A body that has lost its turn may still read while the queue adds the next member.</summary>
+    private readonly Lock _gate = new();
+    private readonly List<FinishedAttempt> _members = [];
+    private long _bytes;
+
+    public IReadOnlyList<FinishedAttempt> Members => _members;
+
+    public ReadSet Reads { get; } = new();
+
+    public WriteBuffer Writes { get; } = new();
+
+    /// <summary>An attempt that has thrown is validated without its fence.</summary>
+    public KvFence? Fence => _members.Exists(member => member.Writes is not null) ? first.Run.Options.Fence : null;
+
+    /// <summary>Whether an attempt is likely to fit in. <see cref="TryAdd"/> decides after its body has run.</summary>
+    public bool Admits(Turn turn)
+    {
+        if (turn.Run.Options.Fence != first.Run.Options.Fence || turn.Run.Timeout != first.Run.Timeout) return false;
+        if (!Covers(turn.Footprint)) return false;
+        // Reads that precede the reservation may be stale, and must not starve a transaction that has lost so often.
+        if (first.Conflicts >= CommitCalls.ConflictsBeforeReservation && !turn.IsRetry) return false;
+        if (_members.Count == 0) return true;
+        if (_members.Count == MembersMax || _bytes >= BytesEnough || _members[0].Turn.Need == TurnNeed.OwnCommit)
+            return false;
+        return turn.Need switch
+        {
+            TurnNeed.Nothing => true,
+            TurnNeed.Value => !Writes.TryFind(turn.Key, out var put) || put is not { IsAddition: true },
+            TurnNeed.Entry => !Writes.TryFind(turn.Key, out _),
+            _ => false,
+        };
+    }
+
+    /// <summary>
+    /// Whether the reservation includes the keys. A commit that holds a reservation and waits for another one could
+    /// block both until they expire.
+    /// </summary>
+    public bool Covers(IEnumerable<KvRange> keys) =>
+        reserved is null || keys.All(each => reserved.Exists(held => KeyIntervals.Overlap(held, each) == each));
+
+    /// <summary>Whether the commit both reads and writes a key.</summary>
+    public bool Updates(KvBytes key) => Reads.TryFind(key, out _) && Writes.TryFind(key, out _);
+
+    /// <summary>Looks for a key among the reads and writes of the members. Thread-safe.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="scope">What the reader can see of the entry.</param>
+    /// <param name="entry">The entry, or null if the key does not exist.</param>
+    /// <param name="isStored">Whether the entry was read from the cluster, and not written by a member.</param>
+    public bool TryRead(KvBytes key, ReadScope scope, out KvEntry? entry, out bool isStored)
+    {
+        lock (_gate)
+        {
+            isStored = !Writes.TryFind(key, out var put);
+            if (isStored) return Reads.TryFind(key, out entry);
+            entry = put?.Entry;
+            return scope == ReadScope.Value && put is not { IsAddition: true };
+        }
+    }
+
+    /// <summary>Adds an attempt, unless it cannot follow the members. Then nothing changes.</summary>
+    public bool TryAdd(FinishedAttempt finished)
+    {
+        var reads = finished.Attempt.Reads;
+        lock (_gate)
+        {
+            if (reads.Overlaps(Writes) || reads.Contradicts(Reads)) return false;
+            if (finished.Writes is { } writes && !Writes.TryAppend(writes)) return false;
+            _bytes += Reads.Add(reads) + (finished.Writes?.Bytes ?? 0);
+            _members.Add(finished);
+            return true;
+        }
+    }
+}

@@ -1,0 +1,14 @@
+namespace KvStore.Client.Internal.Transactions.Turns;
+
+/// <summary>What has become of an attempt that had a turn.</summary>
+internal enum TurnOutcome
+{
+    /// <summary>Its reads were valid, and its writes have been applied.</summary>
+    Committed,
+
+    /// <summary>Nothing has been applied, and the body must run again.</summary>
+    Conflicted,
+
+    /// <summary>The attempt is not part of any commit, and must commit by itself.</summary>
+    Dismissed,
+}

@@ -1,0 +1,230 @@
+using System.Diagnostics;
+using Google.Protobuf;
+
+namespace KvStore.Client.Internal.Transactions.Turns;
+
+/// <summary>
+/// The attempts of one client that use a hot key. Their bodies run one at a time, in order of arrival, and as many as
+/// possible form one <see cref="SharedCommit"/>. The queue affects only order and speed: the conditions of the commit
+/// provide the isolation.
+/// </summary>
+internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes> keys, TimeProvider time)
+{
+    /// <summary>The reservation for further waiting turns stops growing at this number of intervals.</summary>
+    private const int ReservedIntervalsEnough = 1000;
+
+    /// <summary>How long a key stays hot after the last sign of contention.</summary>
+    private static readonly TimeSpan CoolingTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a commit admits members, which limits the delay that slow bodies cause.</summary>
+    private static readonly TimeSpan AdmissionTime = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>
+    /// How long a body or a call may hold up the queue before the waiting attempts are dismissed. The body may be
+    /// waiting for one of them, and in an outage their timeouts must not add up.
+    /// </summary>
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly ReservationPolicy _policy = new();
+
+    /// <summary>The keys of the last member, which the next bodies probably use too.</summary>
+    private IEnumerable<KvRange> _usualFootprint = [];
+
+    // The table's lock guards the following fields.
+    private readonly LinkedList<Turn> _waiting = [];
+    private TaskCompletionSource? _arrival;
+    private long? _heatedAt;
+    private bool _isClosed;
+
+    /// <summary>The caller holds the table's lock.</summary>
+    public bool IsHot => TimeUntilCool > TimeSpan.Zero;
+
+    private TimeSpan TimeUntilCool => _heatedAt is { } at ? CoolingTime - time.GetElapsedTime(at) : TimeSpan.Zero;
+
+    /// <summary>The caller holds the table's lock.</summary>
+    public void Heat() => _heatedAt = time.GetTimestamp();
+
+    /// <summary>The caller holds the table's lock.</summary>
+    public void Add(Turn turn)
+    {
+        _waiting.AddLast(turn);
+        _arrival?.TrySetResult();
+    }
+
+    /// <summary>Serves the turns until none is left and the key has cooled. It reports failures to the turns.</summary>
+    public async Task ServeAsync()
+    {
+        while (await TakeFirstAsync().ConfigureAwait(false) is { } first)
+        {
+            Activity.Current = first.Trace;
+            SharedCommit? commit = null;
+            try
+            {
+                var calls = new CommitCalls(keyspace, first.Run.Timeout, CancellationToken.None);
+                (var reservation, commit) = await BeginAsync(first, calls).ConfigureAwait(false);
+                await CollectAsync(first, commit).ConfigureAwait(false);
+                var wasTakenOver = await CommitAsync(commit, calls, reservation).ConfigureAwait(false);
+                if (!wasTakenOver && !reservation.IsEmpty)
+                    await WatchAsync(calls.ReleaseAsync(reservation, first.Key)).ConfigureAwait(false);
+            }
+            catch (Exception e)
+            {
+                // The members share the commit's fate, including an unknown outcome.
+                foreach (var member in commit?.Members ?? []) member.Turn.Fail(e);
+                first.Fail(e);
+                Close();
+            }
+        }
+    }
+
+    private async Task<(ByteString Reservation, SharedCommit Commit)> BeginAsync(Turn first, CommitCalls calls)
+    {
+        if (!_policy.Reserves(first)) return (ByteString.Empty, new SharedCommit(first, null));
+        List<Turn> next;
+        lock (table.Gate) next = [.. _waiting.Take(SharedCommit.MembersMax - 1)];
+        var footprint = first.Footprint.ToHashSet();
+        foreach (var more in next.Select(turn => turn.Footprint).Prepend(_usualFootprint))
+            footprint.UnionWith(more.Take(Math.Max(0, ReservedIntervalsEnough - footprint.Count)));
+        var intervals = KeyIntervals.Union(footprint);
+        var reserving = calls.ReserveAsync(intervals, first.Conflicts);
+        await WatchAsync(reserving).ConfigureAwait(false);
+        var reservation = await reserving.ConfigureAwait(false);
+        if (reservation.IsEmpty) _policy.Suspend();
+        return (reservation, new SharedCommit(first, reservation.IsEmpty ? null : intervals));
+    }
+
+    private async Task CollectAsync(Turn first, SharedCommit commit)
+    {
+        var started = time.GetTimestamp();
+        for (var turn = first; turn is not null;
+             turn = time.GetElapsedTime(started) < AdmissionTime ? TakeAdmitted(commit) : null)
+        {
+            var cancellation = turn.Run.Cancellation;
+            Task finishing = turn.Finished.WaitAsync(StallTimeout, time, cancellation);
+            turn.Start(commit);
+            await finishing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (cancellation.IsCancellationRequested) turn.Decide(TurnOutcome.Dismissed);
+            else if (turn.Finished.IsCompleted) Collect(await turn.Finished.ConfigureAwait(false), commit);
+            else
+            {
+                turn.Decide(TurnOutcome.Dismissed);
+                Close();
+            }
+        }
+    }
+
+    private void Collect(FinishedAttempt finished, SharedCommit commit)
+    {
+        var (turn, attempt, _) = finished;
+        // A retry is exempt, because a body may use different keys each time.
+        if (!turn.IsRetry && !turn.IsLastAttempt && !commit.Covers(attempt.ContestableKeys))
+        {
+            _policy.Suspend();
+            Repeat(finished, turn.Need);
+        }
+        else if (commit.TryAdd(finished)) _usualFootprint = attempt.Footprint;
+        else Repeat(finished, turn.IsRetry || attempt.HasReadMetadata ? TurnNeed.FirstPlace : TurnNeed.Value);
+    }
+
+    /// <returns>Whether a commit has reached the nodes, and so has released the reservation.</returns>
+    private async Task<bool> CommitAsync(SharedCommit commit, CommitCalls calls, ByteString reservation)
+    {
+        var members = commit.Members;
+        bool isValid;
+        try
+        {
+            var committing = calls.CommitAsync(commit.Reads, commit.Writes, commit.Fence, reservation);
+            await WatchAsync(committing).ConfigureAwait(false);
+            isValid = await committing.ConfigureAwait(false);
+        }
+        catch (KvException e) when (e is { OutcomeUnknown: false, IsTransient: false })
+        {
+            // Only separate commits can show which member the nodes have refused.
+            if (members is [var only]) only.Turn.Fail(e);
+            else foreach (var member in members.Reverse()) Repeat(member, TurnNeed.OwnCommit);
+            return false;
+        }
+
+        if (members.Count == 0) return false;
+        lock (table.Gate)
+        {
+            var isContended = members.Count > 1 || _waiting.Count > 0 || !isValid || !reservation.IsEmpty;
+            if (isContended && keys.Exists(commit.Updates)) Heat();
+        }
+        if (isValid)
+        {
+            _policy.Committed();
+            foreach (var member in members) member.Turn.Decide(TurnOutcome.Committed);
+        }
+        else
+        {
+            _policy.Conflicted();
+            foreach (var member in members.Reverse()) Repeat(member, member.Turn.Need);
+        }
+        return !commit.Reads.IsEmpty || !commit.Writes.IsEmpty;
+    }
+
+    /// <summary>Reports a conflict, and puts the next attempt at the head of the queue.</summary>
+    private void Repeat(FinishedAttempt finished, TurnNeed need)
+    {
+        Turn? next = null;
+        lock (table.Gate)
+        {
+            if (!_isClosed && !finished.Turn.IsLastAttempt)
+                _waiting.AddFirst(next = finished.Turn.ForNextAttempt(need, finished.Attempt.Footprint));
+        }
+        finished.Turn.Decide(TurnOutcome.Conflicted, next);
+    }
+
+    /// <summary>Waits until a call has completed in any way, and closes the queue if the call stalls.</summary>
+    private async Task WatchAsync(Task call)
+    {
+        await call.WaitAsync(StallTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!call.IsCompleted) Close();
+        await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <returns>The next turn, or null when the queue has been closed.</returns>
+    private async ValueTask<Turn?> TakeFirstAsync()
+    {
+        while (true)
+        {
+            Task arrival;
+            TimeSpan left;
+            lock (table.Gate)
+            {
+                if (TakeAdmitted(null) is { } turn) return turn;
+                left = TimeUntilCool;
+                if (left <= TimeSpan.Zero) Close();
+                if (_isClosed) return null;
+                arrival = (_arrival = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+            await arrival.WaitAsync(left + TimeSpan.FromMilliseconds(1), time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Takes the oldest turn, unless it must wait for the next commit.</summary>
+    private Turn? TakeAdmitted(SharedCommit? commit)
+    {
+        lock (table.Gate)
+        {
+            if (_waiting.First?.Value is not { } turn || commit?.Admits(turn) == false) return null;
+            _waiting.RemoveFirst();
+            return turn;
+        }
+    }
+
+    /// <summary>Dismisses the waiting turns. Later transactions no longer find this queue.</summary>
+    private void Close()
+    {
+        lock (table.Gate)
+        {
+            if (_isClosed) return;
+            _isClosed = true;
+            table.Remove(keyspace.Name, keys);
+            foreach (var turn in _waiting) turn.Decide(TurnOutcome.Dismissed);
+            _waiting.Clear();
+        }
+    }
+}
