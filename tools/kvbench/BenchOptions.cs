@@ -16,6 +16,7 @@ internal enum LoadKind
     Txn64,
     Transfer,
     HotPair,
+    HotAdd,
 }
 
 /// <summary>One measurement.</summary>
@@ -30,6 +31,8 @@ internal sealed record BenchOptions
           --op transfer          transactions that compare and write two keys, which only their caller uses
           --op hotpair           (KvStore only) all callers transfer between the same two keys with RunAsync. There
                                  is no warm-up, and the measurement lasts until the last call has returned.
+          --op hotadd            the same with blind increments (AddAsync)
+          --hot-ranges 1|2       the number of ranges in which those two keys lie (default 2)
           --callers N            calls at once (default 64)
           --keys N               different keys (default 10000)
           --fill yes|no          write them all before gets (default yes)
@@ -56,6 +59,11 @@ internal sealed record BenchOptions
 
     public int Keys { get; init; }
 
+    /// <summary>The number of ranges in which the two hot keys lie.</summary>
+    public int HotRanges { get; init; }
+
+    public bool UsesHotKeys => Load is LoadKind.HotPair or LoadKind.HotAdd;
+
     /// <summary>Whether all keys are written before gets are measured.</summary>
     public bool Fills { get; init; }
 
@@ -79,6 +87,7 @@ internal sealed record BenchOptions
             Load = Arguments.Named<LoadKind>("op", arguments.Take("op") ?? "put"),
             Callers = (int)arguments.Take("callers", 64, 1, 100_000),
             Keys = (int)arguments.Take("keys", 10000, 1, 100_000_000),
+            HotRanges = (int)arguments.Take("hot-ranges", 2, 1, 2),
             Fills = (arguments.Take("fill") ?? "yes") switch { "yes" => true, "no" => false,
                 var other => throw new UsageException($"--fill is '{other}'; expected yes or no") },
             KeyBytes = (int)arguments.Take("key-bytes", 16, 12, 4096),
@@ -93,8 +102,8 @@ internal sealed record BenchOptions
         if (options.Load == LoadKind.Transfer && options.Keys < options.Callers * TransferAccounts.KeysPerCaller)
             throw new UsageException(
                 $"--op transfer needs {TransferAccounts.KeysPerCaller} keys per caller; raise --keys");
-        if (options is { Load: LoadKind.HotPair, Target: TargetKind.Etcd or TargetKind.DotNext })
-            throw new UsageException("--op hotpair needs --target session or unary");
+        if (options is { UsesHotKeys: true, Target: TargetKind.Etcd or TargetKind.DotNext })
+            throw new UsageException("--op hotpair and --op hotadd need --target session or unary");
         return options.Load == LoadKind.Txn64 && options.Target != TargetKind.Etcd
             ? throw new UsageException("--op txn64 is for --target etcd only") : options;
     }

@@ -32,7 +32,7 @@ internal sealed class LoadRun
         if (_options is { Load: LoadKind.Get, Fills: true }) await FillAsync().ConfigureAwait(false);
         var callers = Enumerable.Range(0, _options.Callers).Select(CallAsync).ToArray();
         // A call that waits for contended keys can outlast the measured time, and must still count for the p99.
-        var countsAllCalls = _options.Load == LoadKind.HotPair;
+        var countsAllCalls = _options.UsesHotKeys;
         if (!countsAllCalls) await Task.Delay(TimeSpan.FromSeconds(_options.WarmUpSeconds)).ConfigureAwait(false);
         _measuring = true;
         var started = Stopwatch.GetTimestamp();

@@ -6,8 +6,8 @@ namespace KvStore.Bench;
 /// <summary>Transactions across ranges through this repository's SDK.</summary>
 internal sealed class TransactionTarget : ITarget
 {
-    // These keys lie in different ranges, and no other load writes values to them that are not numbers.
-    private const string HotSource = "b-hot", HotTarget = "j-hot";
+    /// <summary>No other load writes values to these keys that are not numbers.</summary>
+    private readonly KvBytes _hotSource, _hotTarget;
     private readonly LoadKind _load;
     private readonly KvClient _client;
     private readonly TransferAccounts _accounts;
@@ -15,13 +15,18 @@ internal sealed class TransactionTarget : ITarget
     public TransactionTarget(BenchOptions options, KvClient client)
     {
         (_load, _client) = (options.Load, client);
+        (_hotSource, _hotTarget) = options.HotRanges == 1 ? ("b-hot/1", "b-hot/2") : ("b-hot", "j-hot");
         _accounts = new TransferAccounts(options.Callers, new BenchKeys(options), CommitAsync);
     }
 
     public int OperationsPerCall => 1;
 
-    public ValueTask CallAsync(int caller, int index) =>
-        _load == LoadKind.Transfer ? _accounts.TransferAsync(caller) : new ValueTask(TransferHotPairAsync());
+    public ValueTask CallAsync(int caller, int index) => _load switch
+    {
+        LoadKind.Transfer => _accounts.TransferAsync(caller),
+        LoadKind.HotPair => new ValueTask(TransferHotPairAsync()),
+        _ => new ValueTask(AddToHotPairAsync()),
+    };
 
     public ValueTask FillAsync(int caller, int index) => CallAsync(caller, index);
 
@@ -40,8 +45,14 @@ internal sealed class TransactionTarget : ITarget
 
     private Task TransferHotPairAsync() => _client.RunAsync(async tx =>
     {
-        var source = await tx.IncrementAsync(HotSource, -1).ConfigureAwait(false);
-        var target = await tx.IncrementAsync(HotTarget, 1).ConfigureAwait(false);
+        var source = await tx.IncrementAsync(_hotSource, -1).ConfigureAwait(false);
+        var target = await tx.IncrementAsync(_hotTarget, 1).ConfigureAwait(false);
         if (source + target != 0) throw new InvalidOperationException("The two balances do not add up to zero.");
+    });
+
+    private Task AddToHotPairAsync() => _client.RunAsync(async tx =>
+    {
+        await tx.AddAsync(_hotSource, -1).ConfigureAwait(false);
+        await tx.AddAsync(_hotTarget, 1).ConfigureAwait(false);
     });
 }
