@@ -15,6 +15,7 @@ run() {
 }
 run cross-append kill,partition 8s
 run cross-bank membership,kill 6s
+run hot-keys kill,partition 5s
 run write-skew pause 4s
 run phantom partition 4s
 run bank-restore kill 6s

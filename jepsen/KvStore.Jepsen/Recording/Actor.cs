@@ -14,11 +14,16 @@ namespace KvStore.Jepsen.Recording;
 internal sealed class Actor(ActorRole role, ClusterClient client, Recorder recorder, Random random)
 {
     private int _name = recorder.NewClient();
+    private List<Actor>? _concurrent;
 
     public ActorRole Role => role;
 
     /// <summary>Its own, made from the run's seed.</summary>
     public Random Random => random;
+
+    /// <summary>Returns further sequential clients that share this one's connection, and may call at once.</summary>
+    public IEnumerable<Actor> Concurrent(int count) => _concurrent ??=
+        [.. Enumerable.Range(0, count).Select(_ => new Actor(role, client, recorder, new Random(random.Next())))];
 
     /// <summary>Does a read: when it fails, it certainly had no effect.</summary>
     /// <returns>Whether there was an answer.</returns>

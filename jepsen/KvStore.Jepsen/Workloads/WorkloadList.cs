@@ -38,6 +38,8 @@ internal static class WorkloadList
             () => new CrossBankWorkload(), BankHistory.Judge),
         new("cross-append", "appends to lists across ranges, mixed with snapshots and plain gets and puts",
             () => new CrossAppendWorkload(), Judgement.ByListAppend),
+        new("hot-keys", "concurrent transactions of each client that increment the same two keys",
+            () => new HotKeyWorkload(), HotKeyHistory.Judge),
         new("write-skew", "transactions that read flags in all ranges and change one of them",
             () => new WriteSkewWorkload(), RosterHistory.Judge),
         new("phantom", "transactions that scan all ranges and insert or delete one key",

@@ -54,6 +54,17 @@ public sealed class AcrossRangesHistoryTests : IDisposable
             Check(workload, Answered("change", "3", """["a","h"]""", 0), Answered("snapshot", "3", members, 20)));
 
     [Theory]
+    [InlineData("get", "[2,2]", 40, "Linearizable: 2 transactions counted once")]
+    [InlineData("get", "[2,1]", 40, "found the unequal values 2 and 1")]
+    [InlineData("get", "[1,1]", 40, "found 1, but earlier answers require at least 2")]
+    [InlineData("get", "[2,2]", 0, "found 2, but fewer writes can have taken effect")]
+    [InlineData("incr", "[1,1]", 0, "is the second to return 1")]
+    public void Hot_keys_count_each_transaction_once(string op, string values, long call, string finding) =>
+        Assert.Contains(finding, Check("hot-keys",
+            Answered("incr", null, "[1,1]", 0), Answered("add", null, "null", 20), Answered(op, null, values, call)));
+
+    [Theory]
+    [InlineData("hot-keys", "incr")]
     [InlineData("cross-bank", "transfer")]
     [InlineData("cross-bank", "audit")]
     [InlineData("phantom", "change")]

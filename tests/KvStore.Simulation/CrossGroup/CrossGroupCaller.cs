@@ -138,7 +138,7 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
     }
 
     /// <summary>The outcome is Done only for a write that was applied. A definite refusal becomes Failed.</summary>
-    private async Task<WriteOutcome> WriteAsync(string key, Command command, TrackedWrite? write)
+    public async Task<WriteOutcome> WriteAsync(string key, Command command, TrackedWrite? write)
     {
         var outcome = await client.WriteAsync(key, command);
         if (outcome is { IsDone: true, Result.Status: not CommandStatus.Ok and var status })

@@ -42,6 +42,7 @@ internal static class WorkloadList
         ("cross-order", run => new OrderedWritesWorkload(run, "cross-order"), Runs.AcrossGroups),
         ("cross-restore", run => new RestoreWorkload(run, "cross-restore"), Runs.AcrossGroups),
         ("cross-watch", run => new WatchWorkload(run, "cross-watch"), Runs.AcrossGroups),
+        ("cross-hot", run => new HotKeyWorkload(run, "cross-hot"), Runs.AcrossGroups),
     ];
 
     public static IReadOnlyList<string> Names { get; } = [.. All.Select(each => each.Name), AllAcrossGroups];

@@ -1,0 +1,68 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using KvStore.Client;
+using KvStore.Client.Transactions;
+using KvStore.Jepsen.Recording;
+
+namespace KvStore.Jepsen.Workloads.AcrossRanges;
+
+/// <summary>
+/// Each writer runs several transactions at once on its connection, so that they take turns and share commits. Every
+/// transaction adds one to two keys in different groups, by reading them or blindly. The history treats the pair as one
+/// counter, which <see cref="HotKeyHistory"/> checks.
+/// </summary>
+internal sealed class HotKeyWorkload : IWorkload
+{
+    private const int CallsAtOnce = 4;
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(20);
+    private readonly KeyRing _pairs = new("hot", 2, TimeSpan.FromSeconds(15));
+
+    public async Task StepAsync(Actor actor, CancellationToken stop)
+    {
+        var key = _pairs.Pick(actor.Random);
+        if (actor.Role == ActorRole.Reader) await ReadAsync(actor, key).ConfigureAwait(false);
+        else
+            await Task.WhenAll(actor.Concurrent(CallsAtOnce).Select(caller => IncrementAsync(caller, key)))
+                .ConfigureAwait(false);
+        await Pace.RestAsync(actor, Rest, stop).ConfigureAwait(false);
+    }
+
+    public Task<bool> FinishAsync(Actor actor) => FinalReads.AllAsync(_pairs.Used, key => ReadAsync(actor, key));
+
+    private static string TwinOf(string key) => $"{KeyRing.Prefixes[^1]}/{key}";
+
+    private static Task<bool> IncrementAsync(Actor actor, string key)
+    {
+        var kind = actor.Random.Next(8);
+        return actor.WriteAsync(key, kind < 3 ? HotKeyHistory.Add : HotKeyHistory.Increment, null,
+            client => client.RunAsync<JsonNode?>(async tx =>
+            {
+                if (kind >= 3)
+                    return new JsonArray(await IncrementAsync(tx, key, kind).ConfigureAwait(false),
+                        await IncrementAsync(tx, TwinOf(key), kind).ConfigureAwait(false));
+                await tx.AddAsync(key).ConfigureAwait(false);
+                await tx.AddAsync(TwinOf(key)).ConfigureAwait(false);
+                return null;
+            }));
+    }
+
+    /// <summary>A body that reads a whole entry cannot follow a write of the key in the same commit.</summary>
+    private static async Task<long> IncrementAsync(IKvTransactionContext tx, string key, int kind)
+    {
+        if (kind > 3) return await tx.IncrementAsync(key).ConfigureAwait(false);
+        var sum = NumberIn(await tx.GetAsync(key).ConfigureAwait(false)) + 1;
+        tx.Put(key, sum.ToString(CultureInfo.InvariantCulture));
+        return sum;
+    }
+
+    private static Task<bool> ReadAsync(Actor actor, string key) =>
+        actor.ReadAsync(key, HotKeyHistory.Get, async client =>
+        {
+            var result = await client.Transaction().AcrossRanges()
+                .Then(KvOperation.Get(key), KvOperation.Get(TwinOf(key))).CommitAsync().ConfigureAwait(false);
+            return new JsonArray(NumberIn(result.Get(0).Entry), NumberIn(result.Get(1).Entry));
+        });
+
+    private static long NumberIn(KvEntry? entry) =>
+        entry is { } found ? long.Parse(found.ValueText, CultureInfo.InvariantCulture) : 0;
+}

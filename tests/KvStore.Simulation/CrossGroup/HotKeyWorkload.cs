@@ -1,0 +1,91 @@
+using System.Globalization;
+using Google.Protobuf;
+using KvStore.Simulation.Checks;
+using KvStore.Simulation.Clients;
+using KvStore.Simulation.Running;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Simulation.CrossGroup;
+
+/// <summary>
+/// Each team counts on three hot keys, of which two share a range. A transaction adds one to each key of a pair, either
+/// blindly or by reading the keys under a reservation, as the SDK does. Every counter must be linearizable, and the
+/// first key, which is in both pairs, must always equal the sum of the others.
+/// </summary>
+internal sealed class HotKeyWorkload(SimulationRun run, string name) : TeamWorkload<CounterCheck[]>(run, name)
+{
+    private readonly Dictionary<string, long> _last = [];
+
+    public override void Finish()
+    {
+        foreach (var counter in Teams.SelectMany(team => team))
+            counter.Finish(_last.TryGetValue(counter.Key, out var value) ? value : null);
+    }
+
+    protected override CounterCheck[] NewTeam(string label) =>
+    [
+        new($"k-{label}/total", Run.Findings), new($"k-{label}/near", Run.Findings),
+        new($"c-{label}/far", Run.Findings),
+    ];
+
+    protected override Task StepAsync(CrossGroupCaller caller, CounterCheck[] counters, int member)
+    {
+        CounterCheck[] pair = [counters[0], counters[1 + caller.Random.Next(2)]];
+        if (caller.Random.Chance(50)) Array.Reverse(pair);
+        return caller.Random.Next(10) switch
+        {
+            0 => AuditAsync(caller, counters),
+            < 3 => TakeTurnAsync(caller, pair),
+            _ => CommitAsync(caller, pair, new Transaction { Success = { pair.Select(each => Add(each.Key)) } }),
+        };
+    }
+
+    protected override async Task ReadLastAsync(CrossGroupCaller caller, CounterCheck[] counters)
+    {
+        if (await AuditAsync(caller, counters) is not { } values) return;
+        foreach (var (counter, value) in counters.Zip(values)) _last[counter.Key] = value;
+    }
+
+    private async Task<List<long>?> AuditAsync(CrossGroupCaller caller, CounterCheck[] counters)
+    {
+        var called = caller.Client.Time;
+        if (await caller.ReadSnapshotAsync([.. counters.Select(each => KeyInterval.Of(each.Key))]) is not { } state)
+            return null;
+        var values = counters.Select(each => NumberIn(state.GetValueOrDefault(each.Key))).ToList();
+        foreach (var (counter, value) in counters.Zip(values)) counter.Read(called, caller.Client.Time, value);
+        if (values[0] != values[1] + values[2])
+            Report($"\"{counters[0].Key}\" is {values[0]}, but the other counters are {values[1]} and {values[2]}");
+        return values;
+    }
+
+    private async Task TakeTurnAsync(CrossGroupCaller caller, CounterCheck[] pair)
+    {
+        var transaction = new Transaction { Reservation = await caller.ReserveAsync(pair.Select(each => each.Key)) };
+        foreach (var key in pair.Select(each => each.Key))
+        {
+            if (await caller.GetAsync(key) is not { } read) return;
+            transaction.Compares.Add(Steps.Holds(key, read.Value));
+            transaction.Success.Add(Steps.Put(key, (NumberIn(read.Value) + 1).ToString(CultureInfo.InvariantCulture)));
+        }
+        await CommitAsync(caller, pair, transaction);
+    }
+
+    /// <summary>The values carry no tags of their writers, because the nodes must be able to add to them.</summary>
+    private async Task CommitAsync(CrossGroupCaller caller, CounterCheck[] pair, Transaction transaction)
+    {
+        var called = caller.Client.Time;
+        transaction.AcrossRanges = true;
+        var outcome = await caller.WriteAsync(pair[0].Key, new Command { Transaction = transaction }, null);
+        if (outcome.Knowledge == WriteKnowledge.Unknown) Array.ForEach(pair, counter => counter.Unknown());
+        if (!outcome.IsDone) return;
+        var response = TransactionResponse.Parser.ParseFrom(outcome.Result.Response);
+        if (response.Succeeded) Run.Count(transaction.Compares.Count == 0 ? "blind increments" : "turns on hot keys");
+        foreach (var (counter, result) in pair.Zip(response.Results))
+            counter.Incremented(called, caller.Client.Time, NumberIn(result.Put.Previous?.Value.ToStringUtf8()) + 1);
+    }
+
+    private static TransactionOperation Add(string key) =>
+        new() { Put = new TransactionPut { Key = ByteString.CopyFromUtf8(key), Increment = 1, ReturnPrevious = true } };
+
+    private static long NumberIn(string? value) => value is null ? 0 : long.Parse(value, CultureInfo.InvariantCulture);
+}
