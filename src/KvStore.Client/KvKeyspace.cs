@@ -244,8 +244,8 @@ public sealed class KvKeyspace : IKvKeyspace
     /// written.
     /// </para>
     /// <para>
-    /// The client's transactions on a contended key take turns and may share a commit (see
-    /// <see cref="KvRunOptions.CommitSeparately"/>). After three conflicts, the client reserves the keys for up to 1 s
+    /// The client's transactions on a contended key take turns, and can share a commit with
+    /// <see cref="KvRunOptions.ShareCommit"/>. After three conflicts, the client reserves the keys for up to 1 s
     /// before each further attempt, so that a short body finishes under any contention. The reads and writes together
     /// have the limits of <see cref="KvTransaction"/>.
     /// </para>

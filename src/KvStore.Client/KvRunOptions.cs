@@ -22,9 +22,10 @@ public sealed record KvRunOptions
     public int MaxAttempts { get; init; } = 50;
 
     /// <summary>
-    /// Whether the transaction always gets a commit of its own. By default, concurrent transactions of one client that
-    /// update a contended key may share a commit. They then have one revision, the key's version rises by one, and
-    /// watchers see only the last of their values.
+    /// Whether the transaction may share a commit with concurrent transactions of the same client that use the same
+    /// contended key and also set this option. That raises the throughput, and the isolation stays the same. The
+    /// transactions then have one revision, each key's version rises by one, and watchers see only its last value. A
+    /// transient error or an unknown outcome affects all of them. The default is false.
     /// </summary>
-    public bool CommitSeparately { get; init; }
+    public bool ShareCommit { get; init; }
 }

@@ -29,8 +29,9 @@ internal sealed record BenchOptions
 
           --op put|get|txn64     txn64 (etcd only): transactions of 64 puts, counted as puts (default put)
           --op transfer          transactions that compare and write two keys, which only their caller uses
-          --op hotpair           (KvStore only) all callers transfer between the same two keys with RunAsync. There
-                                 is no warm-up, and the measurement lasts until the last call has returned.
+          --op hotpair           (KvStore only) all callers transfer between the same two keys with RunAsync and
+                                 ShareCommit. There is no warm-up, and the measurement lasts until the last call has
+                                 returned.
           --op hotadd            the same with blind increments (AddAsync)
           --hot-ranges 1|2       the number of ranges in which those two keys lie (default 2)
           --callers N            calls at once (default 64)

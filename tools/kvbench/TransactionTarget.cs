@@ -6,6 +6,8 @@ namespace KvStore.Bench;
 /// <summary>Transactions across ranges through this repository's SDK.</summary>
 internal sealed class TransactionTarget : ITarget
 {
+    private static readonly KvRunOptions Shared = new() { ShareCommit = true };
+
     /// <summary>No other load writes values to these keys that are not numbers.</summary>
     private readonly KvBytes _hotSource, _hotTarget;
     private readonly LoadKind _load;
@@ -48,11 +50,11 @@ internal sealed class TransactionTarget : ITarget
         var source = await tx.IncrementAsync(_hotSource, -1).ConfigureAwait(false);
         var target = await tx.IncrementAsync(_hotTarget, 1).ConfigureAwait(false);
         if (source + target != 0) throw new InvalidOperationException("The two balances do not add up to zero.");
-    });
+    }, Shared);
 
     private Task AddToHotPairAsync() => _client.RunAsync(async tx =>
     {
         await tx.AddAsync(_hotSource, -1).ConfigureAwait(false);
         await tx.AddAsync(_hotTarget, 1).ConfigureAwait(false);
-    });
+    }, Shared);
 }

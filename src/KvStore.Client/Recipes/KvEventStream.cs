@@ -11,7 +11,7 @@ namespace KvStore.Client.Recipes;
 /// Events have consecutive versions from 1 on. An append can be part of any transaction, which is the outbox pattern.
 /// A consumer group handles the events in order, and its checkpoint commits together with the handler's writes, so
 /// those writes take effect exactly once. Effects outside the store happen at least once. Concurrent appends of one
-/// client share a commit, and those of different clients take turns.
+/// client share a commit. Those of different clients, and those within the caller's own transaction, take turns.
 /// </remarks>
 /// <example>
 /// <code>
@@ -24,6 +24,10 @@ public sealed class KvEventStream
 {
     private const int BatchSizeDefault = 100;
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>Each event has a key of its own and no revision, so readers cannot tell that a commit was shared.
+    /// </summary>
+    private static readonly KvRunOptions AppendOptions = new() { ShareCommit = true };
 
     private readonly IKvClient _client;
     private readonly string _versionKey, _eventPrefix, _groupPrefix;
@@ -59,8 +63,8 @@ public sealed class KvEventStream
     /// <exception cref="KvPreconditionFailedException">The stream has another version. Nothing was changed.</exception>
     public Task<long> AppendAsync(IReadOnlyList<KvBytes> events, long? expectedVersion = null,
         CancellationToken cancellationToken = default) =>
-        _client.RunAsync(transaction => AppendAsync(transaction, events, expectedVersion, cancellationToken), null,
-            cancellationToken);
+        _client.RunAsync(transaction => AppendAsync(transaction, events, expectedVersion, cancellationToken),
+            AppendOptions, cancellationToken);
 
     /// <summary>Appends events as part of a transaction, so that they commit together with its other writes.</summary>
     /// <param name="transaction">A transaction of the client, or of the prefix view, that this stream uses.</param>

@@ -11,7 +11,8 @@ namespace KvStore.Client.Recipes;
 /// <para>
 /// The servers never grant more permits than there are slots. Once a slot has a new holder, the previous holder cannot
 /// write with its <see cref="KvLock.Fence"/>, even if it has not noticed the loss. Waiters are served in order of
-/// arrival while they can reach the cluster, but <see cref="TryAcquireAsync"/> may overtake them.
+/// arrival while they can reach the cluster, but <see cref="TryAcquireAsync"/> may overtake them, and so may a caller
+/// that finds more free permits than waiters.
 /// </para>
 /// <para>
 /// All clients must use the same number of permits. Otherwise the greatest number applies. The first waiter holds one

@@ -130,6 +130,7 @@ public sealed class ConflictTests(SingleNode node) : CrossRangeTest(node)
             Assert.Equal(0, entries.Sum(entry => long.Parse(entry!.Value.ValueText, null)));
         }));
         Assert.Equal("a=32 u=-32", await StoredAsync());
+        Assert.Equal(64UL, (await Client.GetAsync("u"))?.Version);
     }
 
     [Theory]

@@ -15,6 +15,7 @@ namespace KvStore.Client.Tests.CrossRange;
 public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
 {
     private static readonly string[] Keys = ["a/1", "a/2", "h", "u"];
+    private static readonly KvRunOptions Shared = new() { ShareCommit = true };
     private readonly ManualTimeProvider _time = new();
 
     [Theory]
@@ -24,7 +25,8 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
     {
         await using var client = await ConnectHotAsync();
         var runs = Queue(client, () => Enumerable.Range(0, 64).Select(_ => client.RunAsync(
-            async tx => (await tx.IncrementAsync("a"), await tx.IncrementAsync(second), tx.Attempt))).ToList());
+            async tx => (await tx.IncrementAsync("a"), await tx.IncrementAsync(second), tx.Attempt), Shared))
+            .ToList());
         Assert.Equal(Enumerable.Range(1, 64).Select(n => (n + 1L, (long)n, 1)), await Task.WhenAll(runs));
         Assert.Equal(("64", 1UL), await StateAsync(second));
     }
@@ -37,7 +39,7 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
         {
             await tx.AddAsync("u", n % 2 == 0 ? 3 : -1);
             await tx.AddAsync("a");
-        })).ToList()));
+        }, Shared)).ToList()));
         Assert.Equal(("64", 1UL), await StateAsync("u"));
         Assert.Equal("a=65 u=64", await StoredAsync());
     }
@@ -70,17 +72,45 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
             var entry = (await tx.GetAsync("a"))!.Value;
             tx.Put("a", "1");
             return (entry.Version, tx.Attempt);
-        })).ToList());
+        }, Shared)).ToList());
         Assert.Equal(Enumerable.Range(3, 5).Select(version => ((ulong)version, 1)), await Task.WhenAll(runs));
     }
 
     [Fact]
-    public async Task A_transaction_can_ask_for_a_commit_of_its_own()
+    public async Task A_transaction_shares_no_commit_unless_it_asks_to()
     {
         await using var client = await ConnectHotAsync();
         await Task.WhenAll(Queue(client, () => Enumerable.Range(0, 3).Select(n => client.RunAsync(
-            IncrementBothAsync, new KvRunOptions { CommitSeparately = n == 1 })).ToList()));
+            IncrementBothAsync, n == 1 ? null : Shared)).ToList()));
         Assert.Equal(("3", 3UL), await StateAsync("u"));
+    }
+
+    [Fact]
+    public async Task By_default_bodies_run_once_and_every_transaction_has_its_own_commit()
+    {
+        await using var client = await ConnectHotAsync();
+        var runs = Queue(client, () => Enumerable.Range(0, 8).Select(_ => client.RunAsync(async tx =>
+        {
+            await tx.AddAsync("u");
+            return (await tx.IncrementAsync("a"), tx.Attempt);
+        })).ToList());
+        Assert.Equal(Enumerable.Range(2, 8).Select(n => ((long)n, 1)), await Task.WhenAll(runs));
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => client.RunAsync(async tx => await tx.AddAsync("u"))));
+        Assert.Equal(("16", 16UL), await StateAsync("u"));
+    }
+
+    [Fact]
+    public async Task Waiting_readers_stop_taking_turns_when_the_key_has_cooled()
+    {
+        await using var client = await ConnectHotAsync();
+        var lastHasRead = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await Task.WhenAll(Queue(client, () => Enumerable.Range(1, 4).Select(n => client.RunAsync(async tx =>
+        {
+            Assert.Equal("1", await tx.GetStringAsync("a"));
+            if (n <= 2) _time.AdvanceTo(TimeSpan.FromMilliseconds(600 * n));
+            else if (n == 3) await lastHasRead.Task;
+            else lastHasRead.TrySetResult();
+        })).ToList())).WaitAsync(Patiently.Limit);
     }
 
     [Theory]
@@ -98,15 +128,15 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
         await using var client = await ConnectHotAsync();
         var runs = Queue<Task[]>(client, () =>
         [
-            client.RunAsync(IncrementBothAsync),
+            client.RunAsync(IncrementBothAsync, Shared),
             client.RunAsync(async tx =>
             {
                 await IncrementBothAsync(tx);
                 if (cause == "exception") throw new FormatException();
                 if (cause == "lease") tx.Put("u", "2", new KvWriteOptions { Lease = lease });
                 if (cause == "number") await tx.AddAsync("h");
-            }, new KvRunOptions { Fence = cause == "fence" ? held.Fence : null }),
-            client.RunAsync(IncrementBothAsync),
+            }, Shared with { Fence = cause == "fence" ? held.Fence : null }),
+            client.RunAsync(IncrementBothAsync, Shared),
         ]);
         await Assert.ThrowsAsync(exception, () => runs[1]);
         await Task.WhenAll(runs[0], runs[2]);
@@ -122,7 +152,7 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
             var sum = await tx.IncrementAsync("a");
             if ((n, tx.Attempt) == (2, 1)) await Client.IncrementAsync("a", 100);
             return (sum, tx.Attempt);
-        })).ToList());
+        }, Shared)).ToList());
         Assert.Equal([(102, 2), (103, 2), (104, 2)], await Task.WhenAll(runs));
     }
 
@@ -138,7 +168,7 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
             Assert.Equal(1, tx.Attempt);
             await tx.AddAsync("a");
             await tx.AddAsync("u");
-        })));
+        }, Shared)));
         Assert.Equal((true, "a=8 u=8"), (loss.HasHappened, await StoredAsync()));
     }
 
@@ -151,9 +181,9 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
         {
             Task[] started =
             [
-                client.RunAsync(IncrementBothAsync, cancel.Token),
-                client.RunAsync(async tx => await tx.AddAsync("a", 100), cancel.Token),
-                client.RunAsync(IncrementBothAsync),
+                client.RunAsync(IncrementBothAsync, Shared, cancel.Token),
+                client.RunAsync(async tx => await tx.AddAsync("a", 100), Shared, cancel.Token),
+                client.RunAsync(IncrementBothAsync, Shared),
             ];
             cancel.Cancel();
             return started;
@@ -172,7 +202,7 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
         {
             await tx.IncrementAsync("a");
             if (holdsTurn.TrySetResult()) await proceed.Task;
-        }), client.RunAsync(IncrementBothAsync)));
+        }, Shared), client.RunAsync(IncrementBothAsync, Shared)));
         await holdsTurn.Task;
         _time.AdvanceTo(TimeSpan.FromSeconds(1));
         await later;
@@ -214,7 +244,7 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
             if (tx.Attempt == 1) await other.AppendAsync(["1"]);
             else
                 for (var n = 3; n <= 34; n++) appends.Add(stream.AppendAsync([$"{n}"], Math.Min(n - 1, 32)));
-        });
+        }, Shared);
         await Assert.ThrowsAsync<KvPreconditionFailedException>(() => appends[^1]);
         Assert.Equal(Enumerable.Range(3, 31).Select(n => (long)n), await Task.WhenAll(appends[..^1]));
         Assert.Equal(("33", 2UL), await StateAsync("stream/s/version"));
@@ -240,7 +270,7 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
                     List<(int Kind, string Key, string? Seen)> results = [];
                     foreach (var (kind, key) in steps) results.Add((kind, key, await StepAsync(tx, kind, key)));
                     return results;
-                });
+                }, caller % 4 == 3 ? null : Shared);
                 Assert.True(committed.TryAdd(long.Parse(seen.Find(step => step.Kind < 0).Seen!, null), seen));
             }
         }));
@@ -296,7 +326,7 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
         {
             await tx.IncrementAsync("a");
             await queued.Task;
-        });
+        }, Shared);
         var started = start();
         queued.SetResult();
         return started;

@@ -34,6 +34,8 @@ internal sealed class HotKeyWorkload : IWorkload
     private static Task<bool> IncrementAsync(Actor actor, string key)
     {
         var kind = actor.Random.Next(8);
+        // Some transactions keep the default, so that separate and shared commits alternate in one queue.
+        var options = new KvRunOptions { ShareCommit = actor.Random.Next(5) > 0 };
         return actor.WriteAsync(key, kind < 3 ? HotKeyHistory.Add : HotKeyHistory.Increment, null,
             client => client.RunAsync<JsonNode?>(async tx =>
             {
@@ -43,7 +45,7 @@ internal sealed class HotKeyWorkload : IWorkload
                 await tx.AddAsync(key).ConfigureAwait(false);
                 await tx.AddAsync(TwinOf(key)).ConfigureAwait(false);
                 return null;
-            }));
+            }, options));
     }
 
     /// <summary>A body that reads a whole entry cannot follow a write of the key in the same commit.</summary>

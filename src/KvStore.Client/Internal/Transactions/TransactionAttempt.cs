@@ -62,7 +62,8 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
     /// <summary>Queues a closed attempt that has blind increments, so that it can share a commit with others.</summary>
     public Turn? TryQueueAdditions()
     {
-        if (hotKeys is null || Writes.AddedKeys.ToList() is not { Count: > 0 } keys) return null;
+        if (!run.Options.ShareCommit || hotKeys is null || Writes.AddedKeys.ToList() is not { Count: > 0 } keys)
+            return null;
         Turn = new Turn(run, number, hotKeys.Choose(_keyspace.Name, keys), TurnNeed.Nothing, Footprint);
         hotKeys.Enqueue(Turn, keys);
         return Turn;

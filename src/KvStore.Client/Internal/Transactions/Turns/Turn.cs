@@ -26,7 +26,7 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, TurnNeed n
     public bool IsLastAttempt => attempt == run.Options.MaxAttempts;
 
     /// <summary>The last attempt commits alone, so that no other transaction can make it fail.</summary>
-    public TurnNeed Need => run.Options.CommitSeparately || IsLastAttempt ? TurnNeed.OwnCommit : need;
+    public TurnNeed Need => run.Options.ShareCommit && !IsLastAttempt ? need : TurnNeed.OwnCommit;
 
     public IEnumerable<KvRange> Footprint => footprint.Append(KvRange.Single(key));
 

@@ -4,8 +4,8 @@ using Google.Protobuf;
 namespace KvStore.Client.Internal.Transactions.Turns;
 
 /// <summary>
-/// The attempts of one client that use a hot key. Their bodies run one at a time, in order of arrival, and as many as
-/// possible form one <see cref="SharedCommit"/>. The queue affects only order and speed: the conditions of the commit
+/// The attempts of one client that use a hot key. Their bodies run one at a time, in order of arrival, and those that
+/// allow it form one <see cref="SharedCommit"/>. The queue affects only order and speed: the conditions of the commit
 /// provide the isolation.
 /// </summary>
 internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes> keys, TimeProvider time)
@@ -51,7 +51,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         _arrival?.TrySetResult();
     }
 
-    /// <summary>Serves the turns until none is left and the key has cooled. It reports failures to the turns.</summary>
+    /// <summary>Serves the turns until the queue is closed. It reports failures to the turns.</summary>
     public async Task ServeAsync()
     {
         while (await TakeFirstAsync().ConfigureAwait(false) is { } first)
@@ -81,7 +81,11 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     {
         if (!_policy.Reserves(first)) return (ByteString.Empty, new SharedCommit(first, null));
         List<Turn> next;
-        lock (table.Gate) next = [.. _waiting.Take(SharedCommit.MembersMax - 1)];
+        lock (table.Gate)
+        {
+            next = [.. _waiting.Take(first.Need == TurnNeed.OwnCommit ? 0 : SharedCommit.MembersMax - 1)
+                .TakeWhile(turn => turn.Need != TurnNeed.OwnCommit)];
+        }
         var footprint = first.Footprint.ToHashSet();
         foreach (var more in next.Select(turn => turn.Footprint).Prepend(_usualFootprint))
             footprint.UnionWith(more.Take(Math.Max(0, ReservedIntervalsEnough - footprint.Count)));
@@ -193,10 +197,11 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
             TimeSpan left;
             lock (table.Gate)
             {
-                if (TakeAdmitted(null) is { } turn) return turn;
                 left = TimeUntilCool;
-                if (left <= TimeSpan.Zero) Close();
+                // Once a key has cooled, its readers can run at once. Blind increments need no heat to keep a queue.
+                if (left <= TimeSpan.Zero && (_heatedAt is not null || _waiting.Count == 0)) Close();
                 if (_isClosed) return null;
+                if (TakeAdmitted(null) is { } turn) return turn;
                 arrival = (_arrival = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
             await arrival.WaitAsync(left + TimeSpan.FromMilliseconds(1), time)
