@@ -22,7 +22,7 @@ until before=$("$kvctl" get u4095 2>/dev/null); do kill -0 $writer || fail "the 
 before=${before%% *}
 # So slow that others are written many times before the last key is read.
 "$kvctl" backup create backups --rate 1 --parallel 1 >created 2>err & backup=$!
-until [ -f backups/*/000001.jsonl.zst ]; do kill -0 $backup || fail "the backup ended"; done
+until [ -f backups/*/000001.jsonl.zst ]; do kill -0 $backup || fail "the backup ended"; sleep 0.02; done
 "$kvctl" local kill 2 >killed
 wait $backup || fail "the backup failed"
 kill $writer; wait $writer || true

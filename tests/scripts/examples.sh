@@ -31,7 +31,7 @@ start() {
 interrupted() {
   local example=$1 code=0; shift
   start "$example"
-  until [ -s "$directory/out" ]; do kill -0 $pid || fail "ended by itself: $example"; done
+  until [ -s "$directory/out" ]; do kill -0 $pid || fail "ended by itself: $example"; sleep 0.05; done
   local held=$pid
   "$@"
   kill -TERM $held
@@ -43,7 +43,7 @@ interrupted() {
 written() {
   local example=$1
   start "$example"
-  while kill -0 $pid 2>/dev/null; do kvctl put user/1 ada >/dev/null; done
+  while kill -0 $pid 2>/dev/null; do kvctl put user/1 ada >/dev/null; sleep 0.05; done
   wait $pid || fail "exit code $?: $example"
 }
 

@@ -59,6 +59,8 @@ options_exist() {
   read -ra words <<<"$1"
   case $1 in
     *[A-Z]*) return ;; # stands for something, such as FILE
+    "tools/soak simulation"*) return ;; # simulation.sh is its short form
+    tools/simulate\ metamorphic*) for i in "${!words[@]}"; do [ "${words[i]}" != --runs ] || words[i + 1]=1; done ;;
     tools/jepsen\ run*|tools/soak*) words+=(--server "$home/none") ;;
     tools/simulate*) for i in "${!words[@]}"; do case ${words[i]} in --runs|--hours|--minutes) words[i]=--runs words[i + 1]=1 ;; --seconds) words[i + 1]=1 ;; esac; done
       case " ${words[*]} " in *" --seconds "*) ;; *) words+=(--seconds 1) ;; esac ;;

@@ -19,7 +19,7 @@ run() { "$kvctl" "$@" >out 2>&1 || fail "kvctl $*: exit code $?"; }
 # await WHAT COMMAND...: the limit is for a product that does not work.
 await() {
   local what=$1 until=$((SECONDS + 120)); shift
-  until "$@" >out 2>&1; do [ $SECONDS -lt $until ] || fail "still not so: $what"; done
+  until "$@" >out 2>&1; do [ $SECONDS -lt $until ] || fail "still not so: $what"; sleep 0.1; done
 }
 
 export KVSTORE_WalTargetMebibytes=64 KVSTORE_WalSegmentMebibytes=4 KVSTORE_DiskReserveMebibytes=32 KVSTORE_RecordMemoryMebibytes=32
