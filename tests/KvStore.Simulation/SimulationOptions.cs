@@ -12,6 +12,9 @@ public sealed record SimulationOptions
     /// <summary>Faults of the plan that are left out, by number: what shrinking finds.</summary>
     public IReadOnlySet<int> WithoutFaults { get; init; } = new HashSet<int>();
 
+    /// <summary>The names of the only kinds of faults to plan. If it is empty, the seed selects the kinds.</summary>
+    public IReadOnlyList<string> OnlyFaults { get; init; } = [];
+
     /// <summary>Clients; null: the seed picks.</summary>
     public int? Clients { get; init; }
 

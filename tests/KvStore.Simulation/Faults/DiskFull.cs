@@ -3,16 +3,16 @@ using KvStore.Simulation.World;
 namespace KvStore.Simulation.Faults;
 
 /// <summary>Almost no room is left on a disk: writes are refused, reads go on, until there is room again.</summary>
-internal sealed class DiskFull : IFault
+internal sealed class DiskFull(string name = "disk-full", int roomMax = 3 << 20) : IFault
 {
-    public string Name => "disk-full";
+    public string Name => name;
     public int Weight => 3;
 
     public Action? Begin(FaultScene scene)
     {
         if (scene.RunningNode() is not { } node) return null;
         scene.Run.DiskWasFull = true;
-        node.Disk.CapacityBytes = node.Disk.UsedBytes + scene.Random.Next(3 << 20);
+        node.Disk.CapacityBytes = node.Disk.UsedBytes + scene.Random.Next(roomMax);
         return () => node.Disk.CapacityBytes = VirtualNode.DiskBytes;
     }
 }

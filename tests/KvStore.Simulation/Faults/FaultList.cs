@@ -17,4 +17,7 @@ internal static class FaultList
     /// <summary>Every run across groups has these too. In <see cref="All"/>, they would change all seeds.</summary>
     public static IReadOnlyList<IFault> AcrossGroups { get; } =
         [new SlowTakeover(), new CutBetweenLeaders(), new RepeatedFrames()];
+
+    /// <summary>The faults that a world can name. Only a named fault takes a disk's whole reserve at once.</summary>
+    public static IEnumerable<IFault> Nameable => [.. All, .. AcrossGroups, new DiskFull("no-space", roomMax: 4096)];
 }

@@ -1,3 +1,4 @@
+using KvStore.Simulation.CommandLine;
 using KvStore.Simulation.World;
 
 namespace KvStore.Simulation.Faults;
@@ -15,10 +16,11 @@ internal sealed class FaultPlan
 
     public IReadOnlyList<PlannedFault> Faults { get; }
 
-    public static FaultPlan Of(ulong seed, TimeSpan duration, IReadOnlyList<IFault> additional)
+    public static FaultPlan Of(ulong seed, TimeSpan duration, IReadOnlyList<IFault> additional,
+        IReadOnlyList<string> only)
     {
         var random = VirtualRandom.Stream(seed, "faults");
-        List<IFault> kinds = [.. Selection(seed), .. additional];
+        List<IFault> kinds = only.Count > 0 ? [.. only.Select(Named)] : [.. Selection(seed), .. additional];
         var faults = new List<PlannedFault>();
         for (var at = random.Between(PauseMin, PauseMax); at < duration; at += random.Between(PauseMin, PauseMax))
         {
@@ -28,6 +30,10 @@ internal sealed class FaultPlan
         }
         return new FaultPlan(faults);
     }
+
+    private static IFault Named(string name) => FaultList.Nameable.FirstOrDefault(kind => kind.Name == name)
+        ?? throw new UsageException($"'{name}' is not a fault. Expected one of "
+            + string.Join(", ", FaultList.Nameable.Select(kind => kind.Name)));
 
     /// <summary>Each kind is in or out by its name, so that a new kind changes as few seeds as can be.</summary>
     private static List<IFault> Selection(ulong seed)

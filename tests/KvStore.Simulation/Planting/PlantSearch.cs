@@ -53,19 +53,22 @@ internal static class PlantSearch
     /// <summary>One seed with the bugs that are in force, if any; null when nothing is wrong.</summary>
     public static (SimulationVerdict Verdict, string Check, string Message)? Judge(string world, int seed) =>
         RandomFaults.Kinds.ContainsKey(world)
-            ? GroupRun.Find(world, seed) : FindInCluster(seed, world == Cluster ? null : world);
+            ? GroupRun.Find(world, seed) : FindInCluster(seed, world);
 
     private static IEnumerable<string> WorldsOf(PlantedBug bug, string? asked) =>
         (asked ?? bug.Workload) is { } only ? [only] : RandomFaults.Kinds.Keys.Append(Cluster);
 
-    private static (SimulationVerdict Verdict, string Check, string Message)? FindInCluster(int seed, string? workload)
+    private static (SimulationVerdict Verdict, string Check, string Message)? FindInCluster(int seed, string world)
     {
+        // In "lock+weather+kill", the names after the first are the only kinds of faults.
+        var names = world.Split('+');
+        var workload = names[0] == Cluster ? null : names[0];
         var movesRanges = workload?.StartsWith(Moving, StringComparison.Ordinal) is true;
         if (movesRanges) workload = workload![Moving.Length..];
         var outcome = Simulator.Run((ulong)seed, new SimulationOptions
         {
             Duration = Duration, Workload = workload == Moves ? null : workload, HasSpareNodes = workload == Moves,
-            MovesRanges = movesRanges,
+            MovesRanges = movesRanges, OnlyFaults = names[1..],
         });
         if (outcome.Verdict == SimulationVerdict.Passed) return null;
         var message = outcome.Message ?? "";

@@ -59,7 +59,7 @@ internal sealed class SimulationRun : IDisposable
             new LiveCopiesCheck(Findings, Cluster),
         ]);
         var replicas = new ReplicaWatch(Cluster, _book);
-        _plan = FaultPlan.Of(seed, options.Duration, CrossesGroups ? FaultList.AcrossGroups : []);
+        _plan = FaultPlan.Of(seed, options.Duration, CrossesGroups ? FaultList.AcrossGroups : [], options.OnlyFaults);
         _nemesis = new Nemesis(this, _plan);
         CrossGroup = new CrossGroupScene(this, _plan);
         Owners = new SingleOwnerCheck(Findings);
