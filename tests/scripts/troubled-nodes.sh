@@ -58,10 +58,10 @@ await "writes go on" "$kvctl" put full 1
 truncate -s 0 $third/groups/[1-4]/store-*/hlog.log.*
 keys() { "$kvctl" scan bench "$@" | wc -l; }
 group=$("$kvctl" cluster map | awk '$1 == "default" { print $(NF - 1); exit }')
-has_stopped() { "$kvctl" transfer "$group" 3; found=$(keys); grep -q "replica [0-9]* stopped" $third/log; }
+is_corrupt() { "$kvctl" transfer "$group" 3; found=$(keys); grep -qE "replica [0-9]+ (stopped|.* but is corrupt)" $third/log; }
 expected=$(keys --keys-only)
-await "a replica has stopped" has_stopped
-[ "$found" = "$expected" ] || fail "$found of $expected keys were read while a replica stopped"
+await "a replica has found the corruption" is_corrupt
+[ "$found" = "$expected" ] || fail "$found of $expected keys were read beside a corrupt replica"
 run local kill 3
 rm -r ${third:?}/*
 run local restart 3
