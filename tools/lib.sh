@@ -181,6 +181,8 @@ planted_server() {
 
 # run_jepsen ARGUMENT...: as root in a mount namespace of its own, so that no mount outlives the run; and in a network namespace of its own when packets are to be dropped.
 run_jepsen() {
+  # Nodes on the .NET runtime need seconds to restart, so they get the time limits of a busy machine.
+  [ ! -f "$server.dll" ] || export KV_BUSY_MACHINE=yes
   export KVSTORE_KVCTL=$kvctl KVSTORE_JEPSEN_RESULTS=${KVSTORE_JEPSEN_RESULTS:-$root/jepsen/results}
   if [ "$(id -u)" -eq 0 ] && command -v unshare >/dev/null && unshare --mount --propagation private true 2>/dev/null; then
     case " $1 $* " in *packets*|" soak "*)
