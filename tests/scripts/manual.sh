@@ -11,6 +11,7 @@ if [ -z "${KVSTORE_ALONE:-}" ]; then
   unshare --map-root-user --net true 2>/dev/null || { echo "skipped manual: no network namespace can be made here"; exit 0; }
   build_jepsen
   "$root/tools/simulate" --help >/dev/null
+  "$root/tools/simulate" metamorphic --help >/dev/null
   build tools/kvinspect
   snippets=$(mktemp -d)
   trap 'rm -rf "$snippets"' EXIT
