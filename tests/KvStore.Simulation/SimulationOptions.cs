@@ -30,6 +30,9 @@ public sealed record SimulationOptions
     /// <summary>Ranges are split, moved and merged at random, and each client has a map of its own.</summary>
     public bool MovesRanges { get; init; }
 
+    /// <summary>The nodes and clients are spread over three regions, which are also lost and isolated.</summary>
+    public bool HasRegions { get; init; }
+
     /// <summary>Takes the readable log of all that happens; null: none.</summary>
     public TextWriter? Trace { get; init; }
 }

@@ -29,7 +29,8 @@ public static class Simulator
     /// </summary>
     private static bool IsMembership(ulong seed, SimulationOptions options) =>
         options.Workload is null
-            ? seed % MembershipEvery == 0 && !options.MovesRanges : options.Workload == MembershipRun.Name;
+            ? seed % MembershipEvery == 0 && !options.MovesRanges && !options.HasRegions
+            : options.Workload == MembershipRun.Name;
 
     private const ulong MembershipEvery = 8;
 }

@@ -20,7 +20,7 @@ internal sealed class ClientNetwork(VirtualCluster cluster)
     {
         var reply = new TaskCompletionSource<Reply<T>>();
         cluster.Clock.After(patience, () => reply.TrySetResult(Reply<T>.Lost));
-        if (!_random.ChanceIn(LostOfThousand)) cluster.Clock.After(Delay(), () => Arrive(node, request, reply));
+        if (!_random.ChanceIn(LostOfThousand)) cluster.Clock.After(Delay(node), () => Arrive(node, request, reply));
         return reply.Task;
     }
 
@@ -29,7 +29,7 @@ internal sealed class ClientNetwork(VirtualCluster cluster)
     {
         if (!node.IsUp)
         {
-            cluster.Clock.After(Delay(), () => reply.TrySetResult(Reply<T>.Refused(Unreachable)));
+            cluster.Clock.After(Delay(node), () => reply.TrySetResult(Reply<T>.Refused(Unreachable)));
             return;
         }
         var life = node.Life;
@@ -41,7 +41,7 @@ internal sealed class ClientNetwork(VirtualCluster cluster)
                 request(node, answer =>
                 {
                     if (life.HasEnded || _random.ChanceIn(LostOfThousand)) return;
-                    cluster.Clock.After(Delay(), () => reply.TrySetResult(answer));
+                    cluster.Clock.After(Delay(node), () => reply.TrySetResult(answer));
                 });
             }
             catch (LifeEndedException)
@@ -51,5 +51,11 @@ internal sealed class ClientNetwork(VirtualCluster cluster)
         });
     }
 
-    private TimeSpan Delay() => TimeSpan.FromMicroseconds(30 + _random.Next(600));
+    /// <summary>With regions, half of the messages come from the node's own region and the rest from any.</summary>
+    private TimeSpan Delay(VirtualNode node)
+    {
+        var local = TimeSpan.FromMicroseconds(30 + _random.Next(600));
+        return cluster.Network.Regions is { } regions && _random.Chance(50)
+            ? local + regions.OneWay(_random.Pick(regions.Names), regions.RegionOf(node.Id), _random) : local;
+    }
 }

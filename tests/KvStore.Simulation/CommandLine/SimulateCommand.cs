@@ -18,7 +18,7 @@ internal static class SimulateCommand
     private const string Help = """
         usage: simulate [--seed N [--trace | --shrink]] [--runs N] [--hours H] [--minutes M] [--from SEED]
                         [--workload NAME[,NAME]] [--seconds S] [--clients C] [--without FAULTS] [--one-machine]
-                        [--spare-nodes] [--commits N] [--move-ranges]
+                        [--spare-nodes] [--commits N] [--move-ranges] [--regions]
                simulate metamorphic [--help]
           --seed N        runs one seed; --trace prints a readable log of every event
           --shrink        minimizes a failing seed: less time, fewer faults and fewer clients
@@ -34,6 +34,7 @@ internal static class SimulateCommand
           --one-machine   gives all nodes the address of one machine
           --spare-nodes   uses four to six nodes that join, leave and lose disks, with three replicas per group
           --move-ranges   splits, moves and merges ranges at random; clients keep stale maps
+          --regions       spreads the nodes over three regions that are 30 to 80 ms apart and fail as a whole
           --world W       simulates a cluster, or a single Raft group of one of these kinds: {1}
           --large-cluster runs the planner on a model of 50 nodes, 64 groups and 1,024 ranges;
                           --seed varies the data, and --seconds cuts each phase short without judging it
@@ -60,7 +61,7 @@ internal static class SimulateCommand
             return (int)Run(new Arguments(args,
                 ["seed", "runs", "from", "minutes", "hours", "workload", "seconds", "clients", "without", "plant",
                     "plants", "world", "commits"],
-                ["trace", "shrink", "one-machine", "spare-nodes", "move-ranges", "large-cluster"]), output);
+                ["trace", "shrink", "one-machine", "spare-nodes", "move-ranges", "regions", "large-cluster"]), output);
         }
         catch (UsageException wrong)
         {
@@ -134,6 +135,7 @@ internal static class SimulateCommand
             Trace = arguments.Has("trace") ? output : null, Workload = arguments.Text("workload"),
             Clients = (int?)arguments.Number("clients", 1, 1000), OnOneMachine = arguments.Has("one-machine"),
             HasSpareNodes = arguments.Has("spare-nodes"), MovesRanges = arguments.Has("move-ranges"),
+            HasRegions = arguments.Has("regions"),
         };
         foreach (var name in options.Workload?.Split(',') ?? [])
             if (!WorkloadNames.Contains(name))
@@ -144,6 +146,8 @@ internal static class SimulateCommand
         if (options.MovesRanges && options.Workload?.Split(',').FirstOrDefault(name =>
             name is MembershipRun.Name or QuorumLossRun.Name || WorkloadList.NeedsFixedRanges(name)) is { } unable)
             throw new UsageException($"--move-ranges: the workload {unable} needs fixed ranges");
+        if (options is { HasRegions: true, Workload: MembershipRun.Name or QuorumLossRun.Name })
+            throw new UsageException($"--regions: the workload {options.Workload} has no regions");
         if (arguments.Number("seconds", 1, 1_000_000) is { } seconds)
             options = options with { Duration = TimeSpan.FromSeconds(seconds) };
         if (arguments.Text("without") is { } without)

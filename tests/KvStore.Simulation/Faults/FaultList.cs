@@ -18,6 +18,10 @@ internal static class FaultList
     public static IReadOnlyList<IFault> AcrossGroups { get; } =
         [new SlowTakeover(), new CutBetweenLeaders(), new RepeatedFrames()];
 
+    /// <summary>Every run with regions has these too.</summary>
+    public static IReadOnlyList<IFault> AcrossRegions { get; } = [new RegionLoss(), new RegionIsolation()];
+
     /// <summary>The faults that a world can name. Only a named fault takes a disk's whole reserve at once.</summary>
-    public static IEnumerable<IFault> Nameable => [.. All, .. AcrossGroups, new DiskFull("no-space", roomMax: 4096)];
+    public static IEnumerable<IFault> Nameable =>
+        [.. All, .. AcrossGroups, .. AcrossRegions, new DiskFull("no-space", roomMax: 4096)];
 }

@@ -30,6 +30,9 @@ internal sealed class FaultScene(SimulationRun run, VirtualRandom random, TimeSp
         return random.Chance(50) && Leader() is { } leader ? leader : random.Pick(up);
     }
 
+    /// <summary>The region of <see cref="RunningNode"/>; null in a cluster without regions.</summary>
+    public string? RunningRegion() => RunningNode() is { } node ? run.Cluster.Network.Regions?.RegionOf(node.Id) : null;
+
     /// <summary>The leader of some group, preferably of one with data; null when there is none.</summary>
     public VirtualNode? Leader()
     {

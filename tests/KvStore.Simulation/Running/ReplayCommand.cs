@@ -19,6 +19,7 @@ internal static class ReplayCommand
         if (options.OnOneMachine) text.Append(" --one-machine");
         if (options.HasSpareNodes) text.Append(" --spare-nodes");
         if (options.MovesRanges) text.Append(" --move-ranges");
+        if (options.HasRegions) text.Append(" --regions");
         return text.ToString();
     }
 }

@@ -42,6 +42,7 @@ internal sealed class SimulationRun : IDisposable
             Configure = options.OnOneMachine
                 ? node => VirtualCluster.OnOneMachine(Shape.Configure(node)) : Shape.Configure,
         };
+        if (options.HasRegions) Cluster.Network.Regions = RegionLayout.Of(seed);
         Findings = new Findings(() => Cluster.IsHalted = true);
         Machines = new Machines(this);
         Operator = new Operator(this);
@@ -59,7 +60,9 @@ internal sealed class SimulationRun : IDisposable
             new LiveCopiesCheck(Findings, Cluster),
         ]);
         var replicas = new ReplicaWatch(Cluster, _book);
-        _plan = FaultPlan.Of(seed, options.Duration, CrossesGroups ? FaultList.AcrossGroups : [], options.OnlyFaults);
+        _plan = FaultPlan.Of(seed, options.Duration,
+            [.. CrossesGroups ? FaultList.AcrossGroups : [], .. options.HasRegions ? FaultList.AcrossRegions : []],
+            options.OnlyFaults);
         _nemesis = new Nemesis(this, _plan);
         CrossGroup = new CrossGroupScene(this, _plan);
         Owners = new SingleOwnerCheck(Findings);

@@ -59,6 +59,19 @@ internal sealed class VirtualCluster : IDisposable
 
     public VirtualNode MachineOf(NodeId id) => _nodes[(int)id.Value - 1];
 
+    public IEnumerable<VirtualNode> NodesIn(string region) =>
+        Nodes.Where(node => Network.Regions?.RegionOf(node.Id) == region);
+
+    /// <summary>Cuts the links between a region and all other nodes. Returns the action that mends them.</summary>
+    public Action IsolateRegion(string region)
+    {
+        var cuts = new Faults.Cuts(Network);
+        var inside = NodesIn(region).ToList();
+        foreach (var node in inside)
+            foreach (var other in Nodes.Except(inside)) cuts.Both(node.Id, other.Id);
+        return cuts.Mend;
+    }
+
     public void PutInService(VirtualNode node) => Nodes = [.. Nodes, node];
 
     public void TakeOutOfService(VirtualNode node)

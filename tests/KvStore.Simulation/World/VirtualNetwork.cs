@@ -29,6 +29,9 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
     /// <summary>How bad the network is now, everywhere.</summary>
     public NetworkWeather Weather { get; set; } = NetworkWeather.Fine;
 
+    /// <summary>Null while all nodes are in one place.</summary>
+    public RegionLayout? Regions { get; set; }
+
     public ITransport Join(NodeLife life)
     {
         var port = new Port(this, life);
@@ -80,6 +83,7 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
         var bytes = _encoder.Encode(frame);
         trace.Sent(from.Node, to, bytes.Hash);
         var arrival = clock.Now + TimeSpan.FromMicroseconds(50 + random.Next(1000)) + link.Slowness;
+        if (Regions is { } regions) arrival += TravelTime(regions, from.Node, to, link, bytes.Span.Length);
         if (Weather != NetworkWeather.Fine)
         {
             arrival += TimeSpan.FromMicroseconds(random.Next(Weather.DelayMicrosecondsMax + 1));
@@ -105,6 +109,15 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
         if (arrival < link.LastArrival) arrival = link.LastArrival;
         link.LastArrival = arrival;
         Deliver(from, to, link, bytes, arrival);
+    }
+
+    /// <summary>A frame waits for the frames before it, is transmitted, and then travels the distance.</summary>
+    private TimeSpan TravelTime(RegionLayout regions, NodeId from, NodeId to, Link link, int bytes)
+    {
+        var (source, target) = (regions.RegionOf(from), regions.RegionOf(to));
+        if (link.BusyUntil < clock.Now) link.BusyUntil = clock.Now;
+        link.BusyUntil += regions.TransmissionTime(source, target, bytes);
+        return link.BusyUntil - clock.Now + regions.OneWay(source, target, random);
     }
 
     private void Deliver(Port from, NodeId to, Link link, EncodedFrame bytes, MonotonicTime arrival) =>
@@ -192,6 +205,7 @@ internal sealed class VirtualNetwork(VirtualClock clock, VirtualRandom random, T
         public int Cuts { get; set; }
         public TimeSpan Slowness { get; set; }
         public MonotonicTime LastArrival { get; set; }
+        public MonotonicTime BusyUntil { get; set; }
     }
 
     private sealed class Port(VirtualNetwork network, NodeLife life) : ITransport

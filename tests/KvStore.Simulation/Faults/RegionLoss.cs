@@ -1,0 +1,19 @@
+namespace KvStore.Simulation.Faults;
+
+/// <summary>All machines of one region lose power at once. In half the cases the region has a leader.</summary>
+internal sealed class RegionLoss : IFault
+{
+    public string Name => "region-loss";
+    public int Weight => 8;
+
+    public Action? Begin(FaultScene scene)
+    {
+        if (!scene.MayTakeDown() || scene.RunningRegion() is not { } region) return null;
+        var lost = scene.Cluster.NodesIn(region).Where(node => node.IsUp).ToArray();
+        foreach (var node in lost) scene.Run.Machines.CutPower(node);
+        return () =>
+        {
+            foreach (var node in lost) scene.Run.Machines.Start(node);
+        };
+    }
+}
