@@ -182,6 +182,8 @@ public sealed class KvNode : IDisposable
 
     internal LeaseReads Leases { get; }
 
+    internal Transport.RoundTrips RoundTrips => _runtime.RoundTrips;
+
     /// <summary>Locks and elections.</summary>
     public NodeLocks Locks { get; }
 

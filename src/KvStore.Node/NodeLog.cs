@@ -108,4 +108,10 @@ internal static partial class NodeLog
     [LoggerMessage(42, LogLevel.Error,
         "The cluster rejected this node's new addresses, so clients are still directed to the old ones: {Reason}")]
     public static partial void AddressRefused(ILogger logger, string reason);
+
+    [LoggerMessage(140, LogLevel.Warning,
+        "The round trip to node {Node} takes {RoundTrip} ms, so the minimum election timeout of {Timeout} ms may cause "
+        + "needless elections. Set ElectionTimeoutMinMilliseconds to at least {Needed} on every node")]
+    public static partial void ElectionTimeoutShort(ILogger logger, NodeId node, long roundTrip, long timeout,
+        long needed);
 }

@@ -72,7 +72,7 @@ internal sealed class NodeRuntime
             group => View.FindApplier(group), ReplicaRemoved, logger);
 
         LeaseTrust = new LeaseTrust(options.LeaseReads);
-        Calls = new GroupCalls(options, () => View, transport, time, random.Next(), failure);
+        Calls = new GroupCalls(options, () => View, transport, time, RoundTrips, random.Next(), failure);
         _addressPublisher = new AddressPublisher(options, () => View.Map, Calls, time, logger);
         Watches = new WatchHub(options, time, () => View, failure);
         LeaseAdmissions = new LeaseAdmissions(Calls, () => View.Map);
@@ -102,8 +102,10 @@ internal sealed class NodeRuntime
             [.. Enumerable.Range(0, options.ApplyWorkers).Select(NewApplyWorker)]);
         Factory = new ReplicaFactory(options, services, directory, wal, Registry, Workers, Membership, removal,
             Outdated, _background, room, random, logger);
+        var meter = new RoundTripMeter(options, RoundTrips, () => View.Map, transport, time, logger);
+        _background.AddTimer(meter.Tick);
         _frames = new FrameRouter(
-            peers, Membership, Registry, Workers, damaged, Calls, sender, receiver, _background, time);
+            peers, Membership, Registry, Workers, damaged, Calls, sender, receiver, _background, meter, time);
 
         SnapshotInstall BeginInstall(ReplicaApplier applier) => GroupStore.BeginInstall(services.FileSystem,
             directory.Group(applier.Replica.Group), services.RecordStoresOf(applier.Replica.Group), logger);
@@ -116,7 +118,7 @@ internal sealed class NodeRuntime
                 LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
                 WallClock = services.WallClock, FoundersVersion = () => Membership.InitialMembersVersion,
                 SweepTransactions = Transactions.Sweep, DriveHandOffs = _handOffLeaders.Look,
-                Balancer = Balancer, Budgets = Budgets,
+                Balancer = Balancer, Budgets = Budgets, RoundTrips = RoundTrips,
             });
 
         (ApplyWorker, ApplierServices) NewApplyWorker(int number) => (
@@ -139,6 +141,7 @@ internal sealed class NodeRuntime
     public OutdatedReplicas Outdated { get; }
     public WalWriter WalWriter { get; }
     public LeaseTrust LeaseTrust { get; }
+    public RoundTrips RoundTrips { get; } = new();
     public GroupCalls Calls { get; }
     public WatchHub Watches { get; }
     public LockWaits LockWaits { get; } = new();

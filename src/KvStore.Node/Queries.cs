@@ -6,7 +6,17 @@ namespace KvStore.Node;
 /// <summary>
 /// How fresh and how safe a read is (docs/internals/promises.md). Numbers as in kvstore.v1 Consistency.
 /// </summary>
-public enum ReadConsistency { Linearizable = 0, Quorum = 1, Follower = 2, Bounded = 3, Stale = 4 }
+public enum ReadConsistency
+{
+    Linearizable = 0,
+    Quorum = 1,
+    Follower = 2,
+    Bounded = 3,
+    Stale = 4,
+
+    /// <summary>A follower read that never relies on the leader lease. Only the node itself asks for it.</summary>
+    FollowerQuorum = 100,
+}
 
 public readonly record struct GetQuery(RangeRoute Route, ReadOnlyMemory<byte> Key, ReadConsistency Consistency,
     TimeSpan MaxStaleness, Revision? At);

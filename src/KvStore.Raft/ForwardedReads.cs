@@ -11,15 +11,19 @@ internal sealed class ForwardedReads(Replica replica, ulong firstId)
     private ulong _nextId = firstId;
     private int _count;
 
+    /// <summary>The strictest proof that a waiting read asks for.</summary>
+    private ReadProof _proof;
+
     public bool HasWaiting => _waiting.Count > 0;
 
-    public void Add(ulong requestId)
+    public void Add(ulong requestId, ReadProof proof)
     {
         if (replica.Leader == ReplicaId.None || _count >= replica.Options.PendingReadsMax)
         {
             replica.Outbox.Answer(new ReadState(requestId, LogIndex.None, Failed: true));
             return;
         }
+        if (_waiting.Count == 0 || proof == ReadProof.Quorum) _proof = proof;
         _waiting.Add(requestId);
         _count++;
     }
@@ -34,7 +38,7 @@ internal sealed class ForwardedReads(Replica replica, ulong firstId)
             new RaftMessage
             {
                 Kind = MessageKind.ReadIndex, From = replica.Self, To = replica.Leader, Term = replica.Term,
-                Round = request.Id,
+                Round = request.Id, Proof = _proof,
             });
     }
 

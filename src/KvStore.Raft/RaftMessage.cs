@@ -52,6 +52,9 @@ public sealed class RaftMessage
     /// </summary>
     public ulong ClockMicroseconds { get; init; }
 
+    /// <summary>ReadIndex: the proof that the asker accepts.</summary>
+    public ReadProof Proof { get; init; }
+
     /// <summary>InstallSnapshot: the configuration as of <see cref="Index"/>.</summary>
     public Configuration? Configuration { get; init; }
 }

@@ -61,6 +61,16 @@ public sealed class RaftNode
     public long UncommittedBytes => _replica.Log.UncommittedBytes;
 
     /// <summary>
+    /// Whether a leader sends each new commit index at once, even ahead of a follower's acknowledgement. This costs
+    /// messages, and saves a distant follower up to a round trip.
+    /// </summary>
+    public bool HastensCommits
+    {
+        get => _replica.HastensCommits;
+        set => _replica.HastensCommits = value;
+    }
+
+    /// <summary>
     /// Takes a message. One that is addressed to another replica, or that makes no sense, is ignored.
     /// </summary>
     public void Step(RaftMessage message, MonotonicTime now)
@@ -100,12 +110,13 @@ public sealed class RaftNode
 
     /// <summary>
     /// Asks for a read index. A follower forwards it to the leader. The answer comes in <see cref="Ready.ReadStates"/>
-    /// with the same id, also when it failed.
+    /// with the same id, also when it failed. A leader's own request always asks a quorum, because its host can read
+    /// the lease directly.
     /// </summary>
-    public void ReadIndex(ulong requestId, MonotonicTime now)
+    public void ReadIndex(ulong requestId, MonotonicTime now, ReadProof proof = ReadProof.Quorum)
     {
         _replica.Advance(now);
-        _replica.Role.ReadIndex(requestId);
+        _replica.Role.ReadIndex(requestId, proof);
     }
 
     /// <summary>

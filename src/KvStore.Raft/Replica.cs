@@ -49,6 +49,9 @@ internal sealed class Replica
     public PeerClocks Clocks { get; }
     public Role Role { get; private set; }
 
+    /// <inheritdoc cref="RaftNode.HastensCommits"/>
+    public bool HastensCommits { get; set; }
+
     /// <summary>The time of the newest input. Never goes back.</summary>
     public MonotonicTime Now { get; private set; }
 

@@ -71,7 +71,7 @@ internal sealed class NodeBackups(KvNode node)
     /// <inheritdoc cref="ChangePage.Read"/>
     public ValueTask<ChangePage> ReadChangesAsync(RangeRoute route, Revision after, ulong skip, Revision through,
         CancellationToken cancellationToken) =>
-        node.Reads.ReadRangeAsync(route, ReadConsistency.Follower, TimeSpan.Zero, (after, skip, through),
+        node.Reads.ReadRangeAsync(route, ReadConsistency.FollowerQuorum, TimeSpan.Zero, (after, skip, through),
             static (owned, asked) =>
                 ValueTask.FromResult(ChangePage.Read(owned, asked.after, asked.skip, asked.through)), AwaitedKeys.None,
             cancellationToken);

@@ -44,13 +44,17 @@ internal sealed class GroupCalls : NodeWorker
     /// <summary>Starts anywhere, so that an answer to a call from before a restart meets no call of now.</summary>
     private ulong _lastId;
 
-    public GroupCalls(NodeOptions options, Func<NodeView> view, ITransport transport, ITimeSource time, ulong firstId,
-        NodeFailure failure) : base("calls", failure)
+    public GroupCalls(NodeOptions options, Func<NodeView> view, ITransport transport, ITimeSource time,
+        RoundTrips roundTrips, ulong firstId, NodeFailure failure) : base("calls", failure)
     {
+        RoundTrips = roundTrips;
         (_self, _patience, _view, _time, _lastId) = (options.Id, options.LeaderPatience, view, time, firstId >> 1);
         _frames = new OutgoingFrames(transport);
         _inbox = new Inbox<Action>(this);
     }
+
+    /// <summary>For callers whose time limits span several calls.</summary>
+    public RoundTrips RoundTrips { get; }
 
     /// <summary>Set before the worker starts.</summary>
     public ICallInterceptor? Interceptor { get; set; }
@@ -162,7 +166,7 @@ internal sealed class GroupCalls : NodeWorker
     {
         if (++call.Attempts > 1) _remoteLeaders.Remove(call.Group);
         call.HasLostAttempt |= call.SentTo != NodeId.None;
-        call.Due = now + ResendAfter;
+        call.Due = now + RoundTrips.Stretch(ResendAfter);
         call.SentTo = NodeId.None;
         var target = _view().NodeToAsk(call.Group, _self, call.Hint, call.Attempts);
         call.Hint = NodeId.None;

@@ -26,6 +26,8 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
     /// <summary>Revoked when a replica detects a faulty clock.</summary>
     public required Reads.LeaseTrust LeaseTrust { get; init; }
 
+    public required Transport.RoundTrips RoundTrips { get; init; }
+
     /// <summary>Logs leader changes.</summary>
     public required LeaderLog Leaders { get; init; }
 

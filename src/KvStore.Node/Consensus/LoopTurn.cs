@@ -16,4 +16,17 @@ internal sealed class LoopTurn(OutgoingFrames frames)
 
     /// <summary>The time that the whole iteration uses.</summary>
     public MonotonicTime Now { get; set; }
+
+    /// <summary>The replicas that must be gathered again at <see cref="ResumeAt"/>, even without an input.</summary>
+    public List<ReplicaDriver> Resuming { get; } = [];
+
+    /// <summary>Has no meaning while <see cref="Resuming"/> is empty.</summary>
+    public MonotonicTime ResumeAt { get; private set; }
+
+    public void Resume(ReplicaDriver driver, MonotonicTime? at)
+    {
+        if (at is not { } time) return;
+        if (Resuming.Count == 0 || time < ResumeAt) ResumeAt = time;
+        if (!Resuming.Contains(driver)) Resuming.Add(driver);
+    }
 }

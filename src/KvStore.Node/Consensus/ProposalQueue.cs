@@ -13,14 +13,8 @@ namespace KvStore.Node.Consensus;
 /// proposals accumulate into a larger batch.
 /// </summary>
 internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter writer, int entryBytesMax,
-    Func<DateTimeOffset> wallClock, Func<ClusterMap?> map)
+    ProposalWindow window, Func<DateTimeOffset> wallClock, Func<ClusterMap?> map)
 {
-    /// <summary>
-    /// The number of uncommitted entries at which proposals start to wait. It is high enough to overlap replication
-    /// with the next sync, and low enough that batches grow under load.
-    /// </summary>
-    private const int EntriesInFlightMax = 4;
-
     private readonly Queue<WriteBatch> _batches = new();
     private readonly Queue<GroupProposal> _groupCommands = new();
     private readonly Queue<AppendedProposals> _appended = new();
@@ -46,17 +40,21 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     /// Appends the waiting proposals, as far as the limits allow. If this replica cannot propose, they all fail with an
     /// error that guarantees that they were not applied.
     /// </summary>
-    public void Fold(RaftNode raft, Time.GroupClock clock, MonotonicTime now)
+    /// <returns>When to call again for proposals that wait only for the spacing of entries; otherwise null.</returns>
+    public MonotonicTime? Fold(RaftNode raft, Time.GroupClock clock, MonotonicTime now)
     {
-        while ((_batches.Count > 0 || _groupCommands.Count > 0) && _appended.Count < EntriesInFlightMax)
+        while (_batches.Count > 0 || _groupCommands.Count > 0)
         {
+            var due = window.NextEntryAt(_appended.Count, raft.UncommittedBytes, now);
+            if (due is null || due > now) return due;
             if (raft.Role != RaftRole.Leader)
             {
                 RefuseWaiting(replica.NotLeaderError());
-                return;
+                break;
             }
-            if (!FoldOne(raft, clock, now)) return;
+            if (!FoldOne(raft, clock, now)) break;
         }
+        return null;
     }
 
     private bool FoldOne(RaftNode raft, Time.GroupClock clock, MonotonicTime now)
@@ -90,6 +88,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
         if (result.Status == ProposeStatus.Accepted)
         {
             _appended.Enqueue(appended);
+            window.Appended(raft.UncommittedBytes, now);
             _failAppendedAt = null;
             clock.Set(time, now);
             return true;
@@ -144,6 +143,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
             if (appended.Index == committed.Index && appended.Term == committed.Term)
             {
                 appended.Committed(now);
+                window.Committed(now - appended.Times.Appended);
                 return appended;
             }
             appended.Fail(LostLeadership());

@@ -50,9 +50,9 @@ internal sealed class ReplicaDriver
         _clock = clock;
         _times = new GroupTimes(raft, clock);
         _services = services;
-        _proposals = new(replica, services.PayloadWriter, services.Options.EntryBytesMax, services.WallClock,
-            services.Map);
-        _reads = new ReadRounds(replica, services.Random.Next(), services.Options);
+        _proposals = new(replica, services.PayloadWriter, services.Options.EntryBytesMax,
+            new ProposalWindow(services.RoundTrips, services.Options.EntryBytesMax), services.WallClock, services.Map);
+        _reads = new ReadRounds(replica, services.Random.Next(), services.Options, services.RoundTrips);
         _leaderTasks = new LeaderTasks(replica, raft, clock, _proposals, _followers, services);
         _messages = new RaftMessageSender(replica, raft, _times, services);
         _tail = new LogTail(services.Options, services.Budgets, raft.FirstIndex.Previous);
@@ -130,6 +130,7 @@ internal sealed class ReplicaDriver
     public void Step(GroupMessage message, NodeId from, MonotonicTime now)
     {
         if (_stopped || message.To != Replica.Id.Value) return;
+        message.AcceptsLease &= _services.LeaseTrust.Holds;
         RaftMessage decoded;
         try
         {
@@ -175,6 +176,7 @@ internal sealed class ReplicaDriver
     public void Tick(MonotonicTime now)
     {
         if (_stopped) return;
+        _raft.HastensCommits = _services.RoundTrips.HasLongLinks;
         _raft.Tick(now);
         LeadFirst(now);
         NoticeRemoval();
@@ -337,8 +339,8 @@ internal sealed class ReplicaDriver
         _leaderTasks.Run(turn.Now);
         _renewals.MoveTo(_proposals, turn.Now);
         _proposals.HoldsBatches = _services.Wal.AwaitsCheckpoint;
-        _proposals.Fold(_raft, _clock, turn.Now);
-        _reads.Begin(_raft, turn.Now);
+        turn.Resume(this, _proposals.Fold(_raft, _clock, turn.Now));
+        turn.Resume(this, _reads.Begin(_raft, turn.Now));
         while (_raft.HasReady)
         {
             var ready = _raft.TakeReady();

@@ -67,6 +67,11 @@ internal sealed class ReplicaLoop : NodeWorker
         _turn.Now = _time.Now;
         foreach (var input in inputs) Take(input);
         if (_turn.Now >= _nextTick) Tick();
+        if (_turn.Resuming.Count > 0 && _turn.Now >= _turn.ResumeAt)
+        {
+            foreach (var driver in _turn.Resuming) Mark(driver);
+            _turn.Resuming.Clear();
+        }
         foreach (var driver in _dirty)
         {
             driver.Dirty = false;
@@ -80,7 +85,7 @@ internal sealed class ReplicaLoop : NodeWorker
         }
         _turn.Frames.Send();
         ContinueDrain();
-        return _nextTick;
+        return _turn.Resuming.Count > 0 && _turn.ResumeAt < _nextTick ? _turn.ResumeAt : _nextTick;
     }
 
     private void Take(LoopInput input)

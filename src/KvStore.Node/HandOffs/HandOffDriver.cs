@@ -143,7 +143,8 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
     private async Task CloseAsync(RangeCopy? copy)
     {
         RequireMetaLeader();
-        var drainTime = KeyLockTimes.ReservationLifetime + PausePatience;
+        var groups = services.View().Map!.Groups.Count;
+        var drainTime = services.Calls.RoundTrips.Stretch(KeyLockTimes.ReservationLifetime, groups) + PausePatience;
         var (until, backupsUntil) = (_worker.Now + drainTime, _worker.Now + CopyPatience);
         while (true)
         {

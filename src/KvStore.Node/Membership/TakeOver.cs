@@ -95,7 +95,8 @@ internal sealed class TakeOver(GroupId group, RecoveryMark recovery, ClusterMap?
         try
         {
             return await reads.InspectAsync(
-                GroupId.Meta, ReadConsistency.Follower, static (machine, _) => machine.Map, CancellationToken.None);
+                GroupId.Meta, ReadConsistency.FollowerQuorum, static (machine, _) => machine.Map,
+                CancellationToken.None);
         }
         catch (NodeException e)
         {

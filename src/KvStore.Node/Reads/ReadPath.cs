@@ -122,7 +122,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         leaseUntil = null;
         waitFor = LogIndex.None;
         if (consistency == ReadConsistency.Stale) return true;
-        if (consistency is ReadConsistency.Quorum or ReadConsistency.Follower) return false;
+        if (consistency is ReadConsistency.Quorum or ReadConsistency.FollowerQuorum) return false;
         var until = leaseTrust.Holds ? replica.LeaseUntil : default;
         // After the lease: whatever was committed while it held is at or below this.
         var commit = replica.Commit;
@@ -145,7 +145,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         ReadConsistency consistency, MonotonicTime? leaseUntil, LogIndex waitFor, CancellationToken cancellationToken)
     {
         if (replica.StoppedReason is not null) return (null, replica.StoppedError());
-        var waiter = new ReadWaiter { Index = waitFor };
+        var acceptsLease = leaseTrust.Holds && consistency is ReadConsistency.Follower or ReadConsistency.Bounded;
+        var waiter = new ReadWaiter { Index = waitFor, Proof = acceptsLease ? ReadProof.Lease : ReadProof.Quorum };
         if (leaseUntil is not null && replicas.View.FindApplier(replica.Group) is { } applier)
         {
             replica.ApplyWorker.Post(ApplyJob.Read(applier, waiter));
@@ -191,7 +192,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         PinnedRange? held = null;
         try
         {
-            return await ReadAsync(route, ReadConsistency.Follower, TimeSpan.Zero, (route, at),
+            return await ReadAsync(route, ReadConsistency.FollowerQuorum, TimeSpan.Zero, (route, at),
                 (path, replica, asked) =>
                 {
                     held?.Dispose();

@@ -1,37 +1,37 @@
 using KvStore.Node.Replicas;
+using KvStore.Node.Transport;
 using KvStore.Raft;
 
 namespace KvStore.Node.Reads;
 
 /// <summary>
-/// ReadIndex rounds of one replica, on its loop. One round is under way at a time and serves every read that had
-/// arrived when it began; those that arrive later wait for the next one, since only a round that began after a read's
-/// arrival makes it linearizable. Who waits longer than elections take is refused: another replica may do better.
+/// The ReadIndex rounds of one replica, owned by its loop. A round serves the reads that had arrived when it began,
+/// because only a round that began after a read's arrival makes it linearizable. On short links one round is in flight,
+/// and later reads wait for the next. On long links rounds overlap at a fixed spacing. A read that waits longer than an
+/// election takes is refused, because another replica may do better.
 /// </summary>
-internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, NodeOptions options)
+internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, NodeOptions options, RoundTrips roundTrips)
 {
     /// <summary>Reads that wait in one group beyond this are refused at once.</summary>
     private const int WaitingMax = 1 << 16;
 
     private List<ReadWaiter> _arrived = [];
-    private List<ReadWaiter> _inRound = [];
+
+    /// <summary>The rounds in flight, in the order in which they began.</summary>
+    private readonly List<Round> _rounds = [];
 
     /// <summary>
     /// Starts at a random number in every process, so that an answer to the process before this one is not taken for an
     /// answer to this one.
     /// </summary>
     private ulong _requestId = firstRequestId;
-    private MonotonicTime _began;
-
-    /// <summary>When the current round was begun for the first time.</summary>
-    private MonotonicTime _since;
 
     /// <summary>Reads that a follower has an index for and may not have applied up to it, in order of time.</summary>
     private readonly Queue<(MonotonicTime Since, IReadOnlyList<ReadWaiter> Waiters)> _behind = new();
 
     private readonly TimeSpan _retryAfter = options.ElectionTimeoutMin / 2;
 
-    public bool IsEmpty => _arrived.Count == 0 && _inRound.Count == 0;
+    public bool IsEmpty => _arrived.Count == 0 && _rounds.Count == 0;
 
     public void Add(ReadWaiter waiter)
     {
@@ -46,28 +46,36 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
             _arrived.Add(waiter);
     }
 
-    /// <summary>Begins the next round, or begins the current one anew when its answer must be lost.</summary>
-    public void Begin(RaftNode raft, MonotonicTime now)
+    /// <summary>Repeats the rounds whose answers must be lost, and begins the next round if it may.</summary>
+    /// <returns>When to call again for reads that wait only for the spacing of rounds; otherwise null.</returns>
+    public MonotonicTime? Begin(RaftNode raft, MonotonicTime now)
     {
         RefuseThoseBehind(now);
-        if (_inRound.Count > 0)
-        {
-            if (now - _began < _retryAfter) return;
-            _inRound.RemoveAll(static waiter => waiter.IsDone);
-            if (now - _since >= options.LeaderPatience)
-                Refuse(_inRound,
-                    $"no leader of group {replica.Group} has answered this node for "
-                    + $"{options.LeaderPatience.TotalSeconds:0.#} s");
-        }
-        if (_inRound.Count == 0)
-        {
-            if (_arrived.Count == 0) return;
-            (_arrived, _inRound) = (_inRound, _arrived);
-            _since = now;
-        }
-        _began = now;
-        _requestId++;
-        raft.ReadIndex(_requestId, now);
+        while (_rounds.Count > 0 && now - _rounds[0].Began >= roundTrips.Stretch(_retryAfter)) RepeatOldest(raft, now);
+        if (_arrived.Count == 0 || _rounds.Count > roundTrips.Overlap) return null;
+        if (_rounds.Count > 0 && _rounds[^1].Began + RoundTrips.Spacing is var due && now < due) return due;
+        Request(raft, _arrived, since: now, now);
+        _arrived = [];
+        return null;
+    }
+
+    private void RepeatOldest(RaftNode raft, MonotonicTime now)
+    {
+        var round = _rounds[0];
+        _rounds.RemoveAt(0);
+        round.Waiters.RemoveAll(static waiter => waiter.IsDone);
+        if (now - round.Since >= options.LeaderPatience)
+            Refuse(round.Waiters,
+                $"no leader of group {replica.Group} has answered this node for "
+                + $"{options.LeaderPatience.TotalSeconds:0.#} s");
+        if (round.Waiters.Count > 0) Request(raft, round.Waiters, round.Since, now);
+    }
+
+    private void Request(RaftNode raft, List<ReadWaiter> waiters, MonotonicTime since, MonotonicTime now)
+    {
+        _rounds.Add(new Round(++_requestId, waiters, since, now));
+        var needsQuorum = waiters.Exists(static waiter => waiter.Proof == ReadProof.Quorum);
+        raft.ReadIndex(_requestId, now, needsQuorum ? ReadProof.Quorum : ReadProof.Lease);
     }
 
     private void RefuseThoseBehind(MonotonicTime now)
@@ -101,9 +109,11 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
     /// </summary>
     public IReadOnlyList<ReadWaiter> Answer(ReadState state)
     {
-        if (state.RequestId != _requestId || _inRound.Count == 0) return [];
-        var answered = _inRound;
-        _inRound = [];
+        var position = 0;
+        while (position < _rounds.Count && _rounds[position].Id != state.RequestId) position++;
+        if (position == _rounds.Count) return [];
+        var (_, answered, _, began) = _rounds[position];
+        _rounds.RemoveAt(position);
         if (state.Failed)
         {
             var error = replica.View.Leader == NodeId.None
@@ -118,18 +128,21 @@ internal sealed class ReadRounds(GroupReplica replica, ulong firstRequestId, Nod
         foreach (var waiter in answered)
         {
             waiter.Index = state.Index;
-            waiter.RoundBegan = _began;
+            waiter.RoundBegan = began;
         }
         // A leader that is behind is still the one to ask.
-        if (!replica.View.IsLeader) _behind.Enqueue((_began, answered));
+        if (!replica.View.IsLeader) _behind.Enqueue((began, answered));
         return answered;
     }
 
     public void Fail(NodeError error)
     {
-        foreach (var waiter in _inRound) waiter.Fail(error);
+        foreach (var waiter in _rounds.SelectMany(static round => round.Waiters)) waiter.Fail(error);
         foreach (var waiter in _arrived) waiter.Fail(error);
-        _inRound.Clear();
+        _rounds.Clear();
         _arrived.Clear();
     }
+
+    /// <summary>A repetition has a new id and <c>Began</c>, and keeps the first beginning in <c>Since</c>.</summary>
+    private readonly record struct Round(ulong Id, List<ReadWaiter> Waiters, MonotonicTime Since, MonotonicTime Began);
 }

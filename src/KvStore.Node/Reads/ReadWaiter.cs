@@ -22,6 +22,9 @@ internal sealed class ReadWaiter
     /// </summary>
     public MonotonicTime? RoundBegan { get; set; }
 
+    /// <summary>The proof that the read accepts for its index.</summary>
+    public ReadProof Proof { get; init; }
+
     public bool IsDone => _completion.Task.IsCompleted;
 
     public void Complete() => _completion.TrySetResult(null);

@@ -1,6 +1,9 @@
 namespace KvStore.Node.Transactions;
 
-/// <summary>The times that govern key locks. Safety depends on none of them.</summary>
+/// <summary>
+/// The times that govern key locks. Safety depends on none of them. On long links, the patience and the lifetimes are
+/// lower bounds (<see cref="Transport.RoundTrips.Stretch"/>).
+/// </summary>
 internal static class KeyLockTimes
 {
     /// <summary>How long an operation on a locked key may hold up the other operations of its batch.</summary>

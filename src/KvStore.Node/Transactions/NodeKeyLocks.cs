@@ -41,6 +41,7 @@ public sealed class NodeKeyLocks
         MonotonicTime deadline)
     {
         var plan = Plan(keyspace, keys);
+        var lifetime = _calls.RoundTrips.Stretch(KeyLockTimes.ReservationLifetime, plan.Parts.Count);
         var done = NewCompletion<KeyReservation>();
         _calls.Post(() =>
         {
@@ -48,11 +49,11 @@ public sealed class NodeKeyLocks
             var token = ReservationToken.Of(id, plan.Parts.Select(part => part.Group));
             var attempt = new TransactionAttempt(plan, id);
             var steps = plan.Parts.Select((part, i) => new Step(part.Group, attempt, i,
-                () => attempt.PrepareReservation(i, token, Microseconds(KeyLockTimes.ReservationLifetime)))).ToList();
+                () => attempt.PrepareReservation(i, token, Microseconds(lifetime)))).ToList();
             Lock(steps, 0, deadline, error =>
             {
                 if (error is not null) done.SetException(new NodeException(error));
-                else done.SetResult(new KeyReservation(token.ToByteArray(), TimeLeft(steps[0].LockedAt)));
+                else done.SetResult(new KeyReservation(token.ToByteArray(), TimeLeft(lifetime, steps[0].LockedAt)));
             });
         });
         return await done.Task;
@@ -102,6 +103,7 @@ public sealed class NodeKeyLocks
     {
         var plans = keyspaces.Distinct().OrderBy(keyspace => keyspace.Value).Select(each => Plan(each, keys)).ToList();
         if (plans.Count == 0) return [];
+        lockLifetime = _calls.RoundTrips.Stretch(lockLifetime, plans.Sum(plan => plan.Parts.Count));
         var done = NewCompletion<bool>();
         var steps = new List<Step>();
         _calls.Post(() =>
@@ -190,8 +192,8 @@ public sealed class NodeKeyLocks
         }
     }
 
-    private TimeSpan TimeLeft(MonotonicTime lockedAt) => TimeSpan.FromTicks(
-        Math.Max(TimeSpan.TicksPerMillisecond, (KeyLockTimes.ReservationLifetime - (_time.Now - lockedAt)).Ticks));
+    private TimeSpan TimeLeft(TimeSpan lifetime, MonotonicTime lockedAt) => TimeSpan.FromTicks(
+        Math.Max(TimeSpan.TicksPerMillisecond, (lifetime - (_time.Now - lockedAt)).Ticks));
 
     private static ulong Microseconds(TimeSpan time) => (ulong)time.TotalMicroseconds;
 

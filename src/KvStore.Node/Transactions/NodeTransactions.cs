@@ -94,8 +94,10 @@ internal sealed class NodeTransactions : ICallInterceptor
     /// <summary>Takes over the answer to a batch in which a command has met a key lock. Thread-safe.</summary>
     public void Park(GroupReplica replica, WriteBatch batch, CommandResult[] results) => _calls.Post(() =>
     {
+        var patience =
+            results.Length > 1 ? _calls.RoundTrips.Stretch(KeyLockTimes.BatchPatience) : _options.LeaderPatience;
         if (_view().Map?.Find(batch.Commands.Route.Range) is not { } range) batch.Applied(results);
-        else QueueOf(replica).Add(new ParkedWrite(batch, range.Keyspace, results, _time.Now, _options.LeaderPatience));
+        else QueueOf(replica).Add(new ParkedWrite(batch, range.Keyspace, results, _time.Now, patience));
     });
 
     /// <summary>Keeps new transactions from locking the keys for writing, until disposed. Thread-safe.</summary>

@@ -34,7 +34,7 @@ internal sealed class ParkedWrite : LockWaiter
         (_batch, _keyspace, _results) = (batch, keyspace, results);
         (_head, _commands) = Cut(batch.Commands.Bytes.Span);
         _pending = [.. Enumerable.Range(0, results.Length).Where(IsLocked)];
-        Patience = results.Length > 1 ? KeyLockTimes.BatchPatience : patience;
+        Patience = patience;
         GivesUpAt = now + Patience;
     }
 

@@ -28,6 +28,7 @@ internal static class FrameCodec
             Round = message.Round,
             Transfer = message.Transfer,
             ClockUs = message.ClockMicroseconds,
+            AcceptsLease = message.Proof == ReadProof.Lease,
         };
         if (message.Configuration is { } configuration)
             encoded.Configuration = ConfigurationRecords.ToRecord(configuration);
@@ -56,6 +57,7 @@ internal static class FrameCodec
             Round = message.Round,
             Transfer = message.Transfer,
             ClockMicroseconds = message.ClockUs,
+            Proof = message.AcceptsLease ? ReadProof.Lease : ReadProof.Quorum,
             Configuration = message.Configuration is { } configuration
                 ? ConfigurationRecords.FromRecord(configuration) : null,
             Entries = DecodeEntries(message),

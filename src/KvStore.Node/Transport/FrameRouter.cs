@@ -16,12 +16,13 @@ namespace KvStore.Node.Transport;
 internal sealed class FrameRouter(
     PeerIdentities peers, NodeMembership membership, ReplicaRegistry registry, ReplicaWorkers workers,
     DamagedReplicas damaged, GroupCalls calls, SnapshotSender sender, SnapshotReceiver receiver,
-    BackgroundWorker background, ITimeSource time) : IFrameReceiver
+    BackgroundWorker background, RoundTripMeter roundTrips, ITimeSource time) : IFrameReceiver
 {
     public void Received(NodeId from, PeerFrame frame)
     {
         if (peers.IsOutdated(from)) return;
         membership.Received(from, frame);
+        roundTrips.Received(from, frame);
         if (AddresseeOfMetaLeader(frame) is { } addressee) MetaLeaderAddressed(addressee, from);
         if (frame.Messages.Count > 0) PostToLoops(from, frame);
         foreach (var hash in frame.Hashes)

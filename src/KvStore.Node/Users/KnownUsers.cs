@@ -51,7 +51,7 @@ internal sealed class KnownUsers(ReplicaRegistry replicas, ReadPath reads, ITime
     /// <summary>With every change that was committed before the call.</summary>
     /// <exception cref="NodeException">The group does not answer.</exception>
     public ValueTask<UserTable> ReadAsync(CancellationToken cancellationToken) =>
-        reads.InspectAsync(GroupId.Meta, ReadConsistency.Follower, static (machine, _) => machine.Users,
+        reads.InspectAsync(GroupId.Meta, ReadConsistency.FollowerQuorum, static (machine, _) => machine.Users,
             cancellationToken);
 
     private void Renew(GroupReplica replica, MonotonicTime now)

@@ -41,6 +41,9 @@ internal sealed class Progress(ReplicaId replica, LogIndex next, MonotonicTime n
     /// </summary>
     public LogIndex CommitSent { get; set; }
 
+    /// <summary>A read on the replica waits for the commit index, so the next flush sends it.</summary>
+    public bool AwaitsCommit { get; set; }
+
     /// <summary>When the last message of this term came from the replica; at first when it was added.</summary>
     public MonotonicTime Contact { get; set; } = now;
 

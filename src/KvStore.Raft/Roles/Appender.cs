@@ -27,6 +27,13 @@ internal sealed class Appender(Replica replica)
             return false;
         }
         Pipeline(progress);
+        if (progress.AwaitsCommit || replica.HastensCommits)
+        {
+            (progress.AwaitsCommit, tellsCommit) = (false, true);
+            // A heartbeat can commit only acknowledged entries. An empty append also commits those that are in flight.
+            var reachable = LogIndex.Min(progress.Next.Previous, Log.Commit);
+            if (reachable > progress.Match && reachable > progress.CommitSent) SendAppend(progress, bytesMax: 0);
+        }
         if (LogIndex.Min(progress.Match, Log.Commit) <= progress.CommitSent) return false;
         // Nobody waits for an answer to a mere commit index: a heartbeat of no round.
         if (tellsCommit) SendHeartbeat(progress, round: 0);

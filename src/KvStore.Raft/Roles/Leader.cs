@@ -117,7 +117,7 @@ internal sealed class Leader(Replica replica) : Role(replica)
         return new ProposeResult(ProposeStatus.Accepted, entry.Index, entry.Term);
     }
 
-    public override void ReadIndex(ulong requestId)
+    public override void ReadIndex(ulong requestId, ReadProof proof)
     {
         var read = new PendingReads.Read(Replica.Self, requestId);
         if (!_reads.TryAdd(read)) Answer(read, LogIndex.None, failed: true);
@@ -126,7 +126,21 @@ internal sealed class Leader(Replica replica) : Role(replica)
     protected override void OnReadIndex(RaftMessage message)
     {
         var read = new PendingReads.Read(message.From, message.Round);
+        if (message.Proof == ReadProof.Lease && TryAnswerUnderLease(read)) return;
         if (!_reads.TryAdd(read)) Answer(read, LogIndex.None, failed: true);
+    }
+
+    /// <summary>
+    /// The host read the time after the request had arrived. If the lease holds at that time, no other leader has
+    /// committed anything before the read began, however late the answer arrives.
+    /// </summary>
+    private bool TryAnswerUnderLease(PendingReads.Read read)
+    {
+        if (_progress.Find(read.Asker) is not { } progress || !(Replica.Now < Lease(Replica.Now)?.Until)) return false;
+        Answer(read, Log.Commit, failed: false);
+        // No round of heartbeats brings the asker the commit index that it now waits for.
+        progress.AwaitsCommit = _unsent = true;
+        return true;
     }
 
     public override bool TransferLeadership(ReplicaId target)

@@ -37,7 +37,8 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     private readonly SnapshotService _snapshots = new(node, ranges, time, SnapshotService.ClientHoldsMax);
     private readonly HistoryService _history = new(node, ranges, time);
     private readonly WriteCompletions _completions = new(slow, time);
-    private readonly WriteProposals _proposals = new(node.Writes.Propose, TimeProvider.System);
+    private readonly WriteProposals _proposals =
+        new(node.Writes.Propose, TimeProvider.System) { RoundTrips = node.RoundTrips };
 
     public override Task<GetResponse> Get(GetRequest request, ServerCallContext context)
     {

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using KvStore.Node;
+using KvStore.Node.Transport;
 using KvStore.Raft;
 using KvStore.Server.Hosting.Turns;
 
@@ -52,6 +53,9 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
             Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
+    /// <summary>On long links many writes are always in flight, so a write waits only for a short time.</summary>
+    public RoundTrips RoundTrips { get; init; } = new();
+
     private bool AreDue =>
         Volatile.Read(ref _waiting) is > 0 and var waiting && waiting >= Volatile.Read(ref _inFlight);
 
@@ -61,7 +65,7 @@ internal sealed class WriteProposals : IThreadPoolWorkItem
         _writes.Enqueue(write);
         if (AreDue) Queue();
         else if (Volatile.Read(ref _isTimed) == 0 && Interlocked.Exchange(ref _isTimed, 1) == 0)
-            _timer.Change(WaitMax, Timeout.InfiniteTimeSpan);
+            _timer.Change(RoundTrips.HasLongLinks ? RoundTrips.Spacing : WaitMax, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Records that a proposed write has its outcome.</summary>

@@ -88,7 +88,8 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     }
 
     /// <summary>A locked key must not hold up the other gets of its batch for long.</summary>
-    private TimeSpan LockPatience(int gets) => gets > 1 ? KeyLockTimes.BatchPatience : node.LeaderPatience;
+    private TimeSpan LockPatience(int gets) =>
+        gets > 1 ? node.RoundTrips.Stretch(KeyLockTimes.BatchPatience) : node.LeaderPatience;
 
     // Only gets of the newest value, linearizable, without fields that the fast path does not read.
     public static bool Plain(ReadOnlySpan<byte> batch, in BatchHeader header)

@@ -242,7 +242,8 @@ internal sealed class PeerLink
             // The timeout ends before TCP would retransmit, so a new dial finds a repaired network sooner.
             socket = StaggeredDialer.Connect(addresses.Find(_transport.Resolve), _transport.ConnectTimeout, each =>
             {
-                (each.NoDelay, each.SendBufferSize) = (true, 4 << 20);
+                // The buffer sizes stay unset, so that the kernel fits them to the link.
+                each.NoDelay = true;
                 SilenceLimit.Set(each, _transport.SilenceMax);
             });
             lock (_lock)

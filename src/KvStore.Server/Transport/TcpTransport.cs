@@ -295,7 +295,6 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
         try
         {
             socket.NoDelay = true;
-            socket.ReceiveBufferSize = 4 << 20;
             SilenceLimit.Set(socket, SilenceMax);
             socket.ReceiveTimeout = (int)GreetingTimeout.TotalMilliseconds;
             var frames = new FrameReader(socket);

@@ -72,6 +72,24 @@ public sealed class WriteProposalsTests
         }
     }
 
+    [Fact]
+    public void On_long_links_a_write_waits_only_for_the_spacing_of_entries()
+    {
+        var proposals =
+            new WriteProposals(static write => Interlocked.Increment(ref ((CountedWrite)write).Proposed), _timer);
+        var distance = TimeSpan.FromMilliseconds(60);
+        proposals.RoundTrips.Publish([new(default, distance, distance)]);
+        foreach (var write in (CountedWrite[])[new(_completions), new(_completions)])
+        {
+            proposals.Add(write);
+            AwaitProposal(write);
+        }
+
+        proposals.Add(new CountedWrite(_completions));
+
+        Assert.Equal(TimeSpan.FromMilliseconds(2), _timer.Due);
+    }
+
     private static void AwaitProposal(CountedWrite write) =>
         Assert.True(SpinWait.SpinUntil(() => Volatile.Read(ref write.Proposed) == 1, Patience));
 

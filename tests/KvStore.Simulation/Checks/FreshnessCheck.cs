@@ -53,7 +53,9 @@ internal sealed class FreshnessCheck(VirtualClock clock, Findings findings)
     private Revision Expect(List<(long Time, ulong Revision)>? list, ReadConsistency consistency, TimeSpan maxStaleness)
     {
         if (consistency == ReadConsistency.Stale || list is null) return default;
-        if (!TrustsLeases && consistency is ReadConsistency.Linearizable or ReadConsistency.Bounded) return default;
+        if (!TrustsLeases
+            && consistency is ReadConsistency.Linearizable or ReadConsistency.Follower or ReadConsistency.Bounded)
+            return default;
         if (consistency != ReadConsistency.Bounded) return new Revision(list[^1].Revision);
         var since = clock.Now.Nanoseconds - (long)(maxStaleness.Ticks * 100 * ClockError);
         for (var i = list.Count - 1; i >= 0; i--)

@@ -166,7 +166,7 @@ internal sealed class SharedWatchStream(SimulatedClient client, RangeDescriptor 
         _sequencer.Remove(member.Sequenced!);
     }
 
-    private Revision Acknowledged() => client.Run.Freshness.Expect(range.Id, ReadConsistency.Quorum, default);
+    private Revision Acknowledged() => client.Run.Freshness.Expect(range.Id, ReadConsistency.Follower, default);
 
     private Task PauseAsync(TimeSpan longest) =>
         client.Run.Cluster.DelayAsync(client.Random.Between(TimeSpan.FromMilliseconds(1), longest));

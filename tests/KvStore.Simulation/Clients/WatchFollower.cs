@@ -25,7 +25,7 @@ internal sealed class WatchFollower(SimulatedClient client, WatchCheck check)
             var asked = leg.First == 0 ? leg.Query.From?.Value : leg.Position + 1;
             var key = Encoding.UTF8.GetString(leg.Query.Start.Span);
             var range = client.Map.RangeOf(key)!;
-            var acknowledged = client.Run.Freshness.Expect(range.Id, ReadConsistency.Quorum, default, key).Value;
+            var acknowledged = client.Run.Freshness.Expect(range.Id, ReadConsistency.Follower, default, key).Value;
             var (consumer, life, called) = (new Consumer(), node.Life, client.Time);
             var query = leg.Query with
             {

@@ -29,8 +29,8 @@ internal sealed class CounterWorkload(SimulationRun run) : IWorkload
             if (client.Random.Chance(60)) await IncrementAsync(client, check);
             else
                 await ReadAsync(client, check,
-                    run.TrustsLeases && client.Random.Chance(70)
-                        ? ReadConsistency.Linearizable : ReadConsistency.Follower);
+                    !run.TrustsLeases ? ReadConsistency.FollowerQuorum
+                    : client.Random.Chance(70) ? ReadConsistency.Linearizable : ReadConsistency.Follower);
             await client.ThinkAsync();
         }
     }

@@ -57,7 +57,7 @@ internal sealed class RegisterWorkload(SimulationRun run) : IWorkload
     {
         < 6 => run.TrustsLeases ? ReadConsistency.Linearizable : ReadConsistency.Quorum,
         < 8 => ReadConsistency.Quorum,
-        _ => ReadConsistency.Follower,
+        _ => run.TrustsLeases ? ReadConsistency.Follower : ReadConsistency.FollowerQuorum,
     };
 
     private async Task<string?> ReadAsync(SimulatedClient client, string key, ReadConsistency consistency)

@@ -1,0 +1,98 @@
+using KvStore.Node.Peer;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Node.Transport;
+
+/// <summary>
+/// Pings every node of the cluster map once per second, and publishes the round trips. Raft's heartbeats would not do,
+/// because two followers exchange none. Only the answer to the newest ping counts, so a paused peer cannot produce a
+/// sample of more than about a second. Thread-safe.
+/// </summary>
+internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, Func<ClusterMap?> map,
+    ITransport transport, ITimeSource time, ILogger logger)
+{
+    private const int SamplesMax = 16;
+
+    /// <summary>The first samples of a process include its start, so nothing is published before this many.</summary>
+    private const int SamplesMin = 3;
+
+    /// <summary>A peer that misses this many pings is forgotten, so that it stretches no timeout.</summary>
+    private const int MissesMax = 10;
+
+    private const int RoundTripsPerElectionTimeout = 5;
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private readonly SortedDictionary<NodeId, Samples> _peers = [];
+    private MonotonicTime? _pingedAt;
+    private bool _hasWarned;
+
+    /// <summary>Sends the pings if they are due, and returns when to call again. One thread calls it.</summary>
+    public MonotonicTime? Tick(MonotonicTime now)
+    {
+        if (now - _pingedAt < Interval) return _pingedAt + Interval;
+        if (map() is not { Nodes.Count: > 1 } current) return null;
+        var others = current.Nodes.Select(node => node.Id).Where(node => node != options.Id).ToList();
+        lock (_lock)
+        {
+            _pingedAt = now;
+            foreach (var (node, samples) in _peers.ToList())
+                if (++samples.Misses > MissesMax || !others.Contains(node)) _peers.Remove(node);
+            Publish();
+        }
+        foreach (var node in others) transport.Send(node, new PeerFrame { Ping = IdOf(now) });
+        return now + Interval;
+    }
+
+    public void Received(NodeId from, PeerFrame frame)
+    {
+        if (frame.Ping != 0) transport.Send(from, new PeerFrame { PingAnswer = frame.Ping });
+        if (frame.PingAnswer == 0) return;
+        var now = time.Now;
+        lock (_lock)
+        {
+            if (_pingedAt is not { } sent || frame.PingAnswer != IdOf(sent) || now - sent > Interval) return;
+            if (!_peers.TryGetValue(from, out var samples)) _peers.Add(from, samples = new Samples());
+            else if (samples.Misses == 0) return;
+            samples.Misses = 0;
+            if (samples.Times.Count == SamplesMax) samples.Times.Dequeue();
+            samples.Times.Enqueue(now - sent);
+        }
+    }
+
+    private static ulong IdOf(MonotonicTime sent) => (ulong)sent.Nanoseconds | 1;
+
+    private void Publish()
+    {
+        var peers = new List<PeerRoundTrip>();
+        foreach (var (node, samples) in _peers)
+        {
+            if (samples.Times.Count < SamplesMin) continue;
+            var sorted = samples.Times.Order().ToList();
+            peers.Add(new PeerRoundTrip(node, sorted[(sorted.Count - 1) / 2], sorted[0]));
+            if (sorted.Count == SamplesMax) CheckElectionTimeout(peers[^1]);
+        }
+        published.Publish(peers);
+    }
+
+    /// <summary>The timeout cannot adapt, because leader leases rely on every voter's configured value.</summary>
+    private void CheckElectionTimeout(PeerRoundTrip peer)
+    {
+        var needed = peer.Least * RoundTripsPerElectionTimeout;
+        if (_hasWarned || options.ElectionTimeoutMin >= needed) return;
+        _hasWarned = true;
+        NodeLog.ElectionTimeoutShort(logger, peer.Node, (long)peer.Least.TotalMilliseconds,
+            (long)options.ElectionTimeoutMin.TotalMilliseconds, (long)Math.Ceiling(needed.TotalMilliseconds));
+    }
+
+    private sealed class Samples
+    {
+        public Queue<TimeSpan> Times { get; } = new();
+
+        /// <summary>The number of pings since the last answer.</summary>
+        public int Misses { get; set; }
+    }
+}

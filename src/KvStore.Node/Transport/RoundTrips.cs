@@ -1,0 +1,40 @@
+namespace KvStore.Node.Transport;
+
+/// <summary>
+/// This node's round trips to the nodes that answer it, and the limits that follow from them. Safety depends on none of
+/// these values. Thread-safe.
+/// </summary>
+internal sealed class RoundTrips
+{
+    /// <summary>On a long link, the time between two log entries or two read rounds that overlap.</summary>
+    public static readonly TimeSpan Spacing = TimeSpan.FromMilliseconds(2);
+
+    /// <summary>A timeout lasts at least this many round trips.</summary>
+    private const int PerTimeout = 4;
+
+    /// <summary>Stays below the number of appends that Raft keeps in flight to one follower.</summary>
+    private const int OverlapMax = 200;
+
+    private volatile Measured _measured = new([], TimeSpan.Zero, TimeSpan.Zero);
+
+    /// <summary>Sorted by node.</summary>
+    public IReadOnlyList<PeerRoundTrip> Peers => _measured.Peers;
+
+    /// <summary>The round trip to the most distant peer, without queueing.</summary>
+    public TimeSpan Distance => _measured.Distance;
+
+    public bool HasLongLinks => Distance >= Spacing;
+
+    /// <summary>How many spaced requests may be in flight: those of two round trips, or none on short links.</summary>
+    public int Overlap => HasLongLinks ? (int)Math.Min(2 * Distance.Ticks / Spacing.Ticks, OverlapMax) : 0;
+
+    /// <summary>Returns the timeout, or four round trips for each sequential step if that is longer.</summary>
+    public TimeSpan Stretch(TimeSpan timeout, int steps = 1) =>
+        TimeSpan.FromTicks(Math.Max(timeout.Ticks, _measured.Greatest.Ticks * PerTimeout * steps));
+
+    public void Publish(IReadOnlyList<PeerRoundTrip> peers) => _measured = new Measured(peers,
+        peers.Select(peer => peer.Smoothed).DefaultIfEmpty().Max(),
+        peers.Select(peer => peer.Least).DefaultIfEmpty().Max());
+
+    private sealed record Measured(IReadOnlyList<PeerRoundTrip> Peers, TimeSpan Greatest, TimeSpan Distance);
+}
