@@ -24,6 +24,7 @@ tools/simulate --move-ranges --workload watch --clients 6 --seconds 20 --from 41
 tools/simulate --move-ranges --workload late-requests --seconds 20 --from 61 --runs 5 >"$log/10" 2>&1 || failed=1
 tools/simulate --workload watch-progress --clients 4 --seconds 15 --runs 5 >"$log/11" 2>&1 || failed=1
 tools/simulate --move-ranges --workload keyspaces --clients 4 --seconds 15 --runs 5 >"$log/12" 2>&1 || failed=1
+tools/simulate --regions --move-ranges --seconds 15 --from 81 --runs 4 >"$log/regions" 2>&1 || failed=1
 tools/simulate metamorphic --runs $metamorphic >"$log/metamorphic" 2>&1 || failed=1
 wait $one || failed=1
 cat "$log"/*

@@ -14,8 +14,11 @@ internal sealed class ContentionCheck(SimulationRun run)
 
     private const int Clients = 8, TransactionsEach = 5;
 
-    /// <summary>The transactions need less than a second. The rest allows for changes of leaders.</summary>
-    private static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(8);
+    /// <summary>
+    /// The transactions need less than a second, and the rest allows for changes of leaders. Between regions, each one
+    /// holds its first key for several round trips.
+    /// </summary>
+    private TimeSpan TimeMax => TimeSpan.FromSeconds(run.Options.HasRegions ? 28 : 8);
 
     public async Task RunAsync()
     {
