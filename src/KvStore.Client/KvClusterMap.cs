@@ -33,8 +33,10 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
         map.ClusterId,
         map.Revision,
         (int)map.ClusterVersion,
-        [.. map.Nodes.OrderBy(n => n.NodeId).Select(
-            n => new KvNode(n.NodeId, n.ClientAddress, n.PeerAddress, n.Zone) { State = (KvNodeState)n.State })],
+        [.. map.Nodes.OrderBy(n => n.NodeId).Select(n => new KvNode(n.NodeId, n.ClientAddress, n.PeerAddress, n.Zone)
+        {
+            State = (KvNodeState)n.State, Region = n.Region,
+        })],
         [.. map.Groups.OrderBy(g => g.GroupId).Select(
             g => new KvGroup(g.GroupId, g.LeaderNode, g.Term, [.. g.Replicas.Select(KvReplica.From)])
             {
@@ -66,6 +68,9 @@ public sealed record KvNode(ulong Id, string ClientAddress, string PeerAddress, 
 {
     /// <summary>The node's membership state.</summary>
     public KvNodeState State { get; init; }
+
+    /// <summary>The node's region, which may be empty.</summary>
+    public string Region { get; init; } = "";
 }
 
 /// <summary>The membership state of a node.</summary>

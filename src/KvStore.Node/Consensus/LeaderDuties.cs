@@ -75,6 +75,9 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
         var first = FirstMap.Build(founding);
         first.ClusterVersion = version ?? services.FoundersVersion() ?? ClusterVersions.First;
         first.Balancing = services.Options.BalanceNewCluster && first.ClusterVersion >= ClusterVersions.MovingRanges;
+        // Earlier releases would store the nodes without their regions. The nodes publish them after the upgrade.
+        if (first.ClusterVersion < ClusterVersions.Regions)
+            foreach (var node in first.Nodes) node.Region = "";
         Propose(proposals, new GroupCommand { InitializeCluster = first }, now);
     }
 

@@ -9,7 +9,9 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Node.Membership;
 
-/// <summary>Updates this node's addresses in the cluster map whenever they differ from its configuration.</summary>
+/// <summary>
+/// Updates this node's addresses, region and zone in the cluster map whenever they differ from its configuration.
+/// </summary>
 internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> newest, GroupCalls calls,
     ITimeSource time, ILogger logger)
 {
@@ -20,28 +22,48 @@ internal sealed class AddressPublisher(NodeOptions options, Func<ClusterMap?> ne
     /// <summary>Called on any thread for the first map and for each change.</summary>
     public void Compare(ClusterMap map)
     {
-        var etcdPorts = map.ClusterVersion >= ClusterVersions.Etcd ? options.EtcdPorts : "";
         if (options.Own is not { } own || map.ClusterVersion < ClusterVersions.ChangingMap
             || map.Find(own.Id) is not { } known
-            || (known.ClientAddress, known.PeerAddress, known.EtcdPorts)
-                == (own.ClientAddress, own.PeerAddress, etcdPorts)
+            || (NewLocation(map, own, known) ?? NewAddresses(map, own, known)) is not { } change
             || Interlocked.Exchange(ref _isTelling, 1) != 0)
             return;
-        var change = new SetNodeAddresses
-        {
-            NodeId = own.Id.Value, ClientAddress = own.ClientAddress, PeerAddress = own.PeerAddress,
-            EtcdPorts = etcdPorts,
-        };
-        calls.Call(GroupId.Meta,
-            new GroupCommand { ChangeClusterMap = new ChangeClusterMap { SetNodeAddresses = change } },
-            time.Now + AnswerTime, CallRetry.UntilAnswered, Answered);
+        calls.Call(GroupId.Meta, new GroupCommand { ChangeClusterMap = change }, time.Now + AnswerTime,
+            CallRetry.UntilAnswered, (_, result, error) => Answered(map, result, error));
     }
 
-    private void Answered(LogIndex index, CommandResult result, NodeError? error)
+    /// <summary>An empty setting keeps the stored value, because a node needs the settings only to join.</summary>
+    private static ChangeClusterMap? NewLocation(ClusterMap map, Founder own, NodeDescriptor known)
+    {
+        var region = own.Region.Length > 0 ? own.Region : known.Region;
+        var zone = own.Zone.Length > 0 ? own.Zone : known.Zone;
+        return map.ClusterVersion < ClusterVersions.Regions || (region, zone) == (known.Region, known.Zone) ? null
+            : new() { SetNodeLocation = new() { NodeId = own.Id.Value, Region = region, Zone = zone } };
+    }
+
+    private ChangeClusterMap? NewAddresses(ClusterMap map, Founder own, NodeDescriptor known)
+    {
+        var etcdPorts = map.ClusterVersion >= ClusterVersions.Etcd ? options.EtcdPorts : "";
+        if ((known.ClientAddress, known.PeerAddress, known.EtcdPorts)
+            == (own.ClientAddress, own.PeerAddress, etcdPorts))
+            return null;
+        return new()
+        {
+            SetNodeAddresses = new()
+            {
+                NodeId = own.Id.Value, ClientAddress = own.ClientAddress, PeerAddress = own.PeerAddress,
+                EtcdPorts = etcdPorts,
+            },
+        };
+    }
+
+    private void Answered(ClusterMap compared, CommandResult result, NodeError? error)
     {
         Volatile.Write(ref _isTelling, 0);
         if (error is null && result.Status != CommandStatus.Ok)
             NodeLog.AddressRefused(logger, Encoding.UTF8.GetString(result.Response ?? []));
-        else if (error is { Code: not NodeErrorCode.Internal } && newest() is { } map) Compare(map);
+        // A map that arrived during the call was not compared.
+        else if (newest() is { } map
+            && (error is null ? map.Revision != compared.Revision : error.Code != NodeErrorCode.Internal))
+            Compare(map);
     }
 }

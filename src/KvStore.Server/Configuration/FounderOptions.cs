@@ -1,3 +1,5 @@
+using KvStore.StateMachine.Placement;
+
 namespace KvStore.Server.Configuration;
 
 /// <summary>One initial member of a cluster, as listed in the configuration of every initial member.</summary>
@@ -19,4 +21,8 @@ public sealed record FounderOptions
     /// <summary>The member's failure zone, or an empty string for none.</summary>
     [Setting("The failure zone of the initial member. The replicas of each group are spread across zones.")]
     public string Zone { get; init; } = "";
+
+    /// <summary>The member's region, or an empty string for none.</summary>
+    [Setting("The region of the initial member.", AllowedText = RegionNames.Allowed)]
+    public string Region { get; init; } = "";
 }

@@ -101,9 +101,15 @@ public sealed record KvStoreServerOptions
         AllowedText = "comma-separated URLs")]
     public string Join { get; init; } = "";
 
-    /// <summary>The failure zone of a joining node. The replicas of a group are spread across zones.</summary>
-    [Setting("The failure zone of a joining node. The replicas of each group are spread across zones.")]
+    /// <summary>The node's failure zone. If it is empty, the node keeps the zone that it has.</summary>
+    [Setting("The failure zone of this node, which overrides its entry in `Founders`. The replicas of each group are "
+        + "spread across zones. A node that restarts without a zone keeps the previous one.")]
     public string Zone { get; init; } = "";
+
+    /// <summary>The node's region. If it is empty, the node keeps the region that it has.</summary>
+    [Setting("The region of this node, which overrides its entry in `Founders`. Placement policies name regions. A "
+        + "node that restarts without a region keeps the previous one.", AllowedText = RegionNames.Allowed)]
+    public string Region { get; init; } = "";
 
     /// <summary>Whether a node that accepts plain-text connections may bind non-loopback addresses.</summary>
     [Setting("Allows a node that accepts plain-text connections to bind addresses other than loopback.")]
@@ -377,8 +383,8 @@ public sealed record KvStoreServerOptions
         Token = Token,
         SeparateFromCluster = SeparateFromCluster,
         Founders = Founders.Count == 0
-            ? [new Founder(new Raft.NodeId(_nodeId.GetValueOrDefault()), ClientAddress, PeerAddress)]
-            : [.. Founders.Select(f => new Founder(new Raft.NodeId(f.NodeId), f.ClientAddress, f.PeerAddress, f.Zone))],
+            ? [new(new Raft.NodeId(_nodeId.GetValueOrDefault()), ClientAddress, PeerAddress, Zone) { Region = Region }]
+            : [.. Founders.Select(ToFounder)],
         DataGroups = DataGroups,
         ReplicasPerGroup = ReplicasPerGroup,
         BalanceNewCluster = BalanceNewCluster,
@@ -404,6 +410,12 @@ public sealed record KvStoreServerOptions
         HistoryKept = TimeSpan.FromSeconds(HistorySecondsKept),
         HistoryRevisionsKept = (ulong)HistoryRevisionsKept,
         BackupHistoryBytesMax = (long)BackupHistoryMebibytesMax << 20,
+    };
+
+    private Founder ToFounder(FounderOptions entry) => new(new Raft.NodeId(entry.NodeId), entry.ClientAddress,
+        entry.PeerAddress, entry.NodeId == NodeId && Zone.Length > 0 ? Zone : entry.Zone)
+    {
+        Region = entry.NodeId == NodeId && Region.Length > 0 ? Region : entry.Region,
     };
 
     internal IEnumerable<IPEndPoint> EtcdEndPoints =>

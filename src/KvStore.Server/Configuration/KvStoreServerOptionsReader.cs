@@ -1,6 +1,7 @@
 using System.Net;
 using KvStore.Server.Membership;
 using KvStore.Server.Shares;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Configuration;
 
@@ -43,6 +44,7 @@ public static class KvStoreServerOptionsReader
         options = WithAddresses(options, reader);
         Validate(options, reader);
         ValidateAuditAndShares(options, reader);
+        ValidateRegions(options, reader);
         return options;
     }
 
@@ -83,6 +85,7 @@ public static class KvStoreServerOptionsReader
             var definitions = SettingDefinition.OfFounder($"{i}");
             if (definitions.FirstOrDefault(
                 each => !each.Key.EndsWith(nameof(FounderOptions.Zone), StringComparison.Ordinal)
+                    && !each.Key.EndsWith(nameof(FounderOptions.Region), StringComparison.Ordinal)
                     && !reader.Has(each.Key)) is { } missing)
                 throw reader.Bad(missing.Key, "is missing");
             var founder = new FounderOptions();
@@ -97,6 +100,14 @@ public static class KvStoreServerOptionsReader
     {
         foreach (var definition in definitions)
             if (reader.Read(definition) is { } value) definition.Set(options, value);
+    }
+
+    private static void ValidateRegions(KvStoreServerOptions options, SettingReader reader)
+    {
+        var regions = options.Founders.Select((founder, i) => ($"Founders:{i}:Region", founder.Region));
+        foreach (var (key, region) in regions.Append((nameof(options.Region), options.Region)))
+            if (region.Length > 0 && !RegionNames.IsValid(region))
+                throw reader.Bad(key, $"expected {RegionNames.Allowed}");
     }
 
     private static void ValidateAuditAndShares(KvStoreServerOptions options, SettingReader reader)

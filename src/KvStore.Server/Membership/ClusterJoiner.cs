@@ -133,7 +133,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
     {
         NodeId = node, Incarnation = UnsafeByteOperations.UnsafeWrap(incarnation),
         ClientAddress = options.ClientAddress, PeerAddress = options.PeerAddress, Zone = options.Zone,
-        ClusterVersion = ClusterVersions.Newest,
+        Region = options.Region, ClusterVersion = ClusterVersions.Newest,
         Release = typeof(ClusterJoiner).Assembly.GetName().Version!.ToString(3),
     };
 

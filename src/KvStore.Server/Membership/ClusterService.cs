@@ -73,6 +73,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
                 {
                     NodeId = n.Id.Value, ClientAddress = ClientAddresses.Find(node, n, authority),
                     PeerAddress = node.WithAddresses(n).PeerAddress, Zone = n.Zone, State = StateOf(n),
+                    Region = n.Region,
                 });
         foreach (var g in map.Groups)
         {

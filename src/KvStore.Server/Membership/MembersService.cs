@@ -31,10 +31,14 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
         {
             if (ReleaseProblem(request) is { } problem)
                 throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition, problem));
+            if (request.Region.Length > 0 && !RegionNames.IsValid(request.Region))
+                throw new NodeException(
+                    new NodeError(NodeErrorCode.InvalidArgument, $"region: expected {RegionNames.Allowed}"));
             var added = new NodeRecord
             {
                 ClientAddress = request.ClientAddress, PeerAddress = request.PeerAddress, Zone = request.Zone,
                 Incarnation = request.Incarnation, NodeId = request.NodeId, Expected = request.Incarnation.IsEmpty,
+                Region = request.Region,
             };
             CommandResult result;
             try

@@ -153,6 +153,9 @@ public sealed record NodeDescriptor(NodeId Id, string ClientAddress, string Peer
 {
     public NodeState State { get; init; }
 
+    /// <summary>The node's region, or empty. Zones of the same name in different regions are different zones.</summary>
+    public string Region { get; init; } = "";
+
     /// <summary>The node's further client ports with their etcd keyspaces, in the form of its setting.</summary>
     public string EtcdPorts { get; init; } = "";
 

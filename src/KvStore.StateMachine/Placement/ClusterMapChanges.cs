@@ -42,6 +42,8 @@ internal static class ClusterMapChanges
                 GroupChanges.Add(map, command.AddGroup),
             ChangeClusterMap.ChangeOneofCase.RecordBackup when map.ClusterVersion >= ClusterVersions.MovingRanges =>
                 MapChange.To(map.Next(lastBackupSecond: command.RecordBackup)),
+            ChangeClusterMap.ChangeOneofCase.SetNodeLocation when map.ClusterVersion >= ClusterVersions.Regions =>
+                NodeChanges.SetLocation(map, command.SetNodeLocation),
             ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadChanges.Apply(map, command.SpreadPrefix),
             >= ChangeClusterMap.ChangeOneofCase.CreateKeyspace and <= ChangeClusterMap.ChangeOneofCase.ConfirmDrop =>
                 KeyspaceChanges.Apply(map, command),

@@ -84,7 +84,7 @@ internal static class ClusterMapRecords
         new() { NodeId = node.Id.Value, ClientAddress = node.ClientAddress, PeerAddress = node.PeerAddress,
             Zone = node.Zone, State = (uint)node.State, Incarnation = ByteString.CopyFrom(node.Incarnation.Span),
             LostReplicaId = node.LostReplica.Value, Expected = node.IsExpected, ReplaceRequest = node.ReplaceRequest,
-            EtcdPorts = node.EtcdPorts };
+            EtcdPorts = node.EtcdPorts, Region = node.Region };
 
     public static GroupRecord ToRecord(GroupDescriptor group) => new()
     {
@@ -109,7 +109,7 @@ internal static class ClusterMapRecords
     {
         State = (NodeState)record.State, Incarnation = record.Incarnation.Memory,
         LostReplica = new ReplicaId(record.LostReplicaId), IsExpected = record.Expected,
-        ReplaceRequest = record.ReplaceRequest, EtcdPorts = record.EtcdPorts,
+        ReplaceRequest = record.ReplaceRequest, EtcdPorts = record.EtcdPorts, Region = record.Region,
     };
 
     private static GroupDescriptor Group(GroupRecord record) =>

@@ -54,6 +54,9 @@ public static class ClusterVersions
     /// <summary>A put in a transaction can add to the stored integer.</summary>
     public const uint IncrementingPuts = 4;
 
+    /// <summary>Nodes have regions and can change their zones, and keyspaces have placement policies.</summary>
+    public const uint Regions = 4;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 4;
 

@@ -44,8 +44,8 @@ public static class FirstMap
             ClusterVersion = ClusterVersions.First,
             Nodes =
             {
-                founding.Founders.OrderBy(f => f.Id).Select(
-                    f => ClusterMapRecords.ToRecord(new NodeDescriptor(f.Id, f.ClientAddress, f.PeerAddress, f.Zone))),
+                founding.Founders.OrderBy(f => f.Id).Select(f => ClusterMapRecords.ToRecord(
+                    new NodeDescriptor(f.Id, f.ClientAddress, f.PeerAddress, f.Zone) { Region = f.Region })),
             },
             Groups = { groups.Select(ClusterMapRecords.ToRecord) },
             Ranges = { Ranges(dataGroups).Select(RangeRecords.ToRecord) },

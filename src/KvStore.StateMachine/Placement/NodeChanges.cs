@@ -36,7 +36,7 @@ internal static class NodeChanges
             return MapChange.Refused(problem);
         var added = new NodeDescriptor(next, record.ClientAddress, record.PeerAddress, record.Zone)
         {
-            Incarnation = record.Incarnation.Memory, IsExpected = record.Expected,
+            Incarnation = record.Incarnation.Memory, IsExpected = record.Expected, Region = RegionOf(map, record),
         };
         var changed = map.Next(nodes: [.. map.Nodes, added], lastNode: added.Id);
         return MapChange.To(changed, added.Id.Value) with { Node = added };
@@ -45,9 +45,16 @@ internal static class NodeChanges
     private static MapChange Arrive(ClusterMap map, NodeDescriptor expected, NodeRecord record)
     {
         if (record.Expected) return MapChange.None(expected.Id.Value) with { Node = expected };
-        var node = expected with { Incarnation = record.Incarnation.Memory, Zone = record.Zone, IsExpected = false };
+        var node = expected with
+        {
+            Incarnation = record.Incarnation.Memory, Zone = record.Zone, Region = RegionOf(map, record),
+            IsExpected = false,
+        };
         return With(map, node) with { Node = node, Number = node.Id.Value };
     }
+
+    private static string RegionOf(ClusterMap map, NodeRecord record) =>
+        map.ClusterVersion >= ClusterVersions.Regions ? record.Region : "";
 
     /// <summary>Only a node that holds nothing goes: what it held was moved away before.</summary>
     public static MapChange Remove(ClusterMap map, NodeId id)
@@ -114,6 +121,14 @@ internal static class NodeChanges
         {
             ClientAddress = command.ClientAddress, PeerAddress = command.PeerAddress, EtcdPorts = command.EtcdPorts,
         };
+        return changed == node ? MapChange.None() : With(map, changed);
+    }
+
+    public static MapChange SetLocation(ClusterMap map, SetNodeLocation command)
+    {
+        var id = new NodeId(command.NodeId);
+        if (map.Find(id) is not { } node) return MapChange.Refused($"there is no node {id}");
+        var changed = node with { Region = command.Region, Zone = command.Zone };
         return changed == node ? MapChange.None() : With(map, changed);
     }
 

@@ -3,8 +3,8 @@ using KvStore.Raft;
 namespace KvStore.StateMachine.Placement;
 
 /// <summary>
-/// Chooses the nodes of a group's replicas: zones are spread first, then the loads of nodes are kept even, then the
-/// ring decides.
+/// Chooses the nodes of a group's replicas: regions and zones are spread first, then the loads of nodes are kept even,
+/// then the ring decides.
 /// </summary>
 internal static class ReplicaPlacement
 {
@@ -33,7 +33,8 @@ internal static class ReplicaPlacement
             {
                 // Stable sort: among equals the ring's order stands.
                 var next = preference.Except(chosen)
-                    .OrderBy(n => chosen.Count(c => c.Zone == n.Zone))
+                    .OrderBy(n => chosen.Count(c => c.Region == n.Region))
+                    .ThenBy(n => chosen.Count(c => (c.Region, c.Zone) == (n.Region, n.Zone)))
                     .ThenBy(n => load[n.Id])
                     .First();
                 chosen.Add(next);
