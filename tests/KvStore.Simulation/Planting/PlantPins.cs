@@ -3,16 +3,17 @@ using System.Globalization;
 namespace KvStore.Simulation.Planting;
 
 /// <summary>
-/// Where each planted bug is known to show (pins.txt: name, world, seed). Seeds belong to a version: when a fault or a
-/// workload is added, a pin may move, and then it fails here until the bug is searched for (<c>--plants NAME</c>) and
-/// pinned again. World "none": no search has found it yet.
+/// Checks each planted bug at the world and seed that pins.txt lists for it. A change to the product or the simulator
+/// can change what a seed does, so other seeds of that world are tried before a bug counts as missed. The world "none"
+/// marks a bug that no search has found.
 /// </summary>
 internal static class PlantPins
 {
     private const string Nowhere = "none";
+    private const int OtherSeeds = 100;
 
     /// <summary>
-    /// Passes when every pinned bug is found at its pin, every pin passes without the bug, and every bug has a line.
+    /// Passes when every pinned bug is found, its seed passes without the bug, and every bug has a line.
     /// </summary>
     public static SimulationVerdict Verify(TextWriter output)
     {
@@ -25,14 +26,17 @@ internal static class PlantPins
         {
             if (!pins.TryGetValue(bug, out var pin)) output.WriteLine($"{bug.Name}: NO LINE in pins.txt");
             else if (pin.World == Nowhere) unfound.Add(bug.Name);
-            else if (PlantSearch.Find(bug, pin.World, pin.Seed) is { } there)
+            else if (Find(bug, pin.World, pin.Seed) is { } there)
             {
                 found++;
+                pins[bug] = (there.World, there.Seed);
+                if (there.Seed != pin.Seed)
+                    output.WriteLine($"= A pin has moved. Update pins.txt: {bug.Name} {there.World} {there.Seed}");
                 output.WriteLine(PlantCommand.Row(there));
             }
             else
             {
-                output.WriteLine($"{bug.Name}: NOT FOUND at {pin.World} {pin.Seed}; "
+                output.WriteLine($"{bug.Name}: NOT FOUND in {OtherSeeds} seeds of {pin.World}; "
                     + $"search with --plants {bug.Name} and pin it again");
             }
         }
@@ -40,10 +44,14 @@ internal static class PlantPins
         output.WriteLine($"not found by any search yet: {(unfound.Count == 0 ? "none" : string.Join(", ", unfound))}");
         output.WriteLine(
             string.Create(CultureInfo.InvariantCulture,
-                $"{found} of {bugs.Count - unfound.Count} pinned bugs found where they are pinned, {failing} pins that fail without a bug, {unfound.Count} bugs without a pin, {(Environment.CpuUsage.TotalTime - start).TotalSeconds:F0} s of processor time"));
+                $"{found} of {bugs.Count - unfound.Count} pinned bugs found, {failing} pins that fail without a bug, {unfound.Count} bugs without a pin, {(Environment.CpuUsage.TotalTime - start).TotalSeconds:F0} s of CPU time"));
         return found + unfound.Count == bugs.Count && failing == 0
             ? SimulationVerdict.Passed : SimulationVerdict.Wrong;
     }
+
+    private static PlantFinding? Find(PlantedBug bug, string world, int pinned) =>
+        Enumerable.Range(1, OtherSeeds).Prepend(pinned).Distinct()
+            .Select(seed => PlantSearch.Find(bug, world, seed)).FirstOrDefault(finding => finding is not null);
 
     /// <summary>A seed that fails without any bug shows nothing about one.</summary>
     private static int FailWithoutBug(IEnumerable<(string World, int Seed)> pins, TextWriter output)
