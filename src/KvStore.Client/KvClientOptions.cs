@@ -1,5 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using KvStore.Client.Internal.Configuration;
+using KvStore.Protocol;
 using KvStore.Protocol.Tls;
 using Microsoft.Extensions.Logging;
 
@@ -130,6 +131,13 @@ public sealed class KvClientOptions
     /// keys nor values.
     /// </summary>
     public KvTraceContent TraceContent { get; set; }
+
+    /// <summary>
+    /// The region in which the client pretends to run, for a cluster started with <c>kvctl local up --regions</c>.
+    /// Nodes of other regions then delay its traffic. The default is the environment variable
+    /// <c>KVSTORE_LOCAL_REGION</c>. Without a region nothing is delayed, and other clusters ignore the setting.
+    /// </summary>
+    public string? SimulatedRegion { get; set; } = Environment.GetEnvironmentVariable(SimulatedRegions.Variable);
 
     /// <summary>The clock for deadlines and retry delays.</summary>
     public TimeProvider TimeProvider { get; set; } = TimeProvider.System;

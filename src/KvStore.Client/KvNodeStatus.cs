@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client;
@@ -22,6 +23,12 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
     /// <summary>The machine-readable form of <see cref="NotReadyReason"/>.</summary>
     public KvErrorReason NotReadyCause { get; init; }
 
+    /// <summary>
+    /// The median of the recent round trips from this node to each other node, by node id. A node is missing during
+    /// the first seconds after a start, and while it does not respond. Releases before 0.4.0 report none.
+    /// </summary>
+    public IReadOnlyDictionary<ulong, TimeSpan> RoundTrips { get; init; } = ReadOnlyDictionary<ulong, TimeSpan>.Empty;
+
     internal static KvNodeStatus From(StatusResponse status) => new(
         status.NodeId,
         status.ClusterId,
@@ -34,6 +41,9 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
     {
         NewestClusterVersion = (int)Math.Max(status.NewestClusterVersion, 1),
         NotReadyCause = Internal.Failure.ToPublic(Protocol.ErrorReasons.Of(status)),
+        RoundTrips = status.RoundTripMicroseconds.Count == 0 ? ReadOnlyDictionary<ulong, TimeSpan>.Empty
+            : status.RoundTripMicroseconds.ToDictionary(
+                peer => peer.Key, peer => TimeSpan.FromMicroseconds(peer.Value)),
     };
 }
 

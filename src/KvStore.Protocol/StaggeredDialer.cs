@@ -14,11 +14,12 @@ internal static class StaggeredDialer
 
     /// <exception cref="SocketException">The name is unknown, or every address failed.</exception>
     public static async Task<Socket> ConnectAsync(DnsEndPoint host,
-        Func<string, CancellationToken, Task<IPAddress[]>> resolve, CancellationToken cancellationToken)
+        Func<string, CancellationToken, Task<IPAddress[]>> resolve, IPAddress? source,
+        CancellationToken cancellationToken)
     {
         var addresses = IPAddress.TryParse(host.Host, out var literal) ? [literal]
             : await resolve(host.Host, cancellationToken).WaitAsync(cancellationToken).ConfigureAwait(false);
-        return await ConnectAsync(EndPointsOf(addresses, host.Port), cancellationToken).ConfigureAwait(false);
+        return await ConnectAsync(EndPointsOf(addresses, host.Port), source, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Alternates between IPv6 and IPv4, and otherwise keeps the resolver's order.</summary>
@@ -29,7 +30,8 @@ internal static class StaggeredDialer
             .OrderBy(ranked => ranked.Index).Select(ranked => new IPEndPoint(ranked.Item, port))];
 
     /// <exception cref="SocketException">Every address failed.</exception>
-    public static async Task<Socket> ConnectAsync(IPEndPoint[] endPoints, CancellationToken cancellationToken)
+    public static async Task<Socket> ConnectAsync(IPEndPoint[] endPoints, IPAddress? source,
+        CancellationToken cancellationToken)
     {
         using var decided = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var pending = new List<Task<Socket>>();
@@ -38,7 +40,7 @@ internal static class StaggeredDialer
             for (var next = 0; ;)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                if (next < endPoints.Length) pending.Add(AttemptAsync(endPoints[next++], decided.Token));
+                if (next < endPoints.Length) pending.Add(AttemptAsync(endPoints[next++], source, decided.Token));
                 var delay = Task.Delay(next < endPoints.Length ? Delay : Timeout.InfiniteTimeSpan, decided.Token);
                 await Task.WhenAny([.. pending, delay]).ConfigureAwait(false);
                 if (pending.Find(attempt => attempt.IsCompleted) is not { } ended) continue;
@@ -61,7 +63,7 @@ internal static class StaggeredDialer
     /// <param name="configure">Sets the options of each socket before it connects.</param>
     /// <returns>A connected socket in non-blocking mode.</returns>
     /// <exception cref="SocketException">Every address failed or timed out.</exception>
-    public static Socket Connect(IPEndPoint[] endPoints, TimeSpan timeout, Action<Socket> configure)
+    public static Socket Connect(IPEndPoint[] endPoints, TimeSpan timeout, Action<Socket, IPEndPoint> configure)
     {
         var pending = new List<Socket>();
         var error = SocketError.TimedOut;
@@ -96,13 +98,13 @@ internal static class StaggeredDialer
         }
     }
 
-    private static SocketError Begin(IPEndPoint endPoint, Action<Socket> configure, List<Socket> pending)
+    private static SocketError Begin(IPEndPoint endPoint, Action<Socket, IPEndPoint> configure, List<Socket> pending)
     {
         Socket? socket = null;
         try
         {
             socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { Blocking = false };
-            configure(socket);
+            configure(socket, endPoint);
             socket.Connect(endPoint);
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
@@ -118,12 +120,14 @@ internal static class StaggeredDialer
         return SocketError.Success;
     }
 
-    private static async Task<Socket> AttemptAsync(IPEndPoint endPoint, CancellationToken cancellationToken)
+    private static async Task<Socket> AttemptAsync(IPEndPoint endPoint, IPAddress? source,
+        CancellationToken cancellationToken)
     {
         var socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
             socket.NoDelay = true;
+            SimulatedRegions.Bind(socket, endPoint, source);
             await socket.ConnectAsync(endPoint, cancellationToken).ConfigureAwait(false);
             return socket;
         }

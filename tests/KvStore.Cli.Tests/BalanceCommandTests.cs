@@ -36,8 +36,7 @@ public sealed class BalanceCommandTests : IAsyncLifetime
         Assert.Equal(_node.Options.DataGroups, balance.GetProperty("groups").GetArrayLength());
         Assert.Equal("split", balance.GetProperty("recent")[0].GetProperty("kind").GetString());
         Assert.StartsWith("balancing is on\n", (await RunAsync("cluster", "balance")).Output, StringComparison.Ordinal);
-        var bytes = (await JsonAsync("node", "list"))[0].EnumerateObject().Last();
-        Assert.Equal(("bytes", 10), (bytes.Name, bytes.Value.GetInt64()));
+        Assert.Equal(10, (await JsonAsync("node", "list"))[0].GetProperty("bytes").GetInt64());
         Assert.Equal(0, (await JsonAsync("range", "list"))[0].GetProperty("advice").GetArrayLength());
     }
 

@@ -24,11 +24,7 @@ internal static class LocalCommand
             builder.Runs(CommandBuilder.New("status",
                 "Shows the process id, state and addresses of each local node.", "kvctl local status"),
                 (p, c, t) => Cluster(p, c, directory).StatusAsync(t)));
-        command.Add(
-            builder.Runs(
-                CommandBuilder.New("add", "Starts an additional node, which joins the running cluster.",
-                    "kvctl local add"),
-                (p, c, t) => Cluster(p, c, directory).AddAsync(t)));
+        command.Add(Add(builder, directory));
         command.Add(
             OnNode("kill", "Kills a node with SIGKILL to simulate a crash.",
                 (cluster, node, _) => cluster.KillAsync(node)));
@@ -72,13 +68,46 @@ internal static class LocalCommand
         {
             Description = "Enable TLS, and create certificates for the nodes and a profile for kvctl",
         };
+        var regions = new Option<string?>("--regions")
+        {
+            Description = "The regions that the nodes take in turn, such as eu,us,ap or eu,eu,eu,us. Each node gets "
+                + "its own zone, and a longer list raises the default of --nodes",
+            HelpName = "NAMES",
+        };
+        var roundTrip = new Option<string?>("--round-trip")
+        {
+            Description = "The simulated round trip between regions, such as 60ms. A client is delayed if "
+                + "$KVSTORE_LOCAL_REGION names its region",
+            HelpName = "TIME",
+        };
+        var jitter = new Option<string?>("--jitter")
+        {
+            Description = "The greatest random addition to --round-trip, such as 20ms", HelpName = "TIME",
+        };
         command.Add(nodes);
         command.Add(basePort);
         command.Add(secure);
+        command.Add(regions);
+        command.Add(roundTrip);
+        command.Add(jitter);
         return builder.Runs(command,
             (p, c, t) => Cluster(p, c, directory).UpAsync(
                 p.GetResult(nodes) is { Implicit: false } ? p.GetValue(nodes) : null, p.GetValue(basePort),
-                p.GetValue(secure) ? LocalTls.Wanted : LocalTls.AsItIs, t));
+                p.GetValue(secure) ? LocalTls.Wanted : LocalTls.AsItIs,
+                LocalRegions.Parse(p.GetValue(regions), p.GetValue(roundTrip), p.GetValue(jitter)), t));
+    }
+
+    private static Command Add(CommandBuilder builder, Option<string> directory)
+    {
+        var region = new Option<string?>("--region")
+        {
+            Description = "The region of the node. Default: the next one of local up --regions", HelpName = "NAME",
+        };
+        var command =
+            CommandBuilder.New("add", "Starts an additional node, which joins the running cluster.", "kvctl local add");
+        command.Add(region);
+        return builder.Runs(command, (p, c, t) => Cluster(p, c, directory).AddAsync(
+            p.GetValue(region) is { } name ? LocalRegions.CheckedName(name, "--region") : null, t));
     }
 
     private static Command Down(CommandBuilder builder, Option<string> directory)

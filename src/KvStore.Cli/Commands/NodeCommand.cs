@@ -29,7 +29,7 @@ internal static class NodeCommand
             builder.Runs(
                 CommandBuilder.New("list",
                     "Lists the nodes with their addresses, zone, membership state, numbers of replicas and "
-                    + "leaderships, and the bytes of keys and values that they hold.",
+                    + "leaderships, bytes of keys and values, region, and measured round trips to the other nodes.",
                     "kvctl node list -o json"), (_, context, token) => ListAsync(context, token)));
         command.Add(AddNodeCommand.Build(builder));
         command.Add(Waiting(builder, "drain", DoesDrain, DrainAsync));
@@ -47,19 +47,38 @@ internal static class NodeCommand
     internal static async Task<ExitCode> ListAsync(CommandContext context, CancellationToken cancellationToken)
     {
         await using var client = await context.ConnectAsync(cancellationToken).ConfigureAwait(false);
-        var map = await NodeStates.MapAsync(client, cancellationToken).ConfigureAwait(false);
-        context.Print(Describe(map, await NodeBytes.ReadAsync(client, map, cancellationToken).ConfigureAwait(false)));
+        var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
+        var asking = NodeStates.AskEachAsync(client, map, cancellationToken);
+        var bytes = await NodeBytes.ReadAsync(client, map, cancellationToken).ConfigureAwait(false);
+        var states = await asking.ConfigureAwait(false);
+        context.Print(Describe(NodeStates.WithLeaders(map, states).Groups, states, bytes, context.Format));
         return ExitCode.Ok;
     }
 
-    internal static CommandResult Describe(KvClusterMap map, IReadOnlyDictionary<ulong, long> bytes) =>
-        CommandResult.List(["node", "client_address", "peer_address", "zone", "state", "replicas", "leaders", "bytes"],
-            map.Nodes.Select(n => new object?[]
+    internal static CommandResult Describe(IReadOnlyList<KvGroup> groups, IEnumerable<NodeState> states,
+        IReadOnlyDictionary<ulong, long> bytes, OutputFormat format) => CommandResult.List(
+        [
+            "node", "client_address", "peer_address", "zone", "state", "replicas", "leaders", "bytes", "region",
+            "round_trips",
+        ],
+        from state in states
+        let n = state.Node
+        select new object?[]
         {
             n.Id, n.ClientAddress, n.PeerAddress, n.Zone, n.State.ToString().ToLowerInvariant(),
-            map.Groups.Count(g => g.Replicas.Any(r => r.Node == n.Id)), map.Groups.Count(g => g.Leader == n.Id),
-            bytes.TryGetValue(n.Id, out var held) ? held : null,
-        }));
+            groups.Count(g => g.Replicas.Any(r => r.Node == n.Id)), groups.Count(g => g.Leader == n.Id),
+            bytes.TryGetValue(n.Id, out var held) ? held : null, n.Region,
+            state.Status is null ? null : RoundTripsOf(state.Status, format),
+        });
+
+    private static object RoundTripsOf(KvNodeStatus status, OutputFormat format)
+    {
+        var peers = status.RoundTrips.OrderBy(peer => peer.Key)
+            .Select(peer => (Node: peer.Key, Time: peer.Value.TotalMilliseconds));
+        return format == OutputFormat.Json
+            ? CommandResult.List(["node", "milliseconds"], peers.Select(peer => new object?[] { peer.Node, peer.Time }))
+            : string.Join(',', peers.Select(peer => FormattableString.Invariant($"{peer.Node}={peer.Time:0.0}ms")));
+    }
 
     private static Command Waiting(CommandBuilder builder, string name, string does,
         Func<ulong, bool, CommandContext, CancellationToken, Task<ExitCode>> run)

@@ -71,7 +71,8 @@ internal static class NodeStates
         return state.Denial is { } denial ? throw denial : state;
     }
 
-    private static Task<NodeState[]> AskEachAsync(KvClient client, KvClusterMap map,
+    /// <summary>Asks every node at once. A node that refuses the caller gets a state without a status.</summary>
+    public static Task<NodeState[]> AskEachAsync(KvClient client, KvClusterMap map,
         CancellationToken cancellationToken) =>
         Task.WhenAll(map.Nodes.Select(node => AskOneAsync(client, node, cancellationToken)));
 

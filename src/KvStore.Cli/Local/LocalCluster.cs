@@ -23,6 +23,7 @@ internal enum LocalTls
 internal sealed class LocalCluster(string directory, string shownDirectory, CommandContext context)
 {
     public const int NodesAtFirst = 3;
+    private const string RegionVariable = "KVSTORE_LOCAL_REGION";
     private const int PeerPortOffset = 100;
     private const int HttpPortOffset = 200;
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(30);
@@ -41,12 +42,14 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     /// <param name="asked">How many nodes; null: those that there are, or three.</param>
     /// <param name="basePort">The first one's port for clients.</param>
     /// <param name="tls">Whether a new cluster has it.</param>
+    /// <param name="regions">The regions of a new cluster. Null keeps those of an existing one.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
-    public async Task<ExitCode> UpAsync(int? asked, int basePort, LocalTls tls, CancellationToken cancellationToken)
+    public async Task<ExitCode> UpAsync(int? asked, int basePort, LocalTls tls, LocalRegions? regions,
+        CancellationToken cancellationToken)
     {
         var server = ServerBinary.Find(context.Console);
         var state = _store.Read();
-        var nodes = asked ?? state?.Nodes.Count ?? NodesAtFirst;
+        var nodes = asked ?? state?.Nodes.Count ?? Math.Max(NodesAtFirst, regions?.Names.Count ?? 0);
         if (state is not null && (state.Nodes.Count != nodes || state.BasePort != basePort))
             throw new CommandException(ExitCode.Error,
                 $"{_store.Shown} contains a cluster of {state.Nodes.Count} nodes with base port {state.BasePort}; "
@@ -58,7 +61,14 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         if (state is not null && tls == LocalTls.Wanted && !_store.Certificates.Exist)
             throw new CommandException(ExitCode.Error,
                 $"{_store.Shown} contains a cluster without TLS; remove it: {Command("down --wipe")}");
-        state ??= await CreateAsync(nodes, basePort, tls, cancellationToken).ConfigureAwait(false);
+        if (state is not null && regions is not null && regions.ToOptions() != state.Regions?.ToOptions())
+            throw new CommandException(ExitCode.Error,
+                $"{_store.Shown} contains a cluster with {state.Regions?.ToOptions() ?? "no regions"}; start it "
+                + $"without --regions, or remove it: {Command("down --wipe")}");
+        if (nodes < regions?.Names.Count)
+            throw new CommandException(ExitCode.Usage,
+                $"--regions lists {regions.Names.Count} regions, but --nodes is {nodes}; each needs a node");
+        state ??= await CreateAsync(nodes, basePort, tls, regions, cancellationToken).ConfigureAwait(false);
         var wasUp = state.Nodes.All(n => NodeProcess.StateOf(n) == ProcessState.Running);
         Dictionary<int, Process> started;
         // A node that was killed just now can have seemed to run.
@@ -76,7 +86,8 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     {
         var console = $"{(_store.Certificates.Exist ? "https" : "http")}://{state.Nodes[0].HttpAddress}/";
         return $"\nWeb console: {console}\n\nTry:\n{WhereItIs(state)}  {Program} put greeting hello\n  {Program} get greeting\n  {Program} "
-            + "cluster status\n";
+            + "cluster status\n" + (state.Regions is { RoundTripMilliseconds: > 0, Names: [.., var region] }
+                ? $"  {RegionVariable}={region} {Program} get greeting    # as a client in {region}\n" : "");
     }
 
     /// <summary>Empty when kvctl finds the cluster by itself.</summary>
@@ -122,9 +133,11 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
                 ? (await NodeStates.AskAsync(client, node, cancellationToken).ConfigureAwait(false)).Text
                 : process.ToString().ToLowerInvariant();
             return new object?[] { node.NodeId, process == ProcessState.Stopped ? "-" : node.ProcessId, answers,
-                node.ClientAddress, node.HttpAddress };
+                node.ClientAddress, node.HttpAddress, node.Region };
         })).ConfigureAwait(false);
-        context.Print(CommandResult.List(["node", "process", "state", "clients", "http"], rows));
+        string[] columns = ["node", "process", "state", "clients", "http", "region"];
+        var shown = state.Nodes.Exists(node => node.Region is not null) ? columns.Length : columns.Length - 1;
+        context.Print(CommandResult.List(columns[..shown], rows.Select(row => row[..shown])));
         return ExitCode.Ok;
     }
 
@@ -162,8 +175,10 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         return ExitCode.Ok;
     }
 
-    /// <summary>A node more, which joins by those that run.</summary>
-    public async Task<ExitCode> AddAsync(CancellationToken cancellationToken)
+    /// <summary>Starts another node, which joins through the running ones.</summary>
+    /// <param name="region">The node's region. Null takes the cluster's next region, if it has regions.</param>
+    /// <param name="cancellationToken">Cancels the waiting.</param>
+    public async Task<ExitCode> AddAsync(string? region, CancellationToken cancellationToken)
     {
         var server = ServerBinary.Find(context.Console);
         var state = Existing();
@@ -175,10 +190,11 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         await using var client = ClientOf(state);
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
         var last = Math.Max(state.Nodes.Max(each => each.NodeId), (int)map.Nodes.Max(each => each.Id));
-        var node = NodeAt(last + 1, state.BasePort);
+        var node = LocalRegions.Locate(
+            NodeAt(last + 1, state.BasePort), region ?? state.Regions?.RegionOf(last + 1), state.Nodes);
         await NodePorts.WaitUntilFreeAsync(node, cancellationToken).ConfigureAwait(false);
         var join = string.Join(',', running.Select(each => each.ClientAddress));
-        LocalStore.WriteConfig(node, _store.Certificates.Secure(ConfigOf(node) with { Join = join }));
+        LocalStore.WriteConfig(node, _store.Certificates.Secure(ConfigOf(node, state.Regions) with { Join = join }));
         var process = NodeProcess.Start(server, node);
         node = node with { ProcessId = process.Id };
         state.Nodes.Add(node);
@@ -212,19 +228,22 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
         return ExitCode.Ok;
     }
 
-    private async Task<LocalState> CreateAsync(int nodes, int basePort, LocalTls tls,
+    private async Task<LocalState> CreateAsync(int nodes, int basePort, LocalTls tls, LocalRegions? regions,
         CancellationToken cancellationToken)
     {
         var token = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16));
-        var created = Enumerable.Range(1, nodes).Select(n => NodeAt(n, basePort)).ToList();
+        var created = new List<LocalNode>();
+        for (var n = 1; n <= nodes; n++)
+            created.Add(LocalRegions.Locate(NodeAt(n, basePort), regions?.RegionOf(n), created));
         foreach (var node in created) await NodePorts.WaitUntilFreeAsync(node, cancellationToken).ConfigureAwait(false);
         if (tls == LocalTls.Wanted)
             _store.Certificates.Create(string.Join(',', created.Select(node => node.ClientAddress)));
-        var founders = created.Select(n => new NodeFounder(n.NodeId, n.ClientAddress, n.PeerAddress)).ToList();
+        var founders =
+            created.Select(n => new NodeFounder(n.NodeId, n.ClientAddress, n.PeerAddress, n.Region, n.Zone)).ToList();
         foreach (var node in created)
             LocalStore.WriteConfig(
-                node, _store.Certificates.Secure(ConfigOf(node) with { Token = token, Founders = founders }));
-        var state = new LocalState(LocalState.CurrentVersion, token, basePort, created);
+                node, _store.Certificates.Secure(ConfigOf(node, regions) with { Token = token, Founders = founders }));
+        var state = new LocalState(LocalState.CurrentVersion, token, basePort, created) { Regions = regions };
         _store.Write(state);
         return state;
     }
@@ -234,8 +253,15 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
             At(basePort + HttpPortOffset + number - 1), _store.ConfigFile(number),
             Path.Combine(_store.DataDirectory(number), "log"));
 
-    private NodeConfig ConfigOf(LocalNode node) =>
-        new(node.NodeId, _store.DataDirectory(node.NodeId), node.ClientAddress, node.PeerAddress, node.HttpAddress);
+    private NodeConfig ConfigOf(LocalNode node, LocalRegions? regions)
+    {
+        var config = new NodeConfig(
+            node.NodeId, _store.DataDirectory(node.NodeId), node.ClientAddress, node.PeerAddress, node.HttpAddress)
+        {
+            Region = node.Region, Zone = node.Zone,
+        };
+        return regions?.WithDelay(config) ?? config;
+    }
 
     private async Task<Dictionary<int, Process>> StartStoppedAsync(string server, LocalState state,
         CancellationToken cancellationToken)
@@ -351,7 +377,7 @@ internal sealed class LocalCluster(string directory, string shownDirectory, Comm
     private KvClient ClientOf(LocalState state) =>
         KvClient.Create(state.Nodes.Select(n => n.ClientAddress),
             (_store.Certificates.Exist ? _store.Certificates.Credentials : context.Credentials)
-                .In(new KvClientOptions()));
+                .In(new KvClientOptions { SimulatedRegion = null }));
 
     private static class NodeStates
     {

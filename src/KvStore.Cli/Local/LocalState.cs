@@ -9,11 +9,18 @@ internal sealed record LocalState(int Version, string Token, int BasePort, List<
 
     /// <summary>The node of a `local add` that has not finished. Repeating the command resumes with it.</summary>
     public int? JoiningNode { get; init; }
+
+    /// <summary>Null if the cluster was created without regions.</summary>
+    public LocalRegions? Regions { get; init; }
 }
 
 /// <summary>One node. <see cref="ProcessId"/> is 0 when it does not run.</summary>
 internal sealed record LocalNode(int NodeId, int ProcessId, string ClientAddress, string PeerAddress,
-    string HttpAddress, string ConfigFile, string LogFile);
+    string HttpAddress, string ConfigFile, string LogFile)
+{
+    public string? Region { get; init; }
+    public string? Zone { get; init; }
+}
 
 /// <summary>A node's configuration file: of a founder, or of one that joined.</summary>
 internal sealed record NodeConfig(int NodeId, string DataDirectory, string ClientAddress, string PeerAddress,
@@ -22,13 +29,21 @@ internal sealed record NodeConfig(int NodeId, string DataDirectory, string Clien
     public string? Token { get; init; }
     public List<NodeFounder>? Founders { get; init; }
     public string? Join { get; init; }
+    public string? Region { get; init; }
+    public string? Zone { get; init; }
+    public string? ClientListenAddress { get; init; }
+    public string? PeerListenAddress { get; init; }
+    public int? TestRoundTripMilliseconds { get; init; }
+    public int? TestJitterMilliseconds { get; init; }
+    public int? ElectionTimeoutMinMilliseconds { get; init; }
+    public int? ElectionTimeoutMaxMilliseconds { get; init; }
     public string? Tls { get; init; }
     public string? TlsAuthorityFile { get; init; }
     public string? TlsCertificateFile { get; init; }
     public string? TlsKeyFile { get; init; }
 }
 
-internal sealed record NodeFounder(int NodeId, string ClientAddress, string PeerAddress);
+internal sealed record NodeFounder(int NodeId, string ClientAddress, string PeerAddress, string? Region, string? Zone);
 
 [JsonSourceGenerationOptions(WriteIndented = true, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(LocalState))]

@@ -352,6 +352,16 @@ public sealed record KvStoreServerOptions
         Min = 0, Max = 1_000_000_000)]
     public int TestClockAheadSeconds { get; init; }
 
+    /// <summary>For local clusters only: the simulated round trip to other regions, or 0 for none.</summary>
+    [Setting("For local clusters only. Simulates this round trip to callers in other regions, by relaying the "
+        + "advertised addresses to the listen addresses. `kvctl local up --round-trip` sets it.", Min = 0, Max = 1000)]
+    public int TestRoundTripMilliseconds { get; init; }
+
+    /// <summary>For local clusters only: the greatest random addition to the simulated round trip.</summary>
+    [Setting("For local clusters only. The greatest random addition to `TestRoundTripMilliseconds`.",
+        Min = 0, Max = 1000)]
+    public int TestJitterMilliseconds { get; init; }
+
     /// <summary>Problems in the settings that do not prevent the start. They are logged as warnings.</summary>
     internal IReadOnlyList<string> Warnings { get; init; } = [];
 

@@ -108,6 +108,15 @@ public static class KvStoreServerOptionsReader
         foreach (var (key, region) in regions.Append((nameof(options.Region), options.Region)))
             if (region.Length > 0 && !RegionNames.IsValid(region))
                 throw reader.Bad(key, $"expected {RegionNames.Allowed}");
+        if (options.TestRoundTripMilliseconds > 0 && !(options.Region.Length > 0
+            && CanRelay(options.ClientAddress, options.ClientEndPoint)
+            && CanRelay(options.PeerAddress, options.PeerEndPoint)))
+            throw reader.Bad(nameof(options.TestRoundTripMilliseconds),
+                "requires a Region, and advertised loopback addresses that differ from ClientListenAddress and "
+                + "PeerListenAddress; use kvctl local up --round-trip");
+
+        static bool CanRelay(string advertised, IPEndPoint listen) =>
+            IPEndPoint.TryParse(advertised, out var from) && IPAddress.IsLoopback(from.Address) && !from.Equals(listen);
     }
 
     private static void ValidateAuditAndShares(KvStoreServerOptions options, SettingReader reader)

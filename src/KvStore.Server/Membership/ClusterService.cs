@@ -105,6 +105,8 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             NewestClusterVersion = StateMachine.Placement.ClusterVersions.Newest,
             RequiresTls = tls == TlsMode.Required,
         };
+        foreach (var peer in node.RoundTrips.Peers)
+            answer.RoundTripMicroseconds[peer.Node.Value] = (ulong)peer.Smoothed.TotalMicroseconds;
         foreach (var r in status.Replicas)
         {
             var hash = new byte[8];

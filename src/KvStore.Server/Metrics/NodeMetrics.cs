@@ -67,6 +67,11 @@ internal sealed class NodeMetrics : IDisposable
         Gauge("kvstore_certificate_end_seconds", () => tls?.Ends.ToUnixTimeSeconds() ?? 0,
             "Expiry time of the node's certificate in Unix time, or 0 without TLS. Investigate if it is less than a "
             + "month away.");
+        _meter.CreateObservableGauge("kvstore_peer_round_trip_seconds",
+            () => node.RoundTrips.Peers.Select(peer => new Measurement<double>(
+                peer.Smoothed.TotalSeconds, new KeyValuePair<string, object?>("node", peer.Node.Value))),
+            description: "Median of the recent round trips to another node, by node. Investigate if it exceeds a fifth "
+                + "of `ElectionTimeoutMinMilliseconds`.");
         DescribeReplicas();
         DescribeProcess();
         BackupMetrics.Describe(_meter, node);

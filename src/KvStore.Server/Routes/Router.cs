@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Net;
 using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Node;
@@ -36,6 +37,9 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
 
     /// <summary>Schedules the pauses between attempts. Tests replace it with virtual time.</summary>
     public TimeProvider Timers { get; init; } = TimeProvider.System;
+
+    /// <summary>The address of this node's simulated region, from which it connects; null in a real cluster.</summary>
+    public IPAddress? Source { get; init; }
 
     /// <summary>
     /// Reads the header directly, because this runs for every call and gRPC metadata would copy all headers.
@@ -149,7 +153,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
 
     private GrpcChannel Open(NodeId id, string address, bool hasTls) =>
         NodeChannel.Open($"{(hasTls ? "https" : "http")}://{address}", ResponseBytesMax,
-            hasTls ? tls!.ClientTo(id) : null, clusterId: () => _clusterId);
+            hasTls ? tls!.ClientTo(id) : null, clusterId: () => _clusterId, source: Source);
 }
 
 /// <summary>How a request is routed.</summary>

@@ -184,7 +184,7 @@ internal sealed class PeerLink
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            PeerLog.LinkBroken(_logger, _node.Value, e.Message);
+            if (!_stopping) PeerLog.LinkBroken(_logger, _node.Value, e.Message);
         }
     }
 
@@ -239,12 +239,14 @@ internal sealed class PeerLink
         PeerTls? secure = null;
         try
         {
+            var endPoints = addresses.Find(_transport.Resolve);
             // The timeout ends before TCP would retransmit, so a new dial finds a repaired network sooner.
-            socket = StaggeredDialer.Connect(addresses.Find(_transport.Resolve), _transport.ConnectTimeout, each =>
+            socket = StaggeredDialer.Connect(endPoints, _transport.ConnectTimeout, (each, target) =>
             {
                 // The buffer sizes stay unset, so that the kernel fits them to the link.
                 each.NoDelay = true;
                 SilenceLimit.Set(each, _transport.SilenceMax);
+                SimulatedRegions.Bind(each, target, _transport.Source);
             });
             lock (_lock)
             {

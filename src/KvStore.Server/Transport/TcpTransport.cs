@@ -69,6 +69,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     /// <summary>Looks up a name, anew for each dial: its addresses may change.</summary>
     internal Func<string, IPAddress[]> Resolve { get; init; } = Dns.GetHostAddresses;
 
+    /// <summary>The address of this node's simulated region, from which it connects; null in a real cluster.</summary>
+    internal IPAddress? Source { get; init; }
+
     /// <summary>What callers are told who speak HTTP; null: nothing.</summary>
     internal OtherPort? Advice { get; init; }
 

@@ -4,7 +4,9 @@ namespace KvStore.Server.WebConsole;
 
 /// <param name="Health">"ready", "not ready" or "down".</param>
 internal sealed record NodeView(ulong Id, string Zone, string Address, string Health, string State, string? Version,
-    ulong? UptimeMs, int Leaders, int Replicas, double? DiskFreeBytes);
+    ulong? UptimeMs, int Leaders, int Replicas, double? DiskFreeBytes, string Region, RoundTripView[] RoundTrips);
+
+internal sealed record RoundTripView(ulong Node, double Ms);
 
 /// <param name="Role">The Raft role, or "learner", "stopped" or "down".</param>
 /// <param name="Lag">How many committed entries the replica has yet to apply, if that is known.</param>
@@ -60,7 +62,11 @@ internal static class ClusterOverview
         report.Node.State.ToString().ToLowerInvariant(), report.Status?.Version, report.Status?.UptimeMs,
         groups.Count(group => group.Leader == report.Id),
         groups.Count(group => group.Replicas.Any(replica => replica.Node == report.Id)),
-        report.Max("disk_free_bytes"));
+        report.Max("disk_free_bytes"), report.Node.Region,
+        [
+            .. report.Status?.RoundTripMicroseconds.OrderBy(peer => peer.Key)
+                .Select(peer => new RoundTripView(peer.Key, peer.Value / 1000.0)) ?? [],
+        ]);
 
     private static IEnumerable<ActivityView> HandOffs(ListRangesResponse? ranges) =>
         from range in ranges?.Ranges ?? []

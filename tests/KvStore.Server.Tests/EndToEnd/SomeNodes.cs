@@ -13,11 +13,13 @@ public sealed class SomeNodes : IAsyncDisposable
 
     public IReadOnlyList<string> Endpoints => [.. _homes.Select(home => home.Endpoint)];
 
-    public static Task<SomeNodes> StartAsync(int count, int replicas) =>
-        StartAsync(count, replicas, [.. Enumerable.Range(0, count).Select(_ => FileSystems.ForThisPlatform())]);
+    public static Task<SomeNodes> StartAsync(int count, int replicas,
+        Func<KvStoreServerOptions, KvStoreServerOptions>? adjust = null) => StartAsync(
+            count, replicas, [.. Enumerable.Range(0, count).Select(_ => FileSystems.ForThisPlatform())], adjust);
 
     /// <summary>The same on disks of the test's, one for each node.</summary>
-    internal static async Task<SomeNodes> StartAsync(int count, int replicas, IFileSystem[] disks)
+    internal static async Task<SomeNodes> StartAsync(int count, int replicas, IFileSystem[] disks,
+        Func<KvStoreServerOptions, KvStoreServerOptions>? adjust = null)
     {
         var nodes = new SomeNodes(count);
         FounderOptions[] founders = [
@@ -37,6 +39,7 @@ public sealed class SomeNodes : IAsyncDisposable
             // A busy machine does not make a leader look lost.
             HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 500, ElectionTimeoutMaxMilliseconds = 1000,
         };
+        foreach (var home in nodes._homes) home.Options = adjust?.Invoke(home.Options) ?? home.Options;
         var servers =
             await Task.WhenAll(nodes._homes.Select((home, i) => SingleNode.StartAsync(home.Options, disks[i])));
         foreach (var (i, server) in servers.Index()) nodes._servers.Add((ulong)i + 1, server);

@@ -20,15 +20,15 @@ public sealed class StaggeredDialerTests
         IPEndPoint[] addresses = [.. ((Socket[])[silent, refusing, working]).Select(s => (IPEndPoint)s.LocalEndPoint!)];
 
         using var limit = new CancellationTokenSource(Patiently.Limit);
-        using var connected = await StaggeredDialer.ConnectAsync(addresses, limit.Token);
+        using var connected = await StaggeredDialer.ConnectAsync(addresses, source: null, limit.Token);
         Assert.Equal(working.LocalEndPoint, connected.RemoteEndPoint);
-        using var peer = StaggeredDialer.Connect(addresses, Patiently.Limit, each => each.NoDelay = true);
+        using var peer = StaggeredDialer.Connect(addresses, Patiently.Limit, (each, _) => each.NoDelay = true);
         peer.Blocking = true;
         peer.Send("x"u8);
         using Socket first = await working.AcceptAsync(limit.Token), second = await working.AcceptAsync(limit.Token);
         Assert.Equal(1, await second.ReceiveAsync(new byte[1].AsMemory(), limit.Token));
         Assert.Throws<SocketException>(
-            () => StaggeredDialer.Connect([addresses[1]], Patiently.Limit, each => each.NoDelay = true));
+            () => StaggeredDialer.Connect([addresses[1]], Patiently.Limit, (each, _) => each.NoDelay = true));
     }
 
     [Fact]

@@ -42,6 +42,7 @@ internal sealed class ClientSettings(Func<string, string?> find, string source)
         options.DefaultKeyspace = find(nameof(options.DefaultKeyspace)) ?? options.DefaultKeyspace;
         options.TraceContent = Choice<KvTraceContent>(nameof(options.TraceContent)) ?? options.TraceContent;
         options.Transport = Choice<KvTransport>(nameof(options.Transport)) ?? options.Transport;
+        options.SimulatedRegion = find(nameof(options.SimulatedRegion)) ?? options.SimulatedRegion;
     }
 
     private static void AddEndpoint(KvClientOptions options, string? endpoint)

@@ -36,17 +36,32 @@ function chartCard({ title, summary, svg }) {
 
 /** @param {NodeInfo[]} nodes */
 function nodesCard(nodes) {
-  const sorted = nodes.toSorted((a, b) => a.zone.localeCompare(b.zone) || a.id - b.id);
+  const sorted = nodes.toSorted((a, b) => locationOf(a).localeCompare(locationOf(b)) || a.id - b.id);
   return card("Nodes", table(
-    ["Zone", "Node", "Status", "Address", "Release", ">Uptime", ">Leads", ">Free disk"],
+    ["Location", "Node", "Status", "Address", "Release", ">Uptime", ">Leads", ">Free disk", ">Round trip"],
     sorted.map((node, index) => [
-      node.zone === sorted[index - 1]?.zone ? "" : visible(node.zone) || "–",
+      index > 0 && locationOf(node) === locationOf(sorted[index - 1] ?? node) ? "" : visible(locationOf(node)) || "–",
       h("span", `node node-${node.id % 6}`, `${node.id}`),
       h("span", `chip ${{ ready: "good", down: "critical" }[node.health] ?? "warning"}`,
         node.state === "active" ? node.health : `${node.health}, ${node.state}`),
       visible(node.address), node.version ?? "–", duration(node.uptimeMs), `${node.leaders} of ${node.replicas}`,
-      size(node.diskFreeBytes),
+      size(node.diskFreeBytes), roundTripOf(node),
     ])));
+}
+
+/** @param {NodeInfo} node */
+function locationOf({ region, zone }) {
+  return [region, zone].filter(name => name).join(" / ");
+}
+
+/**
+ * Shows the round trip to the most distant node. The tooltip lists all nodes.
+ * @param {NodeInfo} node
+ */
+function roundTripOf({ roundTrips }) {
+  if (roundTrips.length === 0) return "–";
+  return h("span", { title: roundTrips.map(({ node, ms }) => `Node ${node}: ${ms.toFixed(1)} ms`).join("\n") },
+    `${Math.max(...roundTrips.map(({ ms }) => ms)).toFixed(1)} ms`);
 }
 
 /** @param {Group[]} groups */

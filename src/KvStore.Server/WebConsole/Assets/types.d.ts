@@ -12,6 +12,7 @@ interface Problem { isCritical: boolean; text: string; remedy: string; runbook: 
 interface NodeInfo {
   id: number; zone: string; address: string; health: string; state: string; version: string | null;
   uptimeMs: number | null; leaders: number; replicas: number; diskFreeBytes: number | null;
+  region: string; roundTrips: { node: number; ms: number }[];
 }
 interface Replica { node: number; role: string; lag: number | null }
 interface Group { id: number; leader: number | null; keys: number | null; replicas: Replica[] }

@@ -1,0 +1,96 @@
+using System.Text.Json;
+using KvStore.Cli.Commands;
+using KvStore.Cli.Local;
+using KvStore.Cli.Output;
+using KvStore.Client;
+
+namespace KvStore.Cli.Tests;
+
+public sealed class LocalRegionsTests : IDisposable
+{
+    private readonly string _directory = Directory.CreateTempSubdirectory("kvctl-test-").FullName;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    [Theory]
+    [InlineData("up --round-trip 60ms", "--round-trip requires --regions")]
+    [InlineData("up --regions eu,us --jitter 20ms", "--jitter requires --round-trip")]
+    [InlineData("up --regions eu,,us", "--regions: '' is not a valid region")]
+    [InlineData("up --regions eu,us --round-trip 60", "'60' is not a valid duration")]
+    [InlineData("up --regions eu,us --round-trip 2s", "between 1ms and 400ms")]
+    [InlineData("up --regions eu,us,ap --nodes 2", "--regions lists 3 regions, but --nodes is 2")]
+    [InlineData("add --region eu/1", "--region: 'eu/1' is not a valid region")]
+    public async Task An_invalid_layout_is_a_usage_error_and_creates_nothing(string command, string message)
+    {
+        var run = await LocalAsync(command);
+        Assert.Equal((int)ExitCode.Usage, run.ExitCode);
+        Assert.Contains(message, run.Error, StringComparison.Ordinal);
+        Assert.Empty(Directory.EnumerateFileSystemEntries(_directory));
+    }
+
+    [Fact]
+    public async Task An_existing_cluster_refuses_another_layout()
+    {
+        new LocalStore(_directory, _directory).Write(new LocalState(LocalState.CurrentVersion, "t", 7101, [Node(1)])
+        {
+            Regions = LocalRegions.Parse("eu", "60ms", "20ms"),
+        });
+        var run = await LocalAsync("up --regions eu --round-trip 30ms");
+        Assert.Equal(1, run.ExitCode);
+        Assert.Contains("with --regions eu --round-trip 60ms --jitter 20ms;", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Nodes_take_the_regions_in_turn_and_get_zones_of_their_own()
+    {
+        var regions = LocalRegions.Parse("eu,us,ap", null, null)!;
+        List<LocalNode> nodes = [];
+        for (var n = 1; n <= 5; n++) nodes.Add(LocalRegions.Locate(Node(n), regions.RegionOf(n), nodes));
+        Assert.Equal("eu-1 us-1 ap-1 eu-2 us-2", string.Join(' ', nodes.Select(node => node.Zone)));
+    }
+
+    [Theory]
+    [InlineData("60ms", null)]
+    [InlineData("180ms", 1200)]
+    public void A_long_round_trip_raises_the_election_timeout(string roundTrip, int? timeout)
+    {
+        var config = LocalRegions.Parse("eu,us", roundTrip, "20ms")!
+            .WithDelay(new NodeConfig(1, "data", "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"));
+        Assert.Equal(timeout, config.ElectionTimeoutMinMilliseconds);
+    }
+
+    [Fact]
+    public void The_node_list_has_regions_and_round_trips()
+    {
+        var node = new KvNode(1, "a:1", "a:2", "eu-1") { Region = "eu" };
+        var status = new KvNodeStatus(1, "", "", true, "", TimeSpan.Zero, 0, [])
+        {
+            RoundTrips = new Dictionary<ulong, TimeSpan>
+            {
+                [3] = TimeSpan.FromMicroseconds(250), [2] = TimeSpan.FromMicroseconds(60_500),
+            },
+        };
+
+        Assert.Matches("eu +2=60.5ms,3=0.3ms\n", Print(OutputFormat.Text));
+        using var json = JsonDocument.Parse(Print(OutputFormat.Json));
+        var first = json.RootElement[0].GetProperty("round_trips")[0];
+        Assert.Equal((2, 60.5), (first.GetProperty("node").GetInt32(), first.GetProperty("milliseconds").GetDouble()));
+        Assert.Equal(JsonValueKind.Null, json.RootElement[1].GetProperty("round_trips").ValueKind);
+
+        string Print(OutputFormat format)
+        {
+            using var output = new MemoryStream();
+            using var console = new CliConsole(output, TextWriter.Null, null, _ => null);
+            var list = NodeCommand.Describe([], [new(node, status), new(node with { Id = 2 }, null)],
+                new Dictionary<ulong, long>(), format);
+            Printers.Print(list, format, console);
+            return System.Text.Encoding.UTF8.GetString(output.ToArray());
+        }
+    }
+
+    private static LocalNode Node(int id) => new(id, 0, "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "config", "log");
+
+    private Task<CliRun> LocalAsync(string command) =>
+        CliRun.OfAsync(["local", .. command.Split(' '), "--directory", _directory],
+            environment: new() { ["KVSTORE_SERVER"] = typeof(Kvctl).Assembly.Location });
+}
