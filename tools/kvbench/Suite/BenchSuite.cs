@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using KvStore.Bench.Suite.Cliffs;
 using KvStore.Bench.Suite.EtcdApi;
 using KvStore.Bench.Suite.Production;
 using KvStore.Bench.Suite.Scale;
@@ -22,7 +23,7 @@ internal static class BenchSuite
             case SuiteKind.Etcd:
                 new EtcdComparison(workspace, floors).Run(output);
                 new TransactionBench(workspace).Run(output);
-                using (var production = new Workspace(checkout, options.ForProductionSetup(), interrupted.Token))
+                using (var production = workspace.With(options.ForProductionSetup()))
                 {
                     new ProductionBench(production, floors).RunAsync(output).GetAwaiter().GetResult();
                     new YcsbComparison(production, YcsbOptions.AllWorkloads).RunAsync(output).GetAwaiter().GetResult();
@@ -45,6 +46,9 @@ internal static class BenchSuite
                 if (options.OtherCheckout is { } other) new CheckoutComparison(workspace, new(other)).Run(output);
                 break;
             case SuiteKind.Scale: ScaleBench.Run(workspace, options.Scale!, output); break;
+            case SuiteKind.Cliffs:
+                new CliffBench(workspace, options.Cliffs!).RunAsync(output).GetAwaiter().GetResult();
+                break;
             case SuiteKind.EtcdApi:
                 new EtcdApiComparison(workspace).RunAsync(output).GetAwaiter().GetResult();
                 break;

@@ -3,11 +3,18 @@ namespace KvStore.Bench.Suite;
 /// <summary>The built programs of one checkout.</summary>
 internal sealed record Checkout(string Root)
 {
-    public string Server => Path.Combine(Root, "artifacts/KvStore.Server/KvStore.Server");
+    /// <summary>As in <c>tools/lib.sh</c>, this selects the output of <c>dotnet build</c>.</summary>
+    private static readonly bool UsesSolution = Environment.GetEnvironmentVariable("KV_PROGRAMS") == "solution";
 
-    public string Kvctl => Path.Combine(Root, "artifacts/KvStore.Cli/kvctl");
+    public string Server => Program("src", "KvStore.Server", "KvStore.Server");
 
-    public string Kvbench => Path.Combine(Root, "artifacts/kvbench/kvbench");
+    public string Kvctl => Program("src", "KvStore.Cli", "kvctl");
+
+    public string Kvbench => Program("tools", "kvbench", "kvbench");
 
     public string DotNextPeer => Path.Combine(Root, "tools/dotnextpeer/bin/Release/net10.0/dotnextpeer");
+
+    private string Program(string folder, string project, string name) => UsesSolution
+        ? Path.Combine(Root, folder, project, "bin/Release/net10.0", name)
+        : Path.Combine(Root, "artifacts", project, name);
 }

@@ -23,6 +23,16 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
     /// <exception cref="BenchException">A load needs more than <see cref="RatioMax"/> times the CPU time.</exception>
     public void Run(TextWriter output)
     {
+        var regressions = Compare(output).FindAll(load => load.Ratio > RatioMax)
+            .ConvertAll(load => $"{load.Name} ({load.Ratio:F3} times)");
+        if (regressions.Count > 0)
+            throw new BenchException($"The CPU time per operation may be at most {RatioMax} times that of the other "
+                + $"checkout, but it is higher for: {string.Join(", ", regressions)}.");
+    }
+
+    /// <summary>Prints the table, and returns each load's CPU time as a multiple of the other checkout's.</summary>
+    public List<(string Name, double Ratio)> Compare(TextWriter output)
+    {
         using var ourCluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
         using var otherCluster = LocalCluster.Start(workspace, other, _options.SecondPort);
         var loads = (from target in (string[])["session", "unary"]
@@ -45,11 +55,11 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
             + $"for this checkout and {other.Root}. The ratio is that of nodes and client together.\n");
         output.WriteLine("| load | callers | nodes | client | nodes, other | client, other | this / other |");
         output.WriteLine("|---|---|---|---|---|---|---|");
-        List<string> regressions = [];
+        List<(string, double)> ratios = [];
         foreach (var rounds in results.GroupBy(result => result.Load))
         {
             var ratio = Median(r => r.Ours.Total / r.Other.Total);
-            if (ratio > RatioMax) regressions.Add($"{rounds.Key.Target} {rounds.Key.Operation} ({ratio:F3} times)");
+            ratios.Add(($"{rounds.Key.Target} {rounds.Key.Operation}", ratio));
             output.WriteLine($"| {rounds.Key.Target} {rounds.Key.Operation} | {rounds.Key.Callers} "
                 + $"| {Median(r => r.Ours.Nodes):F1} | {Median(r => r.Ours.Client):F1} "
                 + $"| {Median(r => r.Other.Nodes):F1} | {Median(r => r.Other.Client):F1} "
@@ -58,9 +68,7 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
             double Median(Func<(Load Load, Cost Ours, Cost Other), double> figure) =>
                 BenchTable.Median(rounds.Select(figure));
         }
-        if (regressions.Count > 0)
-            throw new BenchException($"The CPU time per operation may be at most {RatioMax} times that of the other "
-                + $"checkout, but it is higher for: {string.Join(", ", regressions)}.");
+        return ratios;
     }
 
     private Cost Measure(Checkout checkout, LocalCluster cluster, Load load)

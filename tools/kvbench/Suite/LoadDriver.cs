@@ -14,20 +14,24 @@ internal sealed partial class LoadDriver
     private static readonly TimeSpan SleepMin = TimeSpan.FromMicroseconds(200);
     private static readonly TimeSpan LagMax = TimeSpan.FromSeconds(10);
 
-    private readonly Func<ValueTask> _operation;
+    private readonly Func<int, ValueTask> _operation;
     private readonly LatencyHistogram _latencies = new();
     private readonly long _started = Stopwatch.GetTimestamp();
     private string? _fault;
 
-    private LoadDriver(Func<ValueTask> operation) => _operation = operation;
+    private LoadDriver(Func<int, ValueTask> operation) => _operation = operation;
 
     /// <summary>Each caller starts its next operation when the last one has returned.</summary>
-    public static async Task<LoadResult> RunClosedAsync(Func<ValueTask> operation, int callers, Task end)
+    public static Task<LoadResult> RunClosedAsync(Func<ValueTask> operation, int callers, Task end) =>
+        RunClosedAsync(_ => operation(), callers, end);
+
+    /// <summary>The same for an operation that receives its caller's number.</summary>
+    public static async Task<LoadResult> RunClosedAsync(Func<int, ValueTask> operation, int callers, Task end)
     {
         var driver = new LoadDriver(operation);
-        await Task.WhenAll(Enumerable.Range(0, callers).Select(_ => Task.Run(async () =>
+        await Task.WhenAll(Enumerable.Range(0, callers).Select(caller => Task.Run(async () =>
         {
-            while (!end.IsCompleted) await driver.CallAsync(Stopwatch.GetTimestamp());
+            while (!end.IsCompleted) await driver.CallAsync(caller, Stopwatch.GetTimestamp());
         })));
         await end;
         return driver.Result();
@@ -40,7 +44,7 @@ internal sealed partial class LoadDriver
     /// </summary>
     public static async Task<LoadResult> RunOpenAsync(Func<ValueTask> operation, double perSecond, Task end)
     {
-        var driver = new LoadDriver(operation);
+        var driver = new LoadDriver(_ => operation());
         var ended = end.ContinueWith(_ => Stopwatch.GetTimestamp(), TaskScheduler.Default);
         using var slots = new SemaphoreSlim(InFlightMax);
         await Task.Factory.StartNew(() => driver.Dispatch(perSecond, slots, ended), CancellationToken.None,
@@ -71,7 +75,7 @@ internal sealed partial class LoadDriver
         {
             try
             {
-                await CallAsync(due);
+                await CallAsync(0, due);
             }
             finally
             {
@@ -80,11 +84,11 @@ internal sealed partial class LoadDriver
         }
     }
 
-    private async ValueTask CallAsync(long due)
+    private async ValueTask CallAsync(int caller, long due)
     {
         try
         {
-            await _operation();
+            await _operation(caller);
         }
         catch (Exception e) when (e is KvException or RpcException or BenchException)
         {
@@ -97,7 +101,8 @@ internal sealed partial class LoadDriver
 
     private LoadResult Result() => new(_latencies.Count,
         _latencies.Count / Stopwatch.GetElapsedTime(_started).TotalSeconds, _latencies.Microseconds(0.5) / 1000,
-        _latencies.Microseconds(0.99) / 1000, _latencies.Microseconds(0.999) / 1000, _fault);
+        _latencies.Microseconds(0.99) / 1000, _latencies.Microseconds(0.999) / 1000,
+        _latencies.Microseconds(1) / 1000, _fault);
 
     /// <summary>.NET sleeps for whole milliseconds, which is as long as a typical operation takes.</summary>
     [LibraryImport("libc", EntryPoint = "usleep")]

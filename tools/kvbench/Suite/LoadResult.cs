@@ -3,4 +3,4 @@ namespace KvStore.Bench.Suite;
 /// <summary>What a <see cref="LoadDriver"/> measured. Latencies are in milliseconds.</summary>
 /// <param name="Fault">The first failure, or null if every operation succeeded.</param>
 internal sealed record LoadResult(long Operations, double PerSecond, double P50, double P99, double P999,
-    string? Fault);
+    double Longest, string? Fault);

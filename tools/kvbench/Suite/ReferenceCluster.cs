@@ -25,32 +25,36 @@ internal sealed class ReferenceCluster : IDisposable
         }
     }
 
-    /// <summary>Returns the first line of <c>etcd --version</c>, or null if etcd is not installed.</summary>
-    public static string? EtcdVersion() =>
-        new Command("sh", "-c", "etcd --version").TryRun() is (0, var output, _) ? output.Split('\n')[0] : null;
+    public TimeSpan CpuTime => _nodes.Aggregate(TimeSpan.Zero, (sum, node) => sum + node.TotalProcessorTime);
 
     /// <summary>Returns etcd's version, or null if only KvStore is to be measured or etcd is not installed.</summary>
+    /// <exception cref="UsageException">The program that <c>--etcd</c> names does not run.</exception>
     public static string? WantedEtcdVersion(SuiteOptions options)
     {
-        var version = options.WithEtcd ? EtcdVersion() : null;
-        if (options.WithEtcd && version is null)
-            Console.Error.WriteLine("etcd is not installed (Debian: etcd-server), so only KvStore is measured.");
-        return version;
+        if (!options.WithEtcd) return null;
+        var (code, output, errors) =
+            new Command("sh", "-c", "\"$0\" --version", options.EtcdProgram ?? "etcd").TryRun();
+        if (code == 0) return output.Split('\n')[0];
+        if (options.EtcdProgram is { } program) throw new UsageException($"--etcd '{program}' does not run: {errors}");
+        Console.Error.WriteLine("etcd is not installed (Debian: etcd-server), so only KvStore is measured.");
+        return null;
     }
 
     /// <summary>With certificates, clients and peers use mutual TLS, which <see cref="AwaitLeader"/> lacks.</summary>
-    public static ReferenceCluster StartEtcd(Workspace workspace, LocalCertificates? certificates = null)
+    public static ReferenceCluster StartEtcd(Workspace workspace, LocalCertificates? certificates = null,
+        params string[] flags)
     {
         var (port, scheme) = (workspace.Options.EtcdPort, certificates is null ? "http" : "https");
         var peerPort = port + EtcdPeerOffset;
         var members = string.Join(',', Enumerable.Range(1, 3).Select(id => $"n{id}={Url(peerPort, id)}"));
-        return new(workspace, "etcd", [Workspace.Endpoints(port)], (id, data) => new Command("etcd",
+        var program = workspace.Options.EtcdProgram ?? "etcd";
+        return new(workspace, "etcd", [Workspace.Endpoints(port)], (id, data) => new Command(program,
         [
             "--name", $"n{id}", "--data-dir", data,
             "--listen-client-urls", Url(port, id), "--advertise-client-urls", Url(port, id),
             "--listen-peer-urls", Url(peerPort, id), "--initial-advertise-peer-urls", Url(peerPort, id),
             "--initial-cluster", members, "--initial-cluster-state", "new", "--log-level", "error",
-            .. TlsArguments("--", id), .. TlsArguments("--peer-", id),
+            .. TlsArguments("--", id), .. TlsArguments("--peer-", id), .. flags,
         ]));
 
         string Url(int firstPort, int id) => $"{scheme}://127.0.0.1:{firstPort + id - 1}";

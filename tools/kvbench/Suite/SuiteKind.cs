@@ -8,6 +8,7 @@ internal enum SuiteKind
     Restart,
     Transactions,
     Scale,
+    Cliffs,
     EtcdApi,
     EtcdCompaction,
     Ycsb,

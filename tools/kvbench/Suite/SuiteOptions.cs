@@ -1,4 +1,5 @@
 using System.Globalization;
+using KvStore.Bench.Suite.Cliffs;
 using KvStore.Bench.Suite.EtcdApi;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Bench.Suite.Ycsb;
@@ -24,6 +25,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         tools/bench --secure [--clients 1000]        compares a cluster with TLS and users with a plain one
         tools/bench --restart                        measures a node's restart time and memory use
         tools/bench --scale                          measures moves, growth and balancing, in about 20 minutes
+        tools/bench --cliffs [--quick]               measures hot keys, queues, many ranges, deleted keys and pauses
         tools/bench --api etcd [--ours-only]         compares the etcd API with etcd under Kubernetes' load
         tools/bench --api etcd --compaction          measures the pauses of one large node during a compaction
 
@@ -34,6 +36,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
           --keys N                    distinct keys (default 10000, or 1000000 with --restart)
           --leaders one|two|spread    how many nodes lead groups (default one, as after the first start)
           --ours-only                 does not start etcd
+          --etcd FILE                 the etcd program (default etcd on the PATH)
           --peer dotnext              also measures three nodes built on DotNext.Net.Cluster. They acknowledge a put
                                       before followers have synced it, whereas etcd and KvStore sync first.
           --clients N                 clients that connect at once (default 1000)
@@ -46,12 +49,15 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
         {ScaleOptions.Usage}
 
+        {CliffOptions.Usage}
+
         {EtcdApiOptions.Usage}
         """;
 
     private static readonly string[] Switches =
     [
         "--secure", "--restart", "--transactions", "--scale", "--compaction", "--ours-only", "--sweep", "--production",
+        "--cliffs", "--quick",
     ];
 
     private static readonly string[] Benchmarks =
@@ -59,6 +65,12 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
     /// <summary>Null unless the kind is <see cref="SuiteKind.Scale"/>.</summary>
     public ScaleOptions? Scale { get; init; }
+
+    /// <summary>Null unless the kind is <see cref="SuiteKind.Cliffs"/>.</summary>
+    public CliffOptions? Cliffs { get; init; }
+
+    /// <summary>The etcd program, or null to search the <c>PATH</c>.</summary>
+    public string? EtcdProgram { get; init; }
 
     /// <summary>Null without <c>--api etcd</c>.</summary>
     public EtcdApiOptions? EtcdApi { get; init; }
@@ -79,7 +91,8 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     public int DotNextPort => BasePort + 60;
 
     public double WarmUpSeconds =>
-        Kind is SuiteKind.Tls or SuiteKind.Transactions or SuiteKind.Checkout || IsProductionSetup(Kind) ? 1 : 3;
+        Kind is SuiteKind.Tls or SuiteKind.Transactions or SuiteKind.Checkout or SuiteKind.Cliffs
+            || IsProductionSetup(Kind) ? 1 : 3;
 
     /// <summary>The options with which a plain run measures the production table and the YCSB workloads.</summary>
     public SuiteOptions ForProductionSetup() => this with
@@ -95,7 +108,9 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             [.. args.Where(argument => !Switches.Contains(argument))],
             "tools/bench --help");
         var other = arguments.Take("against");
-        var kind = (ProductionKind(args) ?? EtcdApiOptions.TakeKind(arguments, args)) is { } named ? named
+        var cliffs = TakeCliffs(arguments, args);
+        var kind = cliffs is not null ? SuiteKind.Cliffs
+            : (ProductionKind(args) ?? EtcdApiOptions.TakeKind(arguments, args)) is { } named ? named
             : args.Contains("--secure") ? SuiteKind.Tls : args.Contains("--restart") ? SuiteKind.Restart
             : args.Contains("--transactions") ? SuiteKind.Transactions : args.Contains("--scale") ? SuiteKind.Scale
             : other is null ? SuiteKind.Etcd : SuiteKind.Checkout;
@@ -117,8 +132,8 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         var peer = arguments.Take("peer");
         if (peer is not (null or "dotnext")) throw new UsageException($"--peer is '{peer}'; expected dotnext");
         var options = new SuiteOptions(kind,
-            Rounds: (int)arguments.Take("rounds", rounds, 1, 1000),
-            Seconds: arguments.Take("seconds", seconds, 0.1, 3600),
+            Rounds: cliffs?.Rounds ?? (int)arguments.Take("rounds", rounds, 1, 1000),
+            Seconds: cliffs?.Seconds ?? arguments.Take("seconds", seconds, 0.1, 3600),
             Callers: [.. callers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(CallerCount)],
             Keys: (int)arguments.Take("keys", keys, 1, 100_000_000),
             Clients: (int)arguments.Take("clients", 1000, 1, 20_000),
@@ -128,6 +143,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             OtherCheckout: other is null ? null : Path.GetFullPath(other))
         {
             Scale = kind == SuiteKind.Scale ? ScaleOptions.Take(arguments) : null,
+            Cliffs = cliffs, EtcdProgram = arguments.Take("etcd"),
             EtcdApi = kind is SuiteKind.EtcdApi or SuiteKind.EtcdCompaction ? EtcdApiOptions.Take(arguments) : null,
             Ycsb = kind is SuiteKind.Ycsb or SuiteKind.Sweep ? YcsbOptions.Take(arguments, kind) : null,
             BulkMebibytes = kind is SuiteKind.Production or SuiteKind.Etcd
@@ -136,6 +152,15 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         };
         arguments.End();
         return options;
+    }
+
+    private static CliffOptions? TakeCliffs(Arguments arguments, string[] args)
+    {
+        if (!args.Contains("--cliffs"))
+            return args.Contains("--quick") ? throw new UsageException("--quick needs --cliffs") : null;
+        return args.Intersect([.. Benchmarks, "--sweep", "--workload", "--compaction"]).FirstOrDefault() is { } other
+            ? throw new UsageException($"--cliffs cannot be combined with {other}")
+            : CliffOptions.Take(arguments, args);
     }
 
     private static bool IsProductionSetup(SuiteKind kind) =>

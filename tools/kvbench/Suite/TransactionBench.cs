@@ -18,7 +18,7 @@ internal sealed class TransactionBench(Workspace workspace)
 
     public void Run(TextWriter output)
     {
-        var etcdVersion = _options.WithEtcd ? ReferenceCluster.EtcdVersion() : null;
+        var etcdVersion = ReferenceCluster.WantedEtcdVersion(_options);
         for (var round = 1; round <= _options.Rounds; round++)
         {
             Console.Error.WriteLine($"transactions, round {round}/{_options.Rounds}");

@@ -12,6 +12,9 @@ internal sealed class Workspace(Checkout checkout, SuiteOptions options, Cancell
 
     public CancellationToken Interrupted => interrupted;
 
+    /// <summary>Creates another workspace for measurements that need other options.</summary>
+    public Workspace With(SuiteOptions other) => new(checkout, other, interrupted);
+
     public string PathOf(string name) => Path.Combine(_directory.FullName, name);
 
     public static string Endpoints(int firstPort) =>

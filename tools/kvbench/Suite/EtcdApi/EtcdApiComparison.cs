@@ -20,7 +20,7 @@ internal sealed class EtcdApiComparison(Workspace workspace)
     {
         if (_options.Callers.Any(callers => callers > _options.Keys))
             throw new UsageException("--keys must be at least --callers, because each caller updates its own keys");
-        var version = !_options.WithEtcd ? "no etcd" : ReferenceCluster.EtcdVersion()
+        var version = !_options.WithEtcd ? "no etcd" : ReferenceCluster.WantedEtcdVersion(_options)
             ?? throw new BenchException("etcd is not installed. Install it (Debian: etcd-server) or use --ours-only.");
         for (var round = 1; round <= _options.Rounds; round++)
         {

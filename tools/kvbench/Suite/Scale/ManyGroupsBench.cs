@@ -8,13 +8,14 @@ namespace KvStore.Bench.Suite.Scale;
 /// </summary>
 internal static class ManyGroupsBench
 {
-    private const int Nodes = 3, FewGroups = 4, Callers = 256;
+    public const int FewGroups = 4;
+    private const int Nodes = 3, Callers = 256;
     private const double RatioMin = 0.7;
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(5);
     private static readonly NumberedKeys Keys = new("user/", 100_000);
 
     /// <summary>CPU time and resident memory are those of all nodes together, before the first put.</summary>
-    private sealed record Figures(double PutsPerSecond, double IdleCores, double IdleMebibytes);
+    public sealed record Figures(double PutsPerSecond, double IdleCores, double IdleMebibytes);
 
     public static async Task<ScaleResult> RunAsync(Workspace workspace, ScaleOptions options)
     {
@@ -33,7 +34,7 @@ internal static class ManyGroupsBench
     /// <param name="workspace">Where the nodes store their data.</param>
     /// <param name="groups">The number of data groups.</param>
     /// <param name="ranges">The number of ranges in the cluster, or null for one written range per group.</param>
-    private static async Task<Figures> MeasureAsync(Workspace workspace, int groups, int? ranges)
+    public static async Task<Figures> MeasureAsync(Workspace workspace, int groups, int? ranges)
     {
         var (options, interrupted) = (workspace.Options, workspace.Interrupted);
         await using var cluster = await ScaleCluster

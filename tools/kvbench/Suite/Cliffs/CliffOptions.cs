@@ -1,0 +1,67 @@
+namespace KvStore.Bench.Suite.Cliffs;
+
+/// <summary>The options of <c>tools/bench --cliffs</c>.</summary>
+internal sealed record CliffOptions(int Rounds, double Seconds, int Groups, int Ranges, int Pairs, int DeletedKeys,
+    double Gigabytes, double PauseSeconds)
+{
+    public const string Usage = """
+        With --cliffs, whose defaults are 3 rounds of 2 seconds, and which exits with code 1 if a target is missed:
+          --quick                         reduces rounds, durations and data, so that all rows take about 5 minutes
+          --rows "counters queue"         the rows to measure (default all): counters, stream, queue, scheduler,
+                                          limiter, semaphore, ranges, puts, cpu, deleted and pauses
+          --groups N, --ranges N          ranges: the size of the large cluster (default 16 and 1024)
+          --against DIR|COMMIT            cpu: the baseline (default b5cf28b)
+          --pairs N                       cpu: pairs of measurements (default 11)
+          --deleted-keys N                deleted: the keys before the first live key (default 300000)
+          --gigabytes N                   pauses: the data on each node (default 10)
+          --pause-seconds N               pauses: the duration of the load (default 600)
+        """;
+
+    /// <summary>The sizes that the targets name.</summary>
+    private static readonly CliffOptions Full = new(Rounds: 3, Seconds: 2, Groups: 16, Ranges: 1024, Pairs: 11,
+        DeletedKeys: 300_000, Gigabytes: 10, PauseSeconds: 600);
+
+    private static readonly CliffOptions Quick =
+        Full with { Rounds = 1, Seconds = 1, Pairs = 3, Gigabytes = 0.25, PauseSeconds = 20 };
+
+    public CliffRow[] Rows { get; init; } = Enum.GetValues<CliffRow>();
+
+    /// <exception cref="UsageException">An argument is out of range.</exception>
+    public static CliffOptions Take(Arguments arguments, string[] args)
+    {
+        var defaults = args.Contains("--quick") ? Quick : Full;
+        var rows = arguments.Take("rows")?.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries)
+            .Select(row => Arguments.Named<CliffRow>("rows", row)).Distinct().Order().ToArray() ?? defaults.Rows;
+        if (rows.Length == 0) throw new UsageException("--rows is empty; see tools/bench --help");
+        return new(
+            Rounds: (int)arguments.Take("rounds", defaults.Rounds, 1, 1000),
+            Seconds: arguments.Take("seconds", defaults.Seconds, 0.1, 60),
+            Groups: (int)arguments.Take("groups", defaults.Groups, 5, 64),
+            Ranges: (int)arguments.Take("ranges", defaults.Ranges, 70, 1024),
+            Pairs: (int)arguments.Take("pairs", defaults.Pairs, 1, 1000),
+            DeletedKeys: (int)arguments.Take("deleted-keys", defaults.DeletedKeys, 1, 10_000_000),
+            Gigabytes: arguments.Take("gigabytes", defaults.Gigabytes, 0.001, 1000),
+            PauseSeconds: arguments.Take("pause-seconds", defaults.PauseSeconds, 0.1, 86_400))
+        {
+            Rows = rows,
+        };
+    }
+
+    /// <summary>Describes each size that is below its default and affects a selected row.</summary>
+    public IEnumerable<string> Reductions()
+    {
+        (string Name, double Value, double Default, CliffRow? Row)[] sizes =
+        [
+            ("rounds", Rounds, Full.Rounds, null), ("seconds", Seconds, Full.Seconds, null),
+            ("groups", Groups, Full.Groups, CliffRow.Ranges), ("ranges", Ranges, Full.Ranges, CliffRow.Ranges),
+            ("pairs", Pairs, Full.Pairs, CliffRow.Cpu),
+            ("deleted-keys", DeletedKeys, Full.DeletedKeys, CliffRow.Deleted),
+            ("gigabytes", Gigabytes, Full.Gigabytes, CliffRow.Pauses),
+            ("pause-seconds", PauseSeconds, Full.PauseSeconds, CliffRow.Pauses),
+        ];
+        return
+            from size in sizes
+            where size.Value < size.Default && (size.Row is not { } row || Rows.Contains(row))
+            select $"--{size.Name} {size.Value} instead of {size.Default}";
+    }
+}

@@ -1,0 +1,17 @@
+namespace KvStore.Bench.Suite.Cliffs;
+
+/// <summary>The loads that <c>tools/bench --cliffs</c> measures, in the order of its table.</summary>
+internal enum CliffRow
+{
+    Counters,
+    Stream,
+    Queue,
+    Scheduler,
+    Limiter,
+    Semaphore,
+    Ranges,
+    Puts,
+    Cpu,
+    Deleted,
+    Pauses,
+}

@@ -1,0 +1,81 @@
+using KvStore.Bench.Suite.Scale;
+using KvStore.Client;
+
+namespace KvStore.Bench.Suite.Cliffs;
+
+/// <summary>Compares the nodes' CPU time for the first key of a prefix with and without deleted keys.</summary>
+internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
+{
+    private const int Callers = 8, RatioMax = 2;
+    private static readonly byte[] Value = new byte[NumberedKeys.ValueBytes];
+
+    private readonly SuiteOptions _options = workspace.Options;
+
+    /// <summary>The key with the number <see cref="NumberedKeys.Count"/> is the only one that is not deleted.</summary>
+    private readonly NumberedKeys _clean = new("job/clean/", 0), _each = new("job/each/", deletedKeys),
+        _interval = new("job/interval/", deletedKeys);
+
+    private sealed record Cost(double Microseconds, double Ratio)
+    {
+        public override string ToString() => $"{Microseconds:N0} µs, {Ratio:N2} times the CPU time without them";
+    }
+
+    public async Task<List<CliffResult>> RunAsync(bool withEtcd)
+    {
+        var etcd = withEtcd ? await MeasureEtcdAsync() : null;
+        using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort,
+            settings: new() { ["BalanceNewCluster"] = false });
+        await using var client = await cluster.ConnectAsync();
+        var store = new SdkStore(cluster, client, workspace.Interrupted);
+        return
+        [
+            Result("one by one", await MeasureAsync(store, _each, () => store.DeleteEachAsync(_each)), null),
+            Result("as an interval", await MeasureIntervalAsync(store), etcd),
+        ];
+    }
+
+    private CliffResult Result(string how, Cost ours, Cost? etcd) =>
+        new($"the first key of a prefix, after {deletedKeys:N0} keys before it were deleted {how}", $"{ours}",
+            etcd?.ToString(), $"at most {RatioMax} times", ours.Ratio <= RatioMax);
+
+    private async Task<Cost> MeasureEtcdAsync()
+    {
+        using var etcd = await EtcdStore.StartAsync(workspace);
+        return await MeasureIntervalAsync(etcd);
+    }
+
+    private Task<Cost> MeasureIntervalAsync(IStore store) =>
+        MeasureAsync(store, _interval, () => store.DeleteAsync(new KvRange(_interval[0], _interval[deletedKeys])));
+
+    private async Task<Cost> MeasureAsync(IStore store, NumberedKeys keys, Func<Task> delete)
+    {
+        await store.PutAsync(_clean[0], Value);
+        await store.FillAsync(keys with { Count = keys.Count + 1 }, Value);
+        await delete();
+        new Measurements(workspace).AwaitQuietDisk();
+        // Cold nodes would make the prefix without deleted keys look expensive.
+        await ReadFirstAsync(store, _clean);
+        List<Cost> rounds = [];
+        while (rounds.Count < _options.Rounds)
+        {
+            var (clean, deleted) = (await ReadFirstAsync(store, _clean), await ReadFirstAsync(store, keys));
+            Console.Error.WriteLine($"  {keys.Prefix}: {deleted:N0} µs, and {clean:N0} µs without deleted keys");
+            rounds.Add(new(deleted, deleted / clean));
+        }
+        return new(BenchTable.Median(rounds.Select(cost => cost.Microseconds)),
+            BenchTable.Median(rounds.Select(cost => cost.Ratio)));
+    }
+
+    /// <summary>Returns the nodes' CPU time per read in microseconds.</summary>
+    private async Task<double> ReadFirstAsync(IStore store, NumberedKeys keys)
+    {
+        var (prefix, before) = (KvRange.Prefix(keys.Prefix), store.CpuTime);
+        var result = await LoadDriver.RunClosedAsync(async () =>
+        {
+            if (await store.ScanAsync(prefix, 1) is not [var first] || keys.NumberOf(first) != keys.Count)
+                throw new BenchException($"The first key of {keys.Prefix} is not {keys[keys.Count]}.");
+        }, Callers, Task.Delay(TimeSpan.FromSeconds(_options.Seconds), workspace.Interrupted));
+        return result.Fault is { } fault ? throw new BenchException(fault)
+            : (store.CpuTime - before).TotalMicroseconds / result.Operations;
+    }
+}

@@ -1,0 +1,114 @@
+using System.Collections.Concurrent;
+using KvStore.Client;
+using KvStore.Client.Recipes;
+using KvStore.Client.Transactions;
+
+namespace KvStore.Bench.Suite.Cliffs;
+
+/// <summary>An operation that all callers repeat on the same keys.</summary>
+/// <param name="Call">Receives the caller's number.</param>
+/// <param name="CountEffects">Returns how many calls took effect. It is null if calls leave nothing behind.</param>
+/// <param name="Exhausted">Completes when the load must end early. It is null if the load can run forever.</param>
+internal sealed record HotKeyLoad(Func<int, ValueTask> Call, Func<Task<long>>? CountEffects = null,
+    Task? Exhausted = null)
+{
+    private const int SemaphorePermits = 32, Producers = 256;
+
+    /// <summary>The backlog per measured second. Workers that are faster end their measurement early.</summary>
+    private const int JobsForOneWorker = 1000, JobsForManyWorkers = 5000;
+
+    private static readonly KvBytes Payload = new byte[100];
+
+    public static HotKeyLoad ReadingIncrements(HotKeySetup setup) => Increments(setup, async (tx, first, second) =>
+    {
+        if (await tx.IncrementAsync(first) != await tx.IncrementAsync(second))
+            throw new BenchException("The two counters differ.");
+    });
+
+    public static HotKeyLoad BlindIncrements(HotKeySetup setup) => Increments(setup, async (tx, first, second) =>
+    {
+        await tx.AddAsync(first);
+        await tx.AddAsync(second);
+    });
+
+    public static HotKeyLoad Appends(HotKeySetup setup)
+    {
+        var stream = setup.PerClient(client => new KvEventStream(client, setup.Name));
+        return new(async caller => await stream(caller).AppendAsync([Payload], cancellationToken: setup.Cancellation),
+            () => stream(0).GetVersionAsync(setup.Cancellation));
+    }
+
+    public static Task<HotKeyLoad> QueuedJobsAsync(HotKeySetup setup)
+    {
+        var queue = setup.PerClient(client => new KvWorkQueue(client, setup.Name));
+        return JobsAsync(setup, _ => queue(0).EnqueueAsync(Payload, setup.Cancellation), async caller =>
+        {
+            await using var job = await queue(caller).TakeAsync(cancellationToken: setup.Cancellation);
+            await job.CompleteAsync(setup.Cancellation);
+            return job.Id;
+        });
+    }
+
+    public static Task<HotKeyLoad> ScheduledJobsAsync(HotKeySetup setup)
+    {
+        var scheduler = setup.PerClient(client => new KvScheduler(client, setup.Name));
+        var due = KvSchedule.Once(DateTimeOffset.UtcNow);
+        return JobsAsync(setup, number => scheduler(0).ScheduleAsync($"{number:D9}", due, Payload, setup.Cancellation),
+            async caller =>
+            {
+                await using var run = await scheduler(caller).TakeAsync(cancellationToken: setup.Cancellation);
+                await run.CompleteAsync(setup.Cancellation);
+                return run.Job;
+            });
+    }
+
+    public static HotKeyLoad LimiterPermits(HotKeySetup setup)
+    {
+        var limiter =
+            setup.PerClient(client => new KvRateLimiter(client, setup.Name, 1_000_000_000, TimeSpan.FromMinutes(1)));
+        return new(async caller =>
+        {
+            if (!(await limiter(caller).TryAcquireAsync(cancellationToken: setup.Cancellation)).Granted)
+                throw new BenchException("The rate limiter refused a permit below its limit.");
+        });
+    }
+
+    public static HotKeyLoad SemaphoreSlots(HotKeySetup setup)
+    {
+        var semaphore = setup.PerClient(client => new KvSemaphore(client, setup.Name, SemaphorePermits));
+        return new(async caller =>
+        {
+            await using var permit = await semaphore(caller).AcquireAsync(cancellationToken: setup.Cancellation);
+        });
+    }
+
+    /// <summary>The first letters put the two keys into different groups of a new cluster.</summary>
+    private static HotKeyLoad Increments(HotKeySetup setup,
+        Func<IKvTransactionContext, KvBytes, KvBytes, Task> body)
+    {
+        KvBytes first = $"b-{setup.Name}", second = $"j-{setup.Name}";
+        var client = setup.PerClient(client => client);
+        return new(
+            caller => new(client(caller).RunAsync(tx => body(tx, first, second), setup.RunOptions, setup.Cancellation)),
+            async () => (await client(0).IncrementAsync(second, 0, setup.Cancellation)).Value);
+    }
+
+    /// <param name="add">Adds the job with the given number to the backlog.</param>
+    /// <param name="work">Takes and completes a job as the given caller, and returns the job's name.</param>
+    private static async Task<HotKeyLoad> JobsAsync(HotKeySetup setup, Func<int, Task> add,
+        Func<int, Task<string>> work)
+    {
+        var backlog = (int)(setup.Seconds * (setup.Callers == 1 ? JobsForOneWorker : JobsForManyWorkers));
+        await Parallel.ForAsync(0, backlog,
+            new ParallelOptions { MaxDegreeOfParallelism = Producers, CancellationToken = setup.Cancellation },
+            (number, _) => new ValueTask(add(number)));
+        var (completed, started) = (new ConcurrentDictionary<string, bool>(), 0);
+        var exhausted = new TaskCompletionSource();
+        return new(async caller =>
+        {
+            // The rest of the backlog keeps workers from waiting at an empty queue.
+            if (Interlocked.Increment(ref started) == backlog * 4 / 5) exhausted.SetResult();
+            completed[await work(caller)] = true;
+        }, () => Task.FromResult<long>(completed.Count), exhausted.Task);
+    }
+}

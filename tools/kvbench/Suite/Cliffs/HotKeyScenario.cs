@@ -1,0 +1,52 @@
+namespace KvStore.Bench.Suite.Cliffs;
+
+/// <summary>A load on hot keys with its targets.</summary>
+/// <param name="SpeedupMin">The target for the rate of all callers, as a multiple of one caller's rate.</param>
+internal sealed record HotKeyScenario(string Description, int Callers, int SpeedupMin,
+    Func<HotKeySetup, Task<HotKeyLoad>> PrepareAsync)
+{
+    private HotKeyScenario(string description, int callers, int speedupMin, Func<HotKeySetup, HotKeyLoad> create)
+        : this(description, callers, speedupMin, setup => Task.FromResult(create(setup)))
+    {
+    }
+
+    /// <summary>Whether the load calls <c>RunAsync</c> itself, so that it can ask for shared commits.</summary>
+    public bool CanShareCommits { get; private init; }
+
+    /// <summary>The target for the p99 as a multiple of the p50, or null if there is none.</summary>
+    public int? TailMax { get; private init; }
+
+    /// <summary>The target for the SDK's calls per operation, or null if there is none.</summary>
+    public int? CallsMax { get; private init; }
+
+    /// <summary>Creates the same load on etcd from a unique name, or is null if etcd has no equivalent.</summary>
+    public Func<EtcdStore, string, HotKeyLoad>? OnEtcd { get; private init; }
+
+    public static HotKeyScenario[] Of(CliffRow row) => row switch
+    {
+        CliffRow.Counters =>
+        [
+            new("callers read and increment the same two keys", 64, 5, HotKeyLoad.ReadingIncrements)
+            {
+                CanShareCommits = true, TailMax = 5,
+                OnEtcd = (etcd, name) => new(_ => etcd.IncrementAsync([$"b-{name}", $"j-{name}"], eventPrefix: null)),
+            },
+            new("callers blindly increment the same two keys", 64, 20, HotKeyLoad.BlindIncrements)
+            {
+                CanShareCommits = true, TailMax = 5,
+            },
+        ],
+        CliffRow.Stream =>
+        [
+            new("callers append to one event stream", 32, 10, HotKeyLoad.Appends)
+            {
+                OnEtcd = (etcd, name) => new(_ => etcd.IncrementAsync([$"{name}/version"], $"{name}/events/")),
+            },
+        ],
+        CliffRow.Queue => [new("workers on one queue", 32, 10, HotKeyLoad.QueuedJobsAsync) { CallsMax = 4 }],
+        CliffRow.Scheduler => [new("workers on one scheduler", 32, 10, HotKeyLoad.ScheduledJobsAsync) { CallsMax = 4 }],
+        CliffRow.Limiter => [new("callers on one rate limiter", 32, 8, HotKeyLoad.LimiterPermits)],
+        CliffRow.Semaphore => [new("callers on one semaphore with 32 permits", 32, 8, HotKeyLoad.SemaphoreSlots)],
+        _ => throw new ArgumentOutOfRangeException(nameof(row), row, "The row has no hot keys."),
+    };
+}

@@ -1,0 +1,114 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using KvStore.Bench.Suite.Scale;
+using KvStore.Client;
+
+namespace KvStore.Bench.Suite.Cliffs;
+
+/// <summary>Measures the longest call of a mixed load on a large keyspace, with the default settings.</summary>
+internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
+{
+    private const int Callers = 64, ValueBytes = 1000, ScanKeys = 10, TargetMilliseconds = 100, HttpPortOffset = 200;
+    private const string StallMetric = "kvstore_stall_seconds_total";
+
+    /// <summary>Three replicas, their logs and their history need this multiple of the data on the disk.</summary>
+    private const int DiskFactor = 5;
+
+    private readonly double _bytes = cliffs.Gigabytes * 1e9;
+
+    /// <summary>The first letters put a quarter of the keys into each group of a new cluster.</summary>
+    private readonly NumberedKeys[] _quarters =
+        [.. "bjpv".Select(letter => new NumberedKeys($"{letter}/", (int)(cliffs.Gigabytes * 1e9 / ValueBytes / 4)))];
+
+    private readonly byte[] _value = RandomNumberGenerator.GetBytes(ValueBytes);
+
+    public async Task<CliffResult> RunAsync(bool withEtcd)
+    {
+        if (new DriveInfo(workspace.Checkout.Root).AvailableFreeSpace < DiskFactor * _bytes)
+            throw new BenchException(
+                $"The load needs {DiskFactor * cliffs.Gigabytes} GB of free disk space. Reduce --gigabytes.");
+        var (ours, description) = await MeasureKvStoreAsync();
+        // etcd's database is about twice as large as the data.
+        var etcd = !withEtcd ? null
+            : 2 * _bytes > EtcdStore.QuotaBytes ? "too much data for its limit of 8 GiB" : await DescribeEtcdAsync();
+        return new($"the longest call in {cliffs.PauseSeconds} s of mixed load on {cliffs.Gigabytes} GB", description,
+            etcd, $"at most {TargetMilliseconds} ms", ours is { Fault: null, Longest: <= TargetMilliseconds });
+    }
+
+    private async Task<(LoadResult Result, string Description)> MeasureKvStoreAsync()
+    {
+        using var cluster = LocalCluster.Start(workspace, workspace.Checkout, workspace.Options.BasePort);
+        await using var client = await cluster.ConnectAsync();
+        var store = new SdkStore(cluster, client, workspace.Interrupted);
+        await FillAsync(store);
+        var before = await ReadStallsAsync();
+        var (result, description) = await MeasureAsync(store);
+        var stalls = (
+            from stall in await ReadStallsAsync()
+            let seconds = stall.Value - before.GetValueOrDefault(stall.Key)
+            where seconds > 0
+            orderby seconds descending
+            select $"{stall.Key} {1000 * seconds:N0} ms").DefaultIfEmpty("none");
+        return (result, $"{description}; stalls of all nodes: {string.Join(", ", stalls)}");
+    }
+
+    private async Task<string> DescribeEtcdAsync()
+    {
+        using var etcd = await EtcdStore.StartAsync(workspace);
+        await FillAsync(etcd);
+        return (await MeasureAsync(etcd)).Description;
+    }
+
+    private async Task FillAsync(IStore store)
+    {
+        foreach (var (index, keys) in _quarters.Index())
+        {
+            Console.Error.WriteLine($"  writing {keys.Count:N0} keys, part {index + 1}/{_quarters.Length}");
+            await store.FillAsync(keys, _value);
+        }
+        new Measurements(workspace).AwaitQuietDisk();
+    }
+
+    private async Task<(LoadResult Result, string Description)> MeasureAsync(IStore store)
+    {
+        Console.Error.WriteLine($"  mixed load for {cliffs.PauseSeconds} s");
+        using var standstill = new Standstill();
+        var result = await LoadDriver.RunClosedAsync(() => CallAsync(store), Callers,
+            Task.Delay(TimeSpan.FromSeconds(cliffs.PauseSeconds), workspace.Interrupted));
+        return (result, $"{result.Longest:N0} ms at {result.PerSecond:N0} calls per second, p99 {result.P99:N1} ms; "
+            + $"the client itself paused for up to {standstill.TakeMilliseconds():N0} ms"
+            + (result.Fault is { } fault ? $"; failed: {fault}" : ""));
+    }
+
+    private async ValueTask CallAsync(IStore store)
+    {
+        var keys = _quarters[Random.Shared.Next(_quarters.Length)];
+        var number = Random.Shared.Next(keys.Count - ScanKeys);
+        switch (Random.Shared.Next(100))
+        {
+            case < 50:
+                if (!await store.ExistsAsync(keys[number])) throw new BenchException($"{keys[number]} is missing.");
+                break;
+            case < 95:
+                await store.PutAsync(keys[number], _value);
+                break;
+            default:
+                var found = await store.ScanAsync(new KvRange(keys[number], keys[number + ScanKeys]), ScanKeys);
+                if (found.Count != ScanKeys) throw new BenchException($"The scan from {keys[number]} is incomplete.");
+                break;
+        }
+    }
+
+    /// <summary>Returns the seconds that the nodes have spent in stalls, by cause.</summary>
+    private async Task<Dictionary<string, double>> ReadStallsAsync()
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        var pages = await Task.WhenAll(Workspace.Endpoints(workspace.Options.BasePort + HttpPortOffset).Split(',')
+            .Select(endpoint => http.GetStringAsync($"http://{endpoint}/metrics", workspace.Interrupted)));
+        return pages.SelectMany(page => page.Split('\n'))
+            .Where(line => line.StartsWith(StallMetric + "{", StringComparison.Ordinal))
+            .GroupBy(line => line.Split('"')[1],
+                line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture))
+            .ToDictionary(cause => cause.Key, cause => cause.Sum());
+    }
+}
