@@ -22,30 +22,25 @@ internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
 
     public async Task<List<CliffResult>> RunAsync(bool withEtcd)
     {
-        var etcd = withEtcd ? await MeasureEtcdAsync() : null;
+        var etcd = !withEtcd ? null
+            : await EtcdStore.DescribeAsync(workspace, async store => $"{await MeasureIntervalAsync(store)}");
         using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort,
             settings: new() { ["BalanceNewCluster"] = false });
         await using var client = await cluster.ConnectAsync();
-        var store = new SdkStore(cluster, client, workspace.Interrupted);
+        var ours = new SdkStore(cluster, client, workspace.Interrupted);
         return
         [
-            Result("one by one", await MeasureAsync(store, _each, () => store.DeleteEachAsync(_each)), null),
-            Result("as an interval", await MeasureIntervalAsync(store), etcd),
+            Result("one by one", await MeasureAsync(ours, _each, () => ours.DeleteEachAsync(_each)), null),
+            Result("as an interval", await MeasureIntervalAsync(ours), etcd),
         ];
     }
 
-    private CliffResult Result(string how, Cost ours, Cost? etcd) =>
+    private CliffResult Result(string how, Cost ours, string? etcd) =>
         new($"the first key of a prefix, after {deletedKeys:N0} keys before it were deleted {how}", $"{ours}",
-            etcd?.ToString(), $"at most {RatioMax} times", ours.Ratio <= RatioMax);
-
-    private async Task<Cost> MeasureEtcdAsync()
-    {
-        using var etcd = await EtcdStore.StartAsync(workspace);
-        return await MeasureIntervalAsync(etcd);
-    }
+            etcd, $"at most {RatioMax} times", ours.Ratio <= RatioMax);
 
     private Task<Cost> MeasureIntervalAsync(IStore store) =>
-        MeasureAsync(store, _interval, () => store.DeleteAsync(new KvRange(_interval[0], _interval[deletedKeys])));
+        MeasureAsync(store, _interval, () => store.DeleteIntervalAsync(_interval));
 
     private async Task<Cost> MeasureAsync(IStore store, NumberedKeys keys, Func<Task> delete)
     {

@@ -13,7 +13,7 @@ internal sealed class EtcdStore : IStore, IDisposable
     /// <summary>The largest database that etcd recommends. The default of 2 GiB would fill up with history.</summary>
     public const long QuotaBytes = 8L << 30;
 
-    private const int PutsPerTransaction = 128, FillingCallers = 16;
+    private const int PutsPerTransaction = 128, FillingCallers = 16, KeysPerDeletion = 1000;
     private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(1);
     private static readonly ByteString Event = ByteString.CopyFrom(new byte[100]);
 
@@ -38,21 +38,24 @@ internal sealed class EtcdStore : IStore, IDisposable
 
     public TimeSpan CpuTime => _nodes.CpuTime;
 
-    /// <summary>Returns when every node serves linearizable reads.</summary>
-    public static async Task<EtcdStore> StartAsync(Workspace workspace)
+    /// <summary>
+    /// Measures a new cluster, and returns the text for the table. A failure of etcd becomes that text, so that it does
+    /// not discard KvStore's result.
+    /// </summary>
+    public static async Task<string> DescribeAsync(Workspace workspace, Func<EtcdStore, Task<string>> measure)
     {
-        var store = new EtcdStore(workspace);
+        using var store = new EtcdStore(workspace);
         try
         {
             var ready = new CallOptions(null, DateTime.UtcNow + StartPatience, workspace.Interrupted);
             foreach (var client in store._clients)
                 await client.RangeAsync(new RangeRequest { Key = Bytes("ready") }, ready.WithWaitForReady());
-            return store;
+            return await measure(store);
         }
-        catch
+        catch (Exception e) when (e is RpcException or BenchException)
         {
-            store.Dispose();
-            throw;
+            workspace.Interrupted.ThrowIfCancellationRequested();
+            return $"failed: {e.Message.ReplaceLineEndings(" ")}";
         }
     }
 
@@ -75,9 +78,16 @@ internal sealed class EtcdStore : IStore, IDisposable
         return [.. (await NextClient().RangeAsync(request)).Kvs.Select(entry => new KvBytes(entry.Key.Memory))];
     }
 
-    public async Task DeleteAsync(KvRange range) => await NextClient().DeleteRangeAsync(
-        new DeleteRangeRequest { Key = Bytes(range.Start), RangeEnd = Bytes(range.End) },
-        cancellationToken: _interrupted);
+    /// <summary>One deletion of 300,000 keys can exceed etcd's request timeout.</summary>
+    public async Task DeleteIntervalAsync(NumberedKeys keys)
+    {
+        for (var first = 0; first < keys.Count; first += KeysPerDeletion)
+        {
+            var end = keys[Math.Min(first + KeysPerDeletion, keys.Count)];
+            var request = new DeleteRangeRequest { Key = Bytes(keys[first]), RangeEnd = Bytes(end) };
+            await NextClient().DeleteRangeAsync(request, cancellationToken: _interrupted);
+        }
+    }
 
     /// <summary>
     /// Reads counters, and increments them if they are unchanged. A failed comparison returns the current values, so a

@@ -34,7 +34,8 @@ internal sealed class HotKeyBench(Workspace workspace)
             List<CliffResult> results = [];
             foreach (var scenario in scenarios)
             {
-                var etcd = withEtcd ? await DescribeEtcdAsync(scenario) : null;
+                var etcd = !withEtcd || scenario.OnEtcd is not { } create ? null : await EtcdStore.DescribeAsync(
+                    workspace, store => MeasureEtcdAsync(name => create(store, name), scenario.Callers));
                 results.AddRange(await CompareAsync(scenario, [.. clients], etcd));
             }
             return results;
@@ -67,21 +68,19 @@ internal sealed class HotKeyBench(Workspace workspace)
             .Select(variant => Result(scenario, variant.Key, [.. variant], etcd));
     }
 
-    private async Task<string?> DescribeEtcdAsync(HotKeyScenario scenario)
+    private async Task<string> MeasureEtcdAsync(Func<string, HotKeyLoad> create, int manyCallers)
     {
-        if (scenario.OnEtcd is not { } create) return null;
-        using var etcd = await EtcdStore.StartAsync(workspace);
-        await MeasureOnEtcdAsync(scenario.Callers, WarmUpSeconds);
+        await MeasureOnEtcdAsync(manyCallers, WarmUpSeconds);
         List<Round> rounds = [];
         while (rounds.Count < _options.Rounds)
         {
             rounds.Add(new(await MeasureOnEtcdAsync(1, _options.Seconds),
-                await MeasureOnEtcdAsync(scenario.Callers, _options.Seconds)));
+                await MeasureOnEtcdAsync(manyCallers, _options.Seconds)));
         }
         return Describe(rounds);
 
         async Task<Sample> MeasureOnEtcdAsync(int callers, double seconds) =>
-            new(await RunLoadAsync("etcd", create(etcd, NextName()), callers, seconds), Calls: 0);
+            new(await RunLoadAsync("etcd", create(NextName()), callers, seconds), Calls: 0);
     }
 
     private async Task<Sample> MeasureAsync(HotKeyScenario scenario, Variant variant, int callers, double seconds)

@@ -19,5 +19,6 @@ internal interface IStore
     /// <summary>Reads the first entries of an interval, and returns their keys.</summary>
     ValueTask<List<KvBytes>> ScanAsync(KvRange range, int limit);
 
-    Task DeleteAsync(KvRange range);
+    /// <summary>Deletes the keys with as few interval deletions as the store allows.</summary>
+    Task DeleteIntervalAsync(NumberedKeys keys);
 }

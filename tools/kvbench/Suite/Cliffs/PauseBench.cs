@@ -30,7 +30,8 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
         var (ours, description) = await MeasureKvStoreAsync();
         // etcd's database is about twice as large as the data.
         var etcd = !withEtcd ? null
-            : 2 * _bytes > EtcdStore.QuotaBytes ? "too much data for its limit of 8 GiB" : await DescribeEtcdAsync();
+            : 2 * _bytes > EtcdStore.QuotaBytes ? "too much data for its limit of 8 GiB"
+            : await EtcdStore.DescribeAsync(workspace, MeasureEtcdAsync);
         return new($"the longest call in {cliffs.PauseSeconds} s of mixed load on {cliffs.Gigabytes} GB", description,
             etcd, $"at most {TargetMilliseconds} ms", ours is { Fault: null, Longest: <= TargetMilliseconds });
     }
@@ -52,9 +53,8 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
         return (result, $"{description}; stalls of all nodes: {string.Join(", ", stalls)}");
     }
 
-    private async Task<string> DescribeEtcdAsync()
+    private async Task<string> MeasureEtcdAsync(EtcdStore etcd)
     {
-        using var etcd = await EtcdStore.StartAsync(workspace);
         await FillAsync(etcd);
         return (await MeasureAsync(etcd)).Description;
     }

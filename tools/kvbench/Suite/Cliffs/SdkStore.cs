@@ -20,7 +20,8 @@ internal sealed class SdkStore(LocalCluster cluster, KvClient client, Cancellati
     public ValueTask<List<KvBytes>> ScanAsync(KvRange range, int limit) =>
         client.ScanAsync(range, new KvScanOptions { Limit = limit }).Select(entry => entry.Key).ToListAsync();
 
-    public Task DeleteAsync(KvRange range) => client.DeleteAsync(range, interrupted);
+    public Task DeleteIntervalAsync(NumberedKeys keys) =>
+        client.DeleteAsync(new KvRange(keys[0], keys[keys.Count]), interrupted);
 
     public Task DeleteEachAsync(NumberedKeys keys) =>
         Parallel.ForAsync(0, keys.Count, _bulk, async (number, token) => await client.DeleteAsync(keys[number], token));
