@@ -171,6 +171,13 @@ groups:
         annotations:
           summary: "The prefix {{ $labels.prefix }} holds {{ $value | humanize1024 }}B in one group. Consider: {{ $labels.command }}"
           runbook: docs/operating/monitoring.md#kvstoreprefixtoolarge
+      - alert: KvStorePlacementViolated
+        expr: max by (keyspace) (kvstore_keyspace_placement_violated) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The placement policy of the keyspace {{ $labels.keyspace }} has not been met for 15 minutes."
+          runbook: docs/operating/monitoring.md#kvstoreplacementviolated
       - alert: KvStoreBackupBehind
         # Every replica of a range reports the age. A lagging replica overstates it, so the minimum is used.
         expr: max by (backup) (min by (backup, range) (kvstore_backup_age_seconds)) > 10 * 60

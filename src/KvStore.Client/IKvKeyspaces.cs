@@ -30,6 +30,21 @@ public interface IKvKeyspaces
     Task<KvKeyspaceInfo> SetQuotaAsync(string name, long? quotaBytes, CancellationToken cancellationToken = default);
 
     /// <summary>
+    /// Replaces the placement policy of a keyspace. It requires cluster version 4. Replicas, ranges and leaders follow
+    /// in the background, until <see cref="KvKeyspaceStatus.PlacementViolation"/> is null.
+    /// </summary>
+    /// <param name="name">Any keyspace. The policy of <c>system</c> applies to locks and elections.</param>
+    /// <param name="placement">The new policy, or null to remove the policy.</param>
+    /// <param name="cancellationToken">Cancels the wait. The policy may still be changed.</param>
+    /// <exception cref="KvInvalidArgumentException">The policy is invalid.</exception>
+    /// <exception cref="KvNotFoundException">The keyspace does not exist.</exception>
+    /// <exception cref="KvPreconditionFailedException">
+    /// The nodes cannot meet the policy, or the cluster version is too low.
+    /// </exception>
+    Task<KvKeyspaceInfo> PlaceAsync(string name, KvPlacement? placement,
+        CancellationToken cancellationToken = default) => throw new NotSupportedException();
+
+    /// <summary>
     /// Deletes a keyspace with all its keys and their history, and returns when the name can be used again. Only a
     /// backup can bring the keys back.
     /// </summary>

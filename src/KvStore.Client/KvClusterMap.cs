@@ -41,6 +41,7 @@ public sealed record KvClusterMap(string ClusterId, ulong Revision, int ClusterV
             g => new KvGroup(g.GroupId, g.LeaderNode, g.Term, [.. g.Replicas.Select(KvReplica.From)])
             {
                 Wanted = [.. g.Wanted.Select(KvReplica.From)],
+                DesiredVoters = g.DesiredVoters == 0 ? null : (int)g.DesiredVoters,
             })],
         [.. map.Ranges.Select(KvRangePlace.From)
             .OrderBy(r => r.Keyspace, StringComparer.Ordinal).ThenBy(r => Convert.ToHexString(r.Keys.Start.Memory.Span),
@@ -97,6 +98,9 @@ public sealed record KvGroup(ulong Id, ulong Leader, ulong Term, IReadOnlyList<K
 {
     /// <summary>The desired replicas while a change is pending, and otherwise empty.</summary>
     public IReadOnlyList<KvReplica> Wanted { get; init; } = [];
+
+    /// <summary>The number of voters that a placement policy asks for, or null if the default applies.</summary>
+    public int? DesiredVoters { get; init; }
 }
 
 /// <summary>A replica of a group on one node.</summary>
@@ -105,8 +109,14 @@ public sealed record KvGroup(ulong Id, ulong Leader, ulong Term, IReadOnlyList<K
 /// <param name="Kind">Whether the replica votes.</param>
 public sealed record KvReplica(ulong Id, ulong Node, KvReplicaKind Kind)
 {
+    /// <summary>Whether the replica is a permanent learner that a placement policy keeps for nearby reads.</summary>
+    public bool IsReadReplica { get; init; }
+
     internal static KvReplica From(ReplicaDescriptor replica) =>
-        new(replica.ReplicaId, replica.NodeId, replica.Learner ? KvReplicaKind.Learner : KvReplicaKind.Voter);
+        new(replica.ReplicaId, replica.NodeId, replica.Learner ? KvReplicaKind.Learner : KvReplicaKind.Voter)
+        {
+            IsReadReplica = replica.ReadReplica,
+        };
 }
 
 /// <summary>Whether a replica votes.</summary>

@@ -11,6 +11,9 @@ public sealed record KvKeyspaceInfo(ulong Id, string Name, KvSharding Sharding)
     /// <summary>The limit on the size of all keys and values, or null if there is none.</summary>
     public long? QuotaBytes { get; init; }
 
+    /// <summary>The placement policy, or null if there is none.</summary>
+    public KvPlacement? Placement { get; init; }
+
     /// <summary>Whether the etcd API can serve the keyspace.</summary>
     public bool IsEtcd { get; init; }
 
@@ -41,6 +44,7 @@ public sealed record KvKeyspaceInfo(ulong Id, string Name, KvSharding Sharding)
         Created = keyspace.CreatedMapRevision == 0
             ? null : DateTimeOffset.FromUnixTimeMilliseconds(keyspace.CreatedUnixTimeMs),
         FirstRevision = keyspace.FirstRevision, IsEtcd = keyspace.Etcd,
+        Placement = KvPlacement.From(keyspace.Placement),
         SpreadPrefixes = keyspace.SpreadPrefixes.Count == 0 ? []
             : [.. keyspace.SpreadPrefixes.Select(prefix => new KvBytes(prefix.Memory))],
     };

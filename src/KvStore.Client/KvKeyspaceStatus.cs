@@ -9,6 +9,15 @@ namespace KvStore.Client;
 /// <param name="Bytes">The size of the keys and values in one replica, or null if it is not known either.</param>
 public sealed record KvKeyspaceStatus(KvKeyspaceInfo Keyspace, int Ranges, long? Keys, long? Bytes)
 {
+    /// <summary>
+    /// How the replicas, ranges or leaders differ from the placement policy. It is null if they match it, or if the
+    /// keyspace has no policy.
+    /// </summary>
+    public string? PlacementViolation { get; init; }
+
     internal static KvKeyspaceStatus From(KeyspaceStatus status) => new(KvKeyspaceInfo.From(status.Keyspace),
-        (int)status.Ranges, status.HasKeys ? (long)status.Keys : null, status.HasBytes ? (long)status.Bytes : null);
+        (int)status.Ranges, status.HasKeys ? (long)status.Keys : null, status.HasBytes ? (long)status.Bytes : null)
+    {
+        PlacementViolation = status.PlacementViolation.Length > 0 ? status.PlacementViolation : null,
+    };
 }

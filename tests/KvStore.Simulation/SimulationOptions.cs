@@ -33,6 +33,9 @@ public sealed record SimulationOptions
     /// <summary>The nodes and clients are spread over three regions, which are also lost and isolated.</summary>
     public bool HasRegions { get; init; }
 
+    /// <summary>Policies change. This requires <see cref="HasRegions"/> and <see cref="MovesRanges"/>.</summary>
+    public bool ChangesPolicies { get; init; }
+
     /// <summary>Takes the readable log of all that happens; null: none.</summary>
     public TextWriter? Trace { get; init; }
 }

@@ -26,7 +26,7 @@ ip link set lo up
 home=$(mktemp -d)
 checkout=$home/kvstore
 mkdir -p "$checkout" "$home/bin"
-trap '"$kvctl" local down --wipe --directory "$checkout/.kvstore" >/dev/null 2>&1 || true; { kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
+trap 'for cluster in .kvstore regions-demo; do "$kvctl" local down --wipe --directory "$checkout/$cluster" >/dev/null 2>&1 || true; done; { kill -9 $(jobs -p); wait; } 2>/dev/null || true; rm -rf "$home"' EXIT
 # The same files in a folder of its own, where tools/up puts its data.
 for entry in "$root"/* "$root"/.[a-z]*; do
   case $(basename "$entry") in .git|.kvstore|.bench*) ;; *) ln -s "$entry" "$checkout/" ;; esac

@@ -31,6 +31,7 @@ simulate 2 --move-ranges --from 61 --seconds 20 --workload late-requests
 simulate 2 --move-ranges --seconds 15 --workload keyspaces --clients 4
 simulate 2 --seconds 15 --workload watch-progress --clients 4
 simulate 2 --regions --move-ranges --from 81 --seconds 15
+simulate 3 --policies --from 91 --seconds 15 --clients 4
 tools/simulate metamorphic --runs $metamorphic >>"$log" 2>&1 || failed=1
 cat "$log"
 require 2 '^[0-9.]+ simulated hours' 'simulated hours'

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using KvStore.Client;
 
 namespace KvStore.Backup.Files;
@@ -26,6 +27,10 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
     /// <summary>In lowercase hexadecimal and in key order. Absent if there are none.</summary>
     public List<string>? SpreadPrefixes { get; init; }
 
+    /// <summary>Absent if the keyspace has no placement policy.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public StoredPlacement? Placement { get; init; }
+
     public static ulong IdOf(KvKeyspaceInfo? keyspace) => keyspace?.Created is null ? 0 : keyspace.Id;
 
     public static StoredKeyspace Of(KvKeyspaceInfo keyspace) =>
@@ -33,6 +38,7 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
         {
             QuotaBytes = keyspace.QuotaBytes ?? 0, CreatedSecond = keyspace.Created?.ToUnixTimeSeconds() ?? 0,
             FirstRevision = keyspace.FirstRevision, Etcd = keyspace.IsEtcd,
+            Placement = StoredPlacement.Of(keyspace.Placement),
             SpreadPrefixes = keyspace.SpreadPrefixes.Count == 0 ? null
                 : [.. keyspace.SpreadPrefixes.Select(prefix => Convert.ToHexStringLower(prefix.Span))],
         };
@@ -44,6 +50,7 @@ internal sealed record StoredKeyspace(ulong Id, string Name, string Sharding)
     };
 
     public bool IsWellFormed() => Modes.Contains(Sharding) && QuotaBytes >= 0 && FirstRevision <= long.MaxValue
+        && Placement?.IsWellFormed() != false
         && (SpreadPrefixes ?? []).TrueForAll(prefix =>
             prefix is not null && prefix.Length % 2 == 0 && prefix.All(char.IsAsciiHexDigitLower));
 }

@@ -4,8 +4,9 @@ using KvStore.Client;
 namespace KvStore.Backup.Restores;
 
 /// <summary>
-/// Gives the target of a restore the keyspaces of the backup, with their spread prefixes, cuts and quotas. The ranges
-/// are cut while they are empty, so that the keys go to all groups from the start. Every step can be repeated.
+/// Gives the target of a restore the keyspaces of the backup, with their spread prefixes, cuts, quotas and placement
+/// policies. The ranges are cut while they are empty, so that the keys go to all groups from the start. Every step can
+/// be repeated.
 /// </summary>
 internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, TimeProvider time, Notices notices)
 {
@@ -62,17 +63,40 @@ internal sealed class KeyspaceRestorer(IKvClient client, RestoreTarget target, T
 
     public async Task FinishAsync(RestoreSource source, CancellationToken cancellationToken)
     {
-        var limited =
-            Selected(source, target).Select(each => each.Definition).Where(each => each.QuotaBytes > 0).ToList();
-        if (limited.Count == 0) return;
+        var keyspaces = Selected(source, target).Select(each => each.Definition)
+            .Where(each => each.QuotaBytes > 0 || each.Placement is not null).ToList();
+        if (keyspaces.Count == 0) return;
         var map = await client.Cluster.MapAsync(cancellationToken).ConfigureAwait(false);
-        foreach (var keyspace in limited)
+        foreach (var keyspace in keyspaces.Where(each => each.QuotaBytes > 0))
         {
             if (map.ClusterVersion < ClusterVersion)
                 notices.Warn($"the quota of '{keyspace.Name}' is not restored below cluster version {ClusterVersion}");
             else
                 await client.Keyspaces.SetQuotaAsync(keyspace.Name, keyspace.QuotaBytes, cancellationToken)
                     .ConfigureAwait(false);
+        }
+        foreach (var keyspace in keyspaces)
+            if (keyspace.Placement?.ToPlacement() is { } placement)
+                await PlaceAsync(keyspace.Name, placement, map, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>The target may have other regions than the source, which must not make the restore fail.</summary>
+    private async Task PlaceAsync(string name, KvPlacement placement, KvClusterMap map,
+        CancellationToken cancellationToken)
+    {
+        if (map.Keyspaces.FirstOrDefault(keyspace => keyspace.Name == name)?.Placement is { } own)
+        {
+            if (own != placement)
+                notices.Warn($"the keyspace '{name}' keeps its placement policy, which differs from the backup's");
+            return;
+        }
+        try
+        {
+            await client.Keyspaces.PlaceAsync(name, placement, cancellationToken).ConfigureAwait(false);
+        }
+        catch (KvPreconditionFailedException e)
+        {
+            notices.Warn($"the placement policy of '{name}' is not restored: {e.Message}");
         }
     }
 

@@ -42,6 +42,8 @@ internal static class ClusterCommand
         foreach (var (index, recovery) in map.Recoveries.Index())
             context.Console.Error.WriteLine($"kvctl: epoch {index + 1} began at {recovery.Time:u}, with the recovery "
                 + $"from the loss of nodes {string.Join(", ", recovery.LostNodes)}");
+        await PlaceCommand.WarnOfViolationsAsync(client, map, context.Console.Error, cancellationToken)
+            .ConfigureAwait(false);
         return states.All(s => s.Serves) ? ExitCode.Ok : ExitCode.Unavailable;
     }
 

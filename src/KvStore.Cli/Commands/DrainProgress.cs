@@ -46,9 +46,9 @@ internal sealed class DrainProgress(ulong node)
 
     private string Reason(KvGroup group, IReadOnlyList<NodeState> states)
     {
-        if (WaitsFor(group.Replicas, states) is { } silent) return silent;
+        if (WaitsFor(group.Replicas.Where(replica => !replica.IsReadReplica), states) is { } silent) return silent;
         var coming =
-            group.Wanted.FirstOrDefault(wanted => !group.Replicas.Any(
+            group.Wanted.FirstOrDefault(wanted => !wanted.IsReadReplica && !group.Replicas.Any(
                 replica => replica.Id == wanted.Id && replica.Kind == KvReplicaKind.Voter));
         if (coming is null) return group.Wanted.Count > 0 ? "is removing the old replica" : "is queued";
         return Answers(coming.Node, states)

@@ -13,11 +13,12 @@ internal static class KeyspaceCommand
 
     public static Command Build(CommandBuilder builder)
     {
-        var command = CommandBuilder.New("keyspace", "Creates, lists and drops keyspaces, and sets their quotas.",
-            "kvctl keyspace list");
+        var command = CommandBuilder.New("keyspace",
+            "Creates, lists and drops keyspaces, and sets their quotas and placement policies.", "kvctl keyspace list");
         command.Add(Create(builder));
         command.Add(List(builder));
         command.Add(Quota(builder));
+        command.Add(PlaceCommand.Build(builder));
         command.Add(Drop(builder));
         return command;
     }
@@ -80,14 +81,14 @@ internal static class KeyspaceCommand
             await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
             var keyspaces = await client.Keyspaces.ListAsync(token).ConfigureAwait(false);
             context.Print(CommandResult.List(
-                ["keyspace", "sharding", "ranges", "keys", "bytes", "quota", "state", "api"],
+                ["keyspace", "sharding", "ranges", "keys", "bytes", "quota", "state", "api", "placement"],
                 keyspaces.Select(status => (object?[])
                 [
                     status.Keyspace.Name, NameOf(status.Keyspace.Sharding), status.Ranges, status.Keys, status.Bytes,
                     status.Keyspace.QuotaBytes,
                     status.Keyspace.IsDropping ? "dropping"
                         : status.Bytes >= status.Keyspace.QuotaBytes ? "full" : "ok",
-                    status.Keyspace.IsEtcd ? "native,etcd" : "native",
+                    status.Keyspace.IsEtcd ? "native,etcd" : "native", PlaceCommand.StateOf(status),
                 ])));
             return ExitCode.Ok;
         });

@@ -51,9 +51,12 @@ internal sealed class Obstacles(KvClusterMap map, IReadOnlyList<NodeState> state
             return new Obstacle($"group {group.Id} keeps its replica on node {node} while node {absent.Node} does not "
                 + $"respond. Start node {absent.Node}, or replace it with `kvctl node replace {absent.Node}`",
                 RestartPatience);
-        var hasTarget = group.Wanted.Count > 0 || group.Replicas.Count > map.ReplicasPerGroup || states.Any(
-            state => state is { Status: not null, Node.State: KvNodeState.Active }
-                && group.Replicas.All(replica => replica.Node != state.Node.Id));
+        // A read replica needs no successor, and can become the successor of a voter.
+        var voters = group.Replicas.Where(replica => !replica.IsReadReplica).Select(replica => replica.Node).ToList();
+        var hasTarget = group.Wanted.Count > 0 || !voters.Contains(node)
+            || voters.Count > (group.DesiredVoters ?? map.ReplicasPerGroup)
+            || states.Any(state =>
+                state is { Status: not null, Node.State: KvNodeState.Active } && !voters.Contains(state.Node.Id));
         return hasTarget ? null : new Obstacle($"no running node can take the replica of group {group.Id}. Start or "
             + $"add a node, or cancel the drain with `kvctl node undrain {node}`", RestartPatience);
     }

@@ -52,15 +52,16 @@ internal static class Refill
     /// <summary>After a recovery groups have too few replicas, and the map wishes for one after the other.</summary>
     private static bool IsNextToCome(KvGroup group, KvNode node, int replicasPerGroup) =>
         group.Id != MetaGroup && node.State is not (KvNodeState.Draining or KvNodeState.Leaving)
-        && group.Replicas.Count < replicasPerGroup && group.Replicas.All(replica => replica.Node != node.Id);
+        && group.Replicas.Count(replica => !replica.IsReadReplica) < (group.DesiredVoters ?? replicasPerGroup)
+        && group.Replicas.All(replica => replica.Node != node.Id);
 
     private static bool IsAwaited(KvGroup group, NodeState state)
     {
         var mayLearn = group.Id == MetaGroup
-            && group.Replicas.Count(replica => replica.Kind == KvReplicaKind.Voter) >= MetaVotersMax;
+            && group.Replicas.Count(each => each.Kind == KvReplicaKind.Voter) >= (group.DesiredVoters ?? MetaVotersMax);
         return group.Wanted.Any(wanted => wanted.Node == state.Node.Id)
             || group.Replicas.Any(replica => replica.Node == state.Node.Id
                 && (state.Status?.Replicas.Any(held => held.Id == replica.Id) != true
-                    || (replica.Kind == KvReplicaKind.Learner && !mayLearn)));
+                    || (replica is { Kind: KvReplicaKind.Learner, IsReadReplica: false } && !mayLearn)));
     }
 }

@@ -49,6 +49,19 @@ internal sealed class KeyspaceCalls(KvClient client) : IKvKeyspaces
                 .ConfigureAwait(false));
     }
 
+    public async Task<KvKeyspaceInfo> PlaceAsync(string name, KvPlacement? placement,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        if (placement?.Replicas <= 0)
+            throw new ArgumentOutOfRangeException(nameof(placement),
+                "The number of replicas must be positive, or null for the default.");
+        var request = new PlaceKeyspaceRequest { Name = name, Placement = placement?.ToWire() };
+        return KvKeyspaceInfo.From(
+            await CallAsync("place", (node, call) => node.PlaceAsync(request, call), cancellationToken)
+                .ConfigureAwait(false));
+    }
+
     public Task DropAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);

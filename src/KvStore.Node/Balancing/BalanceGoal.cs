@@ -6,4 +6,5 @@ internal enum BalanceGoal
     Load,
     Size,
     Merge,
+    Placement,
 }

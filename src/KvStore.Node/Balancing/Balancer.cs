@@ -52,7 +52,8 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
 
     /// <summary>The time until the next round, unless the map changes. It is short after hand-offs.</summary>
     public static TimeSpan IntervalAfter(ClusterSurvey survey) => TimeSpan.FromSeconds(
-        survey.Map.Balancing != BalancingMode.On ? 15
+        survey.Map.Policies.Misplaced.Count > 0 ? 1
+        : survey.Map.Balancing != BalancingMode.On ? 15
         : survey.History.HasEntriesSince(survey.Now + TimeSpan.FromSeconds(-15)) ? 1 : 5);
 
     /// <summary>Runs a round soon and returns its outcome, or null if this node does not lead the meta group.</summary>
@@ -104,7 +105,8 @@ internal sealed class Balancer(HandOffServices services, RangeReports reports, F
         {
             if (_tenure?.Term != term) _tenure = new Tenure(term, new Surveyor(Policy));
             tenure = _tenure;
-            var hasChanged = map.Balancing == BalancingMode.On && map.Revision != tenure.Report?.Map.Revision;
+            var hasChanged = (map.Balancing == BalancingMode.On || map.Policies.Misplaced.Count > 0)
+                && map.Revision != tenure.Report?.Map.Revision;
             if (_isRunning || (now < tenure.NextRound && !hasChanged && _readers.Count == 0)) return;
             (_isRunning, readers, _readers) = (true, _readers, []);
         }

@@ -22,7 +22,8 @@ internal sealed class BalancingDuties(GroupReplica replica, DriverServices servi
         _next = now + Interval;
         if (raft.Role != RaftRole.Leader) balancer.Resign();
         if (replica.Machine?.Map is not { ClusterVersion: >= ClusterVersions.MovingRanges } map
-            || (map.Balancing == BalancingMode.Off && !services.Options.SurveysWhileOff && !balancer.HasReaders))
+            || (map.Balancing == BalancingMode.Off && !services.Options.SurveysWhileOff && !balancer.HasReaders
+                && map.Policies.Misplaced.Count == 0))
             return;
         _history = _history.With(map, now, services.WallClock().ToUnixTimeMilliseconds());
         // Until an election timeout has passed, every node appears to be alive.

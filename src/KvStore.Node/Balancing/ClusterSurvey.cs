@@ -11,13 +11,16 @@ namespace KvStore.Node.Balancing;
 internal sealed record ClusterSurvey(ClusterMap Map, IReadOnlyList<GroupSurvey> Groups, HandOffHistory History,
     MonotonicTime Now)
 {
+    /// <summary>One survey for the groups of each placement policy. Ranges are balanced only within a pool.</summary>
+    public IReadOnlyList<ClusterSurvey> Pools { get; init; } = [];
+
     /// <summary>Why no hand-off should begin in the whole cluster, or null.</summary>
     public string? Obstacle { get; init; }
 
     /// <summary>Whether some group is far from its share, but too little data is involved to move any.</summary>
     public bool IsTooSmall { get; init; }
 
-    /// <summary>The operations per second above which a group is too busy.</summary>
+    /// <summary>The operations per second above which a group of this pool is too busy.</summary>
     public double LoadLimit { get; init; }
 
     public double MeanBytes { get; } = Groups.Average(group => group.Bytes);

@@ -38,7 +38,9 @@ internal sealed class PlanDraft(ClusterSurvey survey, BalancingPolicy policy)
     public IEnumerable<GroupSurvey> TargetsFor(GroupSurvey source, Func<GroupSurvey, bool> fits,
         Func<GroupSurvey, double> room)
     {
-        var targets = survey.Groups.Where(group => group.Id != source.Id && IsFree(group) && fits(group)).ToList();
+        var placement = survey.Map.Find(source.Id)!.Placement;
+        var targets = survey.Groups.Where(group => group.Id != source.Id && IsFree(group)
+            && survey.Map.Find(group.Id)!.Placement == placement && fits(group)).ToList();
         if (targets.Count == 0 || source.Ranges.Count == 0) return [];
         _ring ??= new HashRing(survey.Groups.Select(group => group.Id.Value));
         var preference = _ring.Preference(source.Ranges.MaxBy(range => range.Bytes)!.Descriptor.Id.Value).ToList();

@@ -30,7 +30,7 @@ internal sealed record PlannedStep(BalanceGoal Goal, RangeDescriptor Range, Grou
                 {
                     Route = RouteOf(Range), TargetGroup = Target.Value, Part = Part, RequestId = request,
                     SplitKey = ByteString.CopyFrom(SplitKey.Span), Reason = Reason, UnixTimeMs = unixMilliseconds,
-                    Automatic = true,
+                    Automatic = Goal != BalanceGoal.Placement,
                 },
             }
             : new ChangeClusterMap

@@ -3,23 +3,30 @@ using KvStore.StateMachine.Placement;
 namespace KvStore.Node.Balancing;
 
 /// <summary>
-/// Chooses the next hand-offs (docs/internals/balancing.md). It is a pure function of a survey. Load comes first, then
-/// size, then merges, and no goal undoes the work of an earlier one.
+/// Chooses the next hand-offs (docs/internals/balancing.md). It is a pure function of a survey. Placement policies come
+/// first, then load, size and merges, and no goal undoes the work of an earlier one.
 /// </summary>
 internal static class Planner
 {
     public static BalancePlan Plan(ClusterSurvey survey, BalancingPolicy policy)
     {
         var draft = new PlanDraft(survey, policy);
+        PlacementMoves.Plan(survey, draft);
         if (survey is { Obstacle: null, Map.Balancing: BalancingMode.On })
         {
-            LoadMoves.Plan(survey, policy, draft);
-            SizeMoves.Plan(survey, policy, draft);
-            RangeMerges.Plan(survey, policy, draft);
+            foreach (var pool in survey.Pools.Where(IsSettled))
+            {
+                LoadMoves.Plan(pool, policy, draft);
+                SizeMoves.Plan(pool, policy, draft);
+                RangeMerges.Plan(pool, policy, draft);
+            }
         }
         var (state, summary) = Explain(survey, policy, draft.Steps);
         return new BalancePlan(draft.Steps, state, summary);
     }
+
+    private static bool IsSettled(ClusterSurvey pool) =>
+        pool.Groups.All(group => pool.Map.Policies.IsSettled(pool.Map.Find(group.Id)!));
 
     private static (BalanceState, string) Explain(ClusterSurvey survey, BalancingPolicy policy,
         IReadOnlyList<PlannedStep> steps)
@@ -28,7 +35,8 @@ internal static class Planner
         if (steps is [var first, ..]) return (BalanceState.Working, first.Reason);
         var busy = survey.Groups.Where(group => group.BusyFor is not null).MaxBy(group => group.Load);
         var uneven = survey.Groups.Where(group => group.UnevenFor is not null).MaxBy(group => Math.Abs(group.Surplus));
-        var problem = busy is not null ? BalanceText.LoadOf(busy, survey)
+        var problem = busy is not null
+            ? BalanceText.LoadOf(busy, survey.Pools.First(pool => pool.Groups.Contains(busy)))
             : uneven is not null ? BalanceText.SizeOf(uneven) : null;
         var obstacle = survey.Obstacle
             ?? survey.Groups.Select(group => group.Obstacle).FirstOrDefault(each => each is not null);

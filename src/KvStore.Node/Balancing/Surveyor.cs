@@ -20,7 +20,7 @@ internal sealed class Surveyor(BalancingPolicy policy)
     private readonly Dictionary<GroupId, Trend> _groups = [];
     private Dictionary<RangeId, (ulong Revision, MonotonicTime Since)> _idle = [];
     private List<GroupDescriptor> _placement = [];
-    private double[] _weights = [], _tolerances = [];
+    private readonly Dictionary<GroupId, (double Weight, double Tolerance)> _shares = [];
     private int _nodes;
     private MonotonicTime _placedAt;
     private MonotonicTime? _surveyedAt;
@@ -50,24 +50,37 @@ internal sealed class Surveyor(BalancingPolicy policy)
         var ranges = map.Ranges.ToLookup(range => range.Group);
         foreach (var group in groups) NoteReports(map, group, [.. ranges[group.Id]], reports, live, now);
 
+        var elapsed = now - (_surveyedAt ?? now);
+        _surveyedAt = now;
+        var pools = PoolsOf(groups).Select(pool => SurveyPool(map, pool, history, elapsed, now)).ToList();
+        return new ClusterSurvey(map, [.. pools.SelectMany(pool => pool.Groups).OrderBy(each => each.Id)], history, now)
+        {
+            Pools = pools, Obstacle = ObstacleOf(map, groups, now), IsTooSmall = pools.Exists(pool => pool.IsTooSmall),
+        };
+    }
+
+    private static IEnumerable<List<GroupDescriptor>> PoolsOf(List<GroupDescriptor> groups) =>
+        groups.GroupBy(group => group.Placement, (_, pool) => pool.ToList());
+
+    private ClusterSurvey SurveyPool(ClusterMap map, List<GroupDescriptor> groups, HandOffHistory history,
+        TimeSpan elapsed, MonotonicTime now)
+    {
         var total = groups.Sum(group => _groups[group.Id].Bytes ?? 0);
         var loadLimit =
             Math.Max(policy.LoadMin, BalancingPolicy.LoadHigh * groups.Average(group => _groups[group.Id].Load));
         var tolerated = total < policy.ClusterBytesMin ? long.MaxValue
             : BalancingPolicy.IsFullyReplicated(groups) ? policy.MoveBytes : 0;
-        var elapsed = now - (_surveyedAt ?? now);
-        _surveyedAt = now;
         var isTooSmall = false;
         return new ClusterSurvey(map, [.. groups.Select(SurveyOf)], history, now)
         {
-            LoadLimit = loadLimit, Obstacle = ObstacleOf(map, groups, now), IsTooSmall = isTooSmall,
+            LoadLimit = loadLimit, IsTooSmall = isTooSmall,
         };
 
-        GroupSurvey SurveyOf(GroupDescriptor group, int index)
+        GroupSurvey SurveyOf(GroupDescriptor group)
         {
-            var trend = _groups[group.Id];
-            var (bytes, share) = (trend.Bytes ?? 0, (long)(_weights[index] * total / groups.Count));
-            var isUneven = bytes > (1 + _tolerances[index]) * share || bytes < BalancingPolicy.SizeLow * share;
+            var (trend, (weight, tolerance)) = (_groups[group.Id], _shares[group.Id]);
+            var (bytes, share) = (trend.Bytes ?? 0, (long)(weight * total / groups.Count));
+            var isUneven = bytes > (1 + tolerance) * share || bytes < BalancingPolicy.SizeLow * share;
             if (isUneven && Math.Abs(bytes - share) <= tolerated) (isUneven, isTooSmall) = (false, true);
             trend.UnevenSince = isUneven ? trend.UnevenSince ?? now : null;
             var isBusy = trend.Load > loadLimit;
@@ -79,7 +92,7 @@ internal sealed class Surveyor(BalancingPolicy policy)
             return new GroupSurvey(group.Id, bytes, share, trend.Load)
             {
                 Ranges = trend.Ranges, Aborts = aborts, UnevenFor = now - trend.UnevenSince,
-                BusyFor = isBusy ? trend.BusyFor : null, Tolerance = _tolerances[index],
+                BusyFor = isBusy ? trend.BusyFor : null, Tolerance = tolerance,
                 Obstacle = trend.Obstacle ?? (until is { } end && now < end
                     ? $"group {group.Id} waits {BalanceText.Time(end - now)} after an aborted hand-off: {cause}"
                     : null),
@@ -108,9 +121,15 @@ internal sealed class Surveyor(BalancingPolicy policy)
         var nodes = map.Nodes.Count(node => node is { IsExpected: false, State: NodeState.Active });
         if (nodes != _nodes || groups.Exists(group => group.Wanted.Count > 0)) (_nodes, _placedAt) = (nodes, now);
         if (groups.Count == _placement.Count && groups.Zip(_placement).All(pair =>
-            pair.First.Id == pair.Second.Id && pair.First.Replicas.SequenceEqual(pair.Second.Replicas))) return;
-        (_placement, _weights, _placedAt) = (groups, GroupShares.WeightsOf(groups), now);
-        _tolerances = GroupShares.TolerancesOf(groups, _weights);
+            pair.First.Id == pair.Second.Id && pair.First.Placement == pair.Second.Placement
+            && pair.First.Replicas.SequenceEqual(pair.Second.Replicas))) return;
+        (_placement, _placedAt) = (groups, now);
+        foreach (var pool in PoolsOf(groups))
+        {
+            var weights = GroupShares.WeightsOf(pool);
+            foreach (var (group, weight, tolerance) in pool.Zip(weights, GroupShares.TolerancesOf(pool, weights)))
+                _shares[group.Id] = (weight, tolerance);
+        }
     }
 
     private void NoteIdleRanges(ClusterMap map, IReadOnlyDictionary<RangeId, RangeReport> reports, MonotonicTime now)
@@ -159,7 +178,7 @@ internal sealed class Surveyor(BalancingPolicy policy)
     }
 
     private static string? ReplicaObstacle(ClusterMap map, GroupDescriptor group, IReadOnlySet<NodeId> live) =>
-        group.Replicas.Select(replica =>
+        group.Replicas.Where(replica => !replica.IsReadReplica).Select(replica =>
             map.IsLost(replica) ? $"group {group.Id} has lost its replica on node {replica.Node}"
             : !live.Contains(replica.Node) ? $"group {group.Id} has a replica on the unresponsive node {replica.Node}"
             : map.Find(replica.Node)!.State != NodeState.Active

@@ -7,7 +7,7 @@ namespace KvStore.Node.Consensus;
 /// <summary>
 /// Transfers leadership to a voter whose node leads at least two groups fewer, so that transfers never oscillate. Nodes
 /// report their counts in heartbeat responses. Nodes on one machine share its CPUs, so leadership is not balanced among
-/// them (docs/internals/decisions/first-leaders.md).
+/// them (docs/internals/decisions/first-leaders.md). Leadership never moves to a less preferred region.
 /// </summary>
 internal sealed class LeaderBalance(GroupReplica replica, DriverServices services, FollowerProgress followers)
 {
@@ -28,7 +28,8 @@ internal sealed class LeaderBalance(GroupReplica replica, DriverServices service
         var successor = group.Replicas
             .Where(other => other.Kind == ReplicaKind.Voter && raft.Configuration.IsVoter(other.Id)
                 && followers.IsHeard(other.Id, now, services.Options.ElectionTimeoutMin)
-                && map.Find(other.Node) is { State: NodeState.Active } node && !node.SharesMachineWith(self))
+                && map.Find(other.Node) is { State: NodeState.Active } node && !node.SharesMachineWith(self)
+                && group.Placement.RankOf(node.Region) <= group.Placement.RankOf(self.Region))
             .MinBy(other => followers.LedByNodeOf(other.Id));
         if (successor is not null && followers.LedByNodeOf(successor.Id) + 1 < services.Led.Count()
             && services.Led.TryHandOver(now, Rest))

@@ -24,8 +24,8 @@ public static class EtcdPlacement
                 (_, _, error) => done.SetResult(error is null ? asked.Id : NodeId.None));
             return done.Task;
         }));
-        var onLive = NewGroups.Place(map, id => Array.IndexOf(responding, id) >= 0).Nodes;
-        var onAny = NewGroups.Place(map, static _ => true).Nodes;
+        var onLive = NewGroups.Place(map, id => Array.IndexOf(responding, id) >= 0, PlacementPolicy.None).Nodes;
+        var onAny = NewGroups.Place(map, static _ => true, PlacementPolicy.None).Nodes;
         return onLive.Count == onAny.Count ? onLive : onAny;
     }
 }

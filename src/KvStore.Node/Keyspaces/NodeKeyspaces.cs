@@ -12,8 +12,8 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Node.Keyspaces;
 
 /// <summary>
-/// Creates and drops keyspaces and sets their quotas. Any node can do so. Once the meta group has recorded a change,
-/// the leaders complete it even if the caller is gone. Thread-safe.
+/// Creates and drops keyspaces and sets their quotas and placement policies. Any node can do so. Once the meta group
+/// has recorded a change, the leaders complete it even if the caller is gone. Thread-safe.
 /// </summary>
 public sealed class NodeKeyspaces
 {
@@ -72,6 +72,23 @@ public sealed class NodeKeyspaces
         await ChangeAsync(new() { SetKeyspaceQuota = new() { KeyspaceId = id.Value, Bytes = bytes } }, deadline);
         var (map, keyspace) = FindLive(id);
         await Task.WhenAll(SendQuotaAsync(map, keyspace, deadline), AnnounceAsync(map));
+        return keyspace;
+    }
+
+    /// <summary>
+    /// Replaces a keyspace's placement policy, and returns when every reachable node knows it. Replicas, ranges and
+    /// leaders follow in the background.
+    /// </summary>
+    /// <exception cref="NodeException">The policy is invalid or cannot be met, or the meta group is down.</exception>
+    public async Task<KeyspaceDescriptor> PlaceAsync(KeyspaceId id, PlacementPolicy policy, MonotonicTime deadline)
+    {
+        ArgumentNullException.ThrowIfNull(policy);
+        if (PolicyRules.FormatProblem(policy) is { } problem) throw Error(NodeErrorCode.InvalidArgument, problem);
+        // A leader of an earlier release would not know that it must refuse the change.
+        if (PolicyRules.VersionRefusal(Map) is { } tooOld) throw Error(NodeErrorCode.FailedPrecondition, tooOld);
+        await ChangeAsync(new() { PlaceKeyspace = new() { Id = id.Value, Placement = policy.ToRecord() } }, deadline);
+        var (map, keyspace) = FindLive(id);
+        await AnnounceAsync(map);
         return keyspace;
     }
 

@@ -40,7 +40,7 @@ internal sealed class DamagedReplicas(
                 Repair(held, group, map.LastReplica, now);
             // This node deleted the replica as unwanted, but a leader with an older map had made it a voter.
             foreach (var kept in group.Wanted.Count > 0 ? group.Wanted : group.Replicas)
-                if (kept.Kind == ReplicaKind.Voter && directory.Removed.Has(kept.Id))
+                if ((kept.Kind == ReplicaKind.Voter || kept.IsReadReplica) && directory.Removed.Has(kept.Id))
                     Ask(group.Id, kept.Id, NodeId.None, now);
         }
         return now + Interval;

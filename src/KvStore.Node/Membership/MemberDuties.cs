@@ -22,6 +22,7 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
     private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(5);
 
     private readonly LeaderBalance _balance = new(replica, services, followers);
+    private readonly LeaderPreference _preference = new(services, followers);
     private readonly CatchUpMarks _marks = new(services.Options.ElectionTimeoutMin);
     private readonly FollowerReports _reports = new(replica, services, followers);
     private MonotonicTime _next;
@@ -100,15 +101,21 @@ internal sealed class MemberDuties(GroupReplica replica, DriverServices services
                 || group.Replicas.All(known => known.Id != wanted.Id)))
                 Advance(raft, current, group.Wanted, now);
         }
-        else if (group.Id != GroupId.Meta && current.Learners.Count > 0)
+        else if (group.Id != GroupId.Meta && current.Learners.Any(IsLeftOver))
         {
-            // These learners belong to a cancelled move.
-            Propose(raft, current.Learners.Select(learner => (StepKind.Remove, learner)), now);
+            Propose(raft, current.Learners.Where(IsLeftOver).Select(learner => (StepKind.Remove, learner)), now);
         }
         else if (SuccessorOnActiveNode(current, group, now) is { } successor)
         {
             raft.TransferLeadership(successor, now);
         }
+        else
+        {
+            _preference.Run(raft, group, _marks, now);
+        }
+
+        // A learner that is not a read replica belongs to a cancelled move.
+        bool IsLeftOver(ReplicaId learner) => !group.Replicas.Any(known => known.Id == learner && known.IsReadReplica);
     }
 
     /// <summary>

@@ -53,11 +53,13 @@ internal sealed class PlacementDuties(GroupReplica replica, DriverServices servi
     }
 
     /// <summary>
-    /// Validates a change against the liveness of nodes, which the map does not record. Returns null if the change may
-    /// be proposed.
+    /// Validates a change against the placement policies, and against the liveness of nodes, which the map does not
+    /// record. Returns null if the change may be proposed.
     /// </summary>
     public NodeError? Refusal(ChangeClusterMap change, ClusterMap map, MonotonicTime now)
     {
+        if (PolicyRules.Refusal(map, change) is { } reason)
+            return new NodeError(NodeErrorCode.FailedPrecondition, reason);
         var (id, incarnation) = change.ReplaceNode is { } replace ? (replace.NodeId, replace.Incarnation)
             : change.AddNode is { } add ? (add.NodeId, add.Incarnation) : default;
         if (map.Find(new NodeId(id)) is not { IsExpected: false } node

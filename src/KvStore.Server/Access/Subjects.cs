@@ -1,4 +1,5 @@
 using KvStore.Protocol.V1;
+using KvStore.Server.Keyspaces;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Users;
 
@@ -31,6 +32,7 @@ internal static class Subjects
         MergeRangesRequest r => $"ranges {r.RangeId} and {r.OtherRangeId}",
         CreateKeyspaceRequest r => $"keyspace {r.Name}",
         SetKeyspaceQuotaRequest r => $"keyspace {r.Name}, quota {r.QuotaBytes} bytes",
+        PlaceKeyspaceRequest r => $"keyspace {r.Name}, {KeyspaceMessages.Describe(r.Placement)}",
         DropKeyspaceRequest r => $"keyspace {r.Name}",
         SetBalancingRequest r => r.Action.ToString().ToLowerInvariant(),
         BeginMigrationRequest r => $"keyspace {r.Keyspace} from {r.Source}",

@@ -16,7 +16,25 @@ internal static class KeyspaceMessages
         CreatedUnixTimeMs = keyspace.Origin?.UnixTimeMs ?? 0, CreatedMapRevision = KeyspaceRules.CreatedAt(keyspace.Id),
         FirstRevision = keyspace.Origin?.RevisionFloor + (keyspace.IsEtcd ? 1UL : 0) ?? 0,
         SpreadPrefixes = { keyspace.SpreadPrefixes.Select(UnsafeByteOperations.UnsafeWrap) },
+        Placement = keyspace.Placement is not { IsNone: false } policy ? null : new()
+        {
+            LeaderRegions = { policy.LeaderRegions }, Survive = (V1.SurvivalGoal)policy.Survive,
+            Replicas = (uint)policy.Replicas, ReadRegions = { policy.ReadRegions },
+        },
     };
+
+    public static PlacementPolicy FromProto(V1.Placement? placement) => placement is null ? PlacementPolicy.None
+        : PlacementPolicy.FromRecord(new()
+        {
+            LeaderRegions = { placement.LeaderRegions }, Survive = (uint)placement.Survive,
+            Replicas = placement.Replicas, ReadRegions = { placement.ReadRegions },
+        });
+
+    /// <summary>Describes a requested policy for the audit log.</summary>
+    public static string Describe(V1.Placement? placement) => placement is null ? "no policy"
+        : $"leader regions [{string.Join(',', placement.LeaderRegions)}], survive "
+            + $"{placement.Survive.ToString().ToLowerInvariant()}, replicas {placement.Replicas}, read regions "
+            + $"[{string.Join(',', placement.ReadRegions)}]";
 
     public static V1.DroppedKeyspace ToProto(KeyspaceDrop drop) => new()
     {

@@ -55,6 +55,13 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
                     CallTime.Deadline(context, time))
                 .ConfigureAwait(false)));
 
+    public override Task<V1.KeyspaceDescriptor> Place(PlaceKeyspaceRequest request, ServerCallContext context) =>
+        ServeAsync(context, CallEffect.Reads, (leader, options) => leader.PlaceAsync(request, options), async map =>
+            KeyspaceMessages.ToProto(await _keyspaces
+                .PlaceAsync(Find(map, request.Name).Id, KeyspaceMessages.FromProto(request.Placement),
+                    CallTime.Deadline(context, time))
+                .ConfigureAwait(false)));
+
     public override Task<DropKeyspaceResponse> Drop(DropKeyspaceRequest request, ServerCallContext context) =>
         ServeAsync(context, request.RequestId != 0 ? CallEffect.Reads : CallEffect.Writes,
             (leader, options) => leader.DropAsync(request, options), async map =>
@@ -128,7 +135,12 @@ internal sealed class KeyspacesService(KvNode node, RangeResolver ranges, Router
         var status = new KeyspaceStatus { Keyspace = KeyspaceMessages.ToProto(keyspace), Ranges = (uint)parts.Count };
         if (!parts.Contains(null))
             (status.Keys, status.Bytes) = ((ulong)parts.Sum(part => part!.Keys), (ulong)parts.Sum(part => part!.Bytes));
+        status.PlacementViolation = PolicyViolations.Of(map, keyspace, LeaderOf) ?? "";
         return status;
+
+        NodeId? LeaderOf(GroupId group) =>
+            reports.GetValueOrDefault(map.Ranges.First(range => range.Group == group).Id) is { IsFromLeader: true } led
+                ? led.Leader : NodeId.None;
     }
 
     private Task<T> ServeAsync<T>(ServerCallContext context, CallEffect effect,

@@ -224,8 +224,13 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     {
         var (map, choice) = (ranges.Map, _choice);
         if (choice?.Map != map)
+        {
+            // A lease that is not granted near a key follows the placement policy of the keyspace "system".
+            var placement = map.Find(map.Resolve(KeyspaceId.System, default)!.Group)!.Placement;
+            var groups = map.Ranges.Where(range => !range.HasOwnGroup).Select(range => range.Group).Distinct();
             _choice = choice = new GroupChoice(map,
-                [.. map.Ranges.Where(range => !range.HasOwnGroup).Select(range => range.Group).Distinct().Order()]);
+                [.. groups.Where(id => map.Find(id)!.Placement == placement).Order()]);
+        }
         return choice.Groups[(uint)Interlocked.Increment(ref _nextGroup) % (uint)choice.Groups.Length];
     }
 

@@ -9,6 +9,7 @@ using KvStore.Server.Configuration;
 using KvStore.Server.Keyspaces;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using MetaVoters = KvStore.StateMachine.Placement.MetaVoters;
 using V1 = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Membership;
@@ -81,6 +82,8 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             {
                 GroupId = g.Id.Value, LeaderNode = node.LeaderOf(g.Id).Value, Term = node.TermOf(g.Id).Value,
                 Replicas = { g.Replicas.Select(ToProto) }, Wanted = { g.Wanted.Select(ToProto) },
+                DesiredVoters = (uint)(g.Id == GroupId.Meta ? MetaVoters.Of(map, static _ => false)?.Count ?? 0
+                    : g.Placement.IsNone ? 0 : map.VotersOf(g.Placement)),
             };
             answer.Groups.Add(group);
         }
@@ -192,7 +195,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
     private static V1.ReplicaDescriptor ToProto(StateMachine.Placement.ReplicaDescriptor replica) => new()
     {
         ReplicaId = replica.Id.Value, NodeId = replica.Node.Value,
-        Learner = replica.Kind == StateMachine.Placement.ReplicaKind.Learner,
+        Learner = replica.Kind == StateMachine.Placement.ReplicaKind.Learner, ReadReplica = replica.IsReadReplica,
     };
 
     private static RecoveryDescriptor ToProto(StateMachine.Placement.RecoveryMark mark) =>

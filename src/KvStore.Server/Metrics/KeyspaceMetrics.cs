@@ -22,6 +22,13 @@ internal static class KeyspaceMetrics
         meter.CreateObservableGauge("kvstore_keyspace_quota_bytes",
             () => Measure(keyspace => (long)(keyspace.Quota?.Bytes ?? 0)),
             description: "Storage quota, by keyspace, or 0 if it has none.");
+        meter.CreateObservableGauge("kvstore_keyspace_placement_violated",
+            () => Measure(keyspace => IsViolated(node.Map!, keyspace) ? 1 : 0),
+            description: "1 if the replicas, or a leader on this node, are not where the placement policy requires, by "
+                + "keyspace. Investigate if it stays 1.");
+
+        bool IsViolated(ClusterMap map, KeyspaceDescriptor keyspace) => map.Find(keyspace.Id) is { } current
+            && PolicyViolations.Of(map, current, group => node.Leads(group) ? node.Id : null) is not null;
 
         IEnumerable<Measurement<long>> Measure(Func<KeyspaceDescriptor, long> value) =>
             (node.Map?.Keyspaces ?? []).Select(keyspace =>

@@ -147,11 +147,13 @@ internal sealed class RangesService(KvNode node, RangeResolver ranges, Router ro
 
     /// <summary>Prefers an idle group, and then the one with the fewest ranges.</summary>
     private static GroupId ChooseTarget(ClusterMap map, RangeDescriptor range) =>
-        map.Groups.Where(group => group.Id != GroupId.Meta && group.Id != range.Group && !map.IsDedicated(group.Id))
+        map.Groups.Where(group => group.Id != range.Group
+                && map.Policies.Serves(group, map.Find(range.Keyspace)!.Placement))
             .MinBy(group => (map.HandOffOf(group.Id) is not null, map.Ranges.Count(each => each.Group == group.Id)))
             ?.Id
         ?? throw Error(NodeErrorCode.FailedPrecondition,
-            "a split hands one part to another group, but the cluster has only one data group");
+            "a split hands one part to another group, but the cluster has only one data group"
+            + (map.Groups.All(group => group.Placement.IsNone) ? "" : " with the keyspace's placement policy"));
 
     private static RangeDescriptor Find(ClusterMap map, ulong range) =>
         map.Find(new RangeId(range)) ?? throw Error(NodeErrorCode.NotFound,

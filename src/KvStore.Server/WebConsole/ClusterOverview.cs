@@ -86,7 +86,9 @@ internal static class ClusterOverview
             var replicas = reports.Values.Select(report => report.Replica(group.GroupId)).OfType<ReplicaStatus>();
             var keys = replicas.Max(replica => (double?)replica.Keys);
             var added = group.Wanted.Where(wanted => group.Replicas.All(had => had.ReplicaId != wanted.ReplicaId));
-            foreach (var replica in group.Replicas.Where(replica => replica.Learner).Concat(added))
+            var learners = group.Replicas.Where(replica => replica is { Learner: true, ReadReplica: false }
+                && (group.GroupId != 0 || group.Wanted.Count > 0));
+            foreach (var replica in learners.Concat(added))
                 yield return new($"A replica of group {group.GroupId} is being built on node {replica.NodeId}.",
                     keys > 0 ? (reports.GetValueOrDefault(replica.NodeId)?.Replica(group.GroupId)?.Keys ?? 0) / keys
                         : null);

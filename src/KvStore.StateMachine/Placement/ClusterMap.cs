@@ -15,6 +15,7 @@ public sealed class ClusterMap
     private readonly Dictionary<GroupId, GroupDescriptor> _groupsById;
     private readonly Dictionary<NodeId, NodeDescriptor> _nodesById;
     private readonly HashSet<GroupId> _dedicatedGroups;
+    private GroupPolicies? _policies;
 
     public ClusterMap(ReadOnlyMemory<byte> clusterId, ulong revision, uint clusterVersion,
         IReadOnlyList<NodeDescriptor> nodes, IReadOnlyList<GroupDescriptor> groups,
@@ -138,6 +139,13 @@ public sealed class ClusterMap
     /// <summary>Whether the group is reserved for one etcd keyspace, so that it takes no other ranges.</summary>
     public bool IsDedicated(GroupId group) => _dedicatedGroups.Contains(group);
 
+    /// <summary>Which groups and ranges must change to follow the placement policies of the keyspaces.</summary>
+    internal GroupPolicies Policies => _policies ??= new GroupPolicies(this);
+
+    /// <summary>The number of voters of a data group with this policy, or 0 if it is not known yet.</summary>
+    internal int VotersOf(PlacementPolicy policy) => policy.Replicas > 0 ? policy.Replicas
+        : Math.Max(ReplicasPerGroup, policy.Survive == SurvivalGoal.None ? 0 : PolicyRules.ReplicasToSurvive);
+
     /// <summary>Its node has lost the disk that it was on: it never speaks again.</summary>
     internal bool IsLost(ReplicaDescriptor replica) => Find(replica.Node) is not { } node
         || replica.Id <= node.LostReplica;
@@ -200,12 +208,20 @@ public sealed record GroupDescriptor(GroupId Id, IReadOnlyList<ReplicaDescriptor
     /// The log index of the configuration that <see cref="Replicas"/> is a copy of; 0: the group's first one.
     /// </summary>
     public ulong ConfigurationIndex { get; init; }
+
+    /// <summary>The policy that the group's replicas and its leader follow. The meta group has none.</summary>
+    public PlacementPolicy Placement { get; init; } = PlacementPolicy.None;
+
+    internal IEnumerable<ReplicaDescriptor> Voters => Replicas.Where(replica => replica.Kind == ReplicaKind.Voter);
 }
 
 public sealed record ReplicaDescriptor(ReplicaId Id, NodeId Node, ReplicaKind Kind)
 {
     /// <summary>It was not there when the group was founded, and learns the members from the leader.</summary>
     public bool Joins { get; init; }
+
+    /// <summary>Whether this is a permanent learner of a data group. Other learners exist only during a move.</summary>
+    public bool IsReadReplica { get; init; }
 }
 
 public enum ReplicaKind { Voter, Learner }

@@ -44,6 +44,10 @@ internal static class ClusterMapChanges
                 MapChange.To(map.Next(lastBackupSecond: command.RecordBackup)),
             ChangeClusterMap.ChangeOneofCase.SetNodeLocation when map.ClusterVersion >= ClusterVersions.Regions =>
                 NodeChanges.SetLocation(map, command.SetNodeLocation),
+            ChangeClusterMap.ChangeOneofCase.PlaceKeyspace when map.ClusterVersion >= ClusterVersions.Regions =>
+                PolicyChanges.PlaceKeyspace(map, command.PlaceKeyspace),
+            ChangeClusterMap.ChangeOneofCase.PlaceGroup when map.ClusterVersion >= ClusterVersions.Regions =>
+                PolicyChanges.PlaceGroup(map, command.PlaceGroup),
             ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadChanges.Apply(map, command.SpreadPrefix),
             >= ChangeClusterMap.ChangeOneofCase.CreateKeyspace and <= ChangeClusterMap.ChangeOneofCase.ConfirmDrop =>
                 KeyspaceChanges.Apply(map, command),

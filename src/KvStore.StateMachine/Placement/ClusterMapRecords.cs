@@ -90,11 +90,12 @@ internal static class ClusterMapRecords
     {
         GroupId = group.Id.Value, Replicas = { group.Replicas.Select(ToRecord) },
             Wanted = { group.Wanted.Select(ToRecord) }, ConfigurationIndex = group.ConfigurationIndex,
+        Placement = group.Placement.ToRecord(),
     };
 
     private static ReplicaRecord ToRecord(ReplicaDescriptor replica) =>
         new() { ReplicaId = replica.Id.Value, NodeId = replica.Node.Value,
-            Learner = replica.Kind == ReplicaKind.Learner, Joins = replica.Joins };
+            Learner = replica.Kind == ReplicaKind.Learner, Joins = replica.Joins, ReadReplica = replica.IsReadReplica };
 
     public static KeyspaceRecord ToRecord(KeyspaceDescriptor keyspace) => new()
     {
@@ -102,6 +103,7 @@ internal static class ClusterMapRecords
         SplitAnywhere = keyspace.Colocation == Colocation.Anywhere, Etcd = keyspace.HasOwnGroup,
         SpreadPrefixes = { keyspace.SpreadPrefixes.Select(UnsafeByteOperations.UnsafeWrap) },
         Origin = keyspace.Origin, Quota = keyspace.Quota, Drop = keyspace.Drop,
+        Placement = keyspace.Placement.ToRecord(),
     };
 
     private static NodeDescriptor Node(NodeRecord record) =>
@@ -116,11 +118,15 @@ internal static class ClusterMapRecords
         new(new GroupId(record.GroupId), record.Replicas.Select(Replica).ToList())
     {
         Wanted = record.Wanted.Select(Replica).ToList(), ConfigurationIndex = record.ConfigurationIndex,
+        Placement = PlacementPolicy.FromRecord(record.Placement),
     };
 
     private static ReplicaDescriptor Replica(ReplicaRecord record) =>
         new(new ReplicaId(record.ReplicaId), new NodeId(record.NodeId),
-            record.Learner ? ReplicaKind.Learner : ReplicaKind.Voter) { Joins = record.Joins };
+            record.Learner ? ReplicaKind.Learner : ReplicaKind.Voter)
+        {
+            Joins = record.Joins, IsReadReplica = record.ReadReplica,
+        };
 
     private static KeyspaceDescriptor Keyspace(KeyspaceRecord record) =>
         new(new KeyspaceId(record.KeyspaceId), record.Name,
@@ -128,5 +134,6 @@ internal static class ClusterMapRecords
         {
             SpreadPrefixes = [.. record.SpreadPrefixes.Select(prefix => prefix.Memory)], HasOwnGroup = record.Etcd,
             Origin = record.Origin, Quota = record.Quota, Drop = record.Drop,
+            Placement = PlacementPolicy.FromRecord(record.Placement),
         };
 }

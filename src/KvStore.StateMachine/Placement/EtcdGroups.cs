@@ -15,6 +15,7 @@ internal static class EtcdGroups
             ? MapChange.None(free.Id.Value)
             : GroupChanges.Add(map, new AddGroup { GroupId = GroupChanges.NextId(map).Value, Nodes = { nodes } });
 
-    private static bool IsFree(ClusterMap map, GroupId group) =>
+    /// <summary>Whether this is a data group that has no range and is not receiving one.</summary>
+    public static bool IsFree(ClusterMap map, GroupId group) =>
         group != GroupId.Meta && map.HandOffOf(group) is null && map.Ranges.All(range => range.Group != group);
 }

@@ -39,9 +39,8 @@ internal static class GroupChanges
             .. command.Nodes.Select((node, i) => new ReplicaDescriptor(
                 new ReplicaId(map.LastReplica.Value + 1 + (ulong)i), new NodeId(node), ReplicaKind.Voter)),
         ];
-        return MapChange.To(
-            map.Next(groups: [.. map.Groups, new GroupDescriptor(id, replicas)], lastReplica: replicas[^1].Id),
-            id.Value);
+        var group = new GroupDescriptor(id, replicas) { Placement = PlacementPolicy.FromRecord(command.Placement) };
+        return MapChange.To(map.Next(groups: [.. map.Groups, group], lastReplica: replicas[^1].Id), id.Value);
     }
 
     /// <summary>Whether the node has a data directory and accepts new replicas.</summary>

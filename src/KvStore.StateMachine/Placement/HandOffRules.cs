@@ -27,6 +27,9 @@ internal static class HandOffRules
         if (target == GroupId.Meta) return $"group {target} is the meta group, which takes no ranges";
         if (target == range.Group) return $"range {range.Id} is already in group {target}; choose another group";
         if (map.IsDedicated(target)) return $"group {target} is reserved for an etcd keyspace; choose another group";
+        if (map.Find(range.Keyspace) is { } keyspace && map.Find(target)!.Placement != keyspace.Placement)
+            return $"group {target} does not have the placement policy of the keyspace '{keyspace.Name}'; choose "
+                + "another group";
         return CutRefusal(map, range, command) ?? BusyRefusal(map, range.Group) ?? BusyRefusal(map, target);
     }
 

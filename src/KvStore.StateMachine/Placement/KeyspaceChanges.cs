@@ -66,13 +66,13 @@ internal static class KeyspaceChanges
             id.Value);
     }
 
-    /// <summary>Of the groups with the fewest ranges, the first on the ring.</summary>
+    /// <summary>Of the groups with the fewest ranges, the first on the ring. Groups with a policy come last.</summary>
     private static GroupId? ChooseGroup(ClusterMap map, RangeId range)
     {
         var groups = map.Groups.Select(group => group.Id).Where(id => id != GroupId.Meta && !map.IsDedicated(id))
             .Select(id => id.Value).ToList();
         return groups.Count == 0 ? null : new HashRing(groups).Preference(range.Value).Select(id => new GroupId(id))
-            .MinBy(group => map.Ranges.Count(other => other.Group == group));
+            .MinBy(group => (!map.Find(group)!.Placement.IsNone, map.Ranges.Count(other => other.Group == group)));
     }
 
     /// <summary>

@@ -17,6 +17,9 @@ public sealed record KeyspaceDescriptor(KeyspaceId Id, string Name, Colocation C
     /// <summary>The storage quota, or null if there has never been one. The message must not be modified.</summary>
     public KeyspaceQuota? Quota { get; init; }
 
+    /// <summary>Where the keyspace's replicas and leaders belong.</summary>
+    public PlacementPolicy Placement { get; init; } = PlacementPolicy.None;
+
     /// <summary>The drop that is in progress, or null. The message must not be modified.</summary>
     public KeyspaceDrop? Drop { get; init; }
 

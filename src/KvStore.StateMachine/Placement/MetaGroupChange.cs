@@ -21,7 +21,8 @@ internal static class MetaGroupChange
         if (map.Nodes.FirstOrDefault(node => node is { State: not NodeState.Leaving, IsExpected: false }
             && meta.Replicas.All(replica => replica.Node != node.Id)) is { } without)
             return new ChangeClusterMap { MoveReplica = new() { GroupId = meta.Id.Value, ToNode = without.Id.Value } };
-        return PickVoters(meta, silence) is { } voters
+        var goal = MetaVoters.Of(map, node => silence.Of(node) >= silence.ReplaceAfter);
+        return (goal is null ? PickVoters(meta, silence) : goal.Pick(meta, silence)) is { } voters
             ? new ChangeClusterMap { PickVoters = new PickVoters { GroupId = meta.Id.Value,
                 Voters = { voters.Select(voter => voter.Id.Value) } } }
             : null;

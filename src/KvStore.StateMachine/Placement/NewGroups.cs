@@ -23,41 +23,48 @@ internal static class NewGroups
         if (map.ClusterVersion < ClusterVersions.MovingRanges) return null;
         var data = DataGroups(map);
         var hosts = Hosts(map, isLive).Select(node => node.Id).ToHashSet();
-        var replicas = ReplicasPerGroup(map);
-        // While every node holds a replica of every group, another group adds no capacity.
-        if (hosts.Count <= replicas) return null;
-        // The groups of etcd keyspaces take no ranges, so they do not count towards the target.
-        if (data.Count >= GroupChanges.DataGroupsMax
-            || data.Count(group => !map.IsDedicated(group.Id)) >= hosts.Count * ReplicasPerNode / replicas)
-            return null;
-        var isHealthy = data.All(group => group.Replicas.Count >= replicas
+        var isHealthy = data.All(group => group.Voters.Count() >= VotersOf(map, group.Placement)
             && group.Replicas.All(replica => hosts.Contains(replica.Node) && !map.IsLost(replica)));
-        return isHealthy ? Place(map, isLive) : null;
+        if (!isHealthy || data.Count >= GroupChanges.DataGroupsMax || map.Policies.Misplaced.Count > 0) return null;
+        // The groups of etcd keyspaces take no ranges, so they do not count towards the target.
+        var policies = map.Keyspaces.Where(keyspace => keyspace is { IsEtcd: false, Drop: null }
+            && keyspace.Id != KeyspaceId.System).Select(keyspace => keyspace.Placement).Distinct().ToList();
+        return policies.Find(NeedsGroup) is { } needy ? Place(map, isLive, needy) : null;
+
+        // The policies divide the replicas of their nodes equally among themselves.
+        bool NeedsGroup(PlacementPolicy policy)
+        {
+            var (layout, voters) = (VoterLayout.Of(map, policy), VotersOf(map, policy));
+            var nodes = hosts.Count(node => layout.Allows(node) && !layout.IsForReads(node));
+            // While every node holds a replica of every group, another group adds no capacity.
+            return nodes > voters && data.Count(group => !map.IsDedicated(group.Id) && group.Placement == policy)
+                < nodes * ReplicasPerNode / voters / policies.Count;
+        }
     }
 
     /// <summary>
-    /// Chooses the id and the nodes of one more group: first by zone, then by the number of replicas on each node. The
-    /// result is refused by <see cref="GroupChanges.Add"/> if the cluster cannot have another group.
+    /// Chooses the id and the nodes of one more group: first by layout, then by the number of replicas on each node.
+    /// The result is refused by <see cref="GroupChanges.Add"/> if the cluster cannot have another group.
     /// </summary>
     /// <param name="map">The newest cluster map.</param>
     /// <param name="isLive">Whether a node responds. Code that runs during apply must count every node as live.</param>
-    public static AddGroup Place(ClusterMap map, Func<NodeId, bool> isLive)
+    /// <param name="policy">The policy of the group.</param>
+    public static AddGroup Place(ClusterMap map, Func<NodeId, bool> isLive, PlacementPolicy policy)
     {
-        var data = DataGroups(map);
-        var hosts = Hosts(map, isLive);
-        var members = data.Select(group => group.Wanted.Count > 0 ? group.Wanted : group.Replicas).ToList();
+        var members = DataGroups(map).Select(group => group.Wanted.Count > 0 ? group.Wanted : group.Replicas).ToList();
         var held = members.SelectMany(replicas => replicas).ToLookup(replica => replica.Node);
-        var chosen = new List<NodeDescriptor>();
-        while (chosen.Count < Math.Min(ReplicasPerGroup(map), hosts.Count))
-            chosen.Add(hosts.Where(node => !chosen.Contains(node))
-                .OrderBy(node => chosen.Count(other => other.Zone == node.Zone))
-                .ThenBy(node => held[node.Id].Count()).First());
+        var chosen = VoterLayout.Of(map, policy with { Replicas = VotersOf(map, policy) })
+            .Choose([.. Hosts(map, isLive).Select(node => node.Id).OrderBy(node => held[node].Count())]);
         // The replica with the lowest id is a group's first leader.
         var led = members.Select(replicas => replicas.MinBy(replica => replica.Id)!).ToLookup(replica => replica.Node);
         return new AddGroup
         {
-            GroupId = GroupChanges.NextId(map).Value,
-            Nodes = { chosen.OrderBy(node => led[node.Id].Count()).Select(node => node.Id.Value) },
+            GroupId = GroupChanges.NextId(map).Value, Placement = policy.ToRecord(),
+            Nodes =
+            {
+                chosen.OrderBy(node => (policy.RankOf(map.Find(node)!.Region), led[node].Count()))
+                    .Select(node => node.Value),
+            },
         };
     }
 
@@ -72,6 +79,6 @@ internal static class NewGroups
     ];
 
     /// <summary>The map stores the number only after the first leader at cluster version 2 has proposed it.</summary>
-    private static int ReplicasPerGroup(ClusterMap map) =>
-        map.ReplicasPerGroup > 0 ? map.ReplicasPerGroup : DataGroups(map).Max(group => group.Replicas.Count);
+    private static int VotersOf(ClusterMap map, PlacementPolicy policy) =>
+        map.VotersOf(policy) is > 0 and var voters ? voters : DataGroups(map).Max(group => group.Replicas.Count);
 }

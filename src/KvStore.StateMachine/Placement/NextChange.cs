@@ -19,6 +19,7 @@ internal static class NextChange
     {
         if (TakeBack(map, silence) is { } back) return new ChangeClusterMap { TakeMoveBack = back };
         if (MetaGroupChange.Of(map, silence) is { } change) return change;
+        if (map.Policies.Next(silence.IsLive) is { } placed) return placed;
         // No group is added while another needs a repair. An empty group fills new nodes more cheaply than a move.
         if (map.Balancing == BalancingMode.On && NewGroups.Next(map, silence.IsLive) is { } added)
             return new ChangeClusterMap { AddGroup = added };
@@ -53,24 +54,31 @@ internal static class NextChange
     {
         // Without a quorum a group changes nothing. One that learns for nobody is about to go, and does not count.
         var still = data.Where(group => group.Wanted.Count == 0
-            && group.Replicas.All(replica => replica.Kind == ReplicaKind.Voter)
-            && group.Replicas.Count(replica => silence.IsLive(replica, map)) > group.Replicas.Count / 2).ToList();
+            && group.Replicas.All(replica => replica.Kind == ReplicaKind.Voter || replica.IsReadReplica)
+            && group.Voters.Count(voter => silence.IsLive(voter, map)) > group.Voters.Count() / 2).ToList();
         var targets = new ReplicaTargets(map, silence);
         var dead = SilentForGood(map, data, silence);
         return First(group => Count(map, group, targets, silence))
             ?? First(group => ReplaceLost(map, group, silence))
-            ?? First(group => Replace(map, group, replica => replica.Node == dead, targets, silence))
-            ?? First(group => Replace(
-                map, group, replica => map.Find(replica.Node) is not { State: NodeState.Active }, targets, silence))
+            // A copy in the wrong place is better than a dead one, but a drain waits for a node that keeps the policy.
+            ?? First(group => dead == NodeId.None ? null
+                : Replace(map, group, (voter, _) => voter.Node == dead, targets, silence))
+            ?? First(group => !group.Voters.Any(IsDraining) ? null : Replace(map, group,
+                (voter, target) => IsDraining(voter) && !targets.Breaches(group, voter, target), targets, silence))
+            ?? First(group => group.Placement.IsNone ? null
+                : Replace(map, group, (voter, target) => targets.EffectOf(group, voter, target) < 0, targets, silence))
+            ?? First(group => ReadReplicas.Next(map, group, targets, silence))
             ?? (still.Count == data.Count ? targets.Balance(data) : null);
 
         MoveReplica? First(Func<GroupDescriptor, MoveReplica?> need) =>
             still.Select(need).FirstOrDefault(move => move is not null);
+
+        bool IsDraining(ReplicaDescriptor voter) => map.Find(voter.Node) is not { State: NodeState.Active };
     }
 
     /// <summary>On the same node, when that is back with an empty disk.</summary>
     private static MoveReplica? ReplaceLost(ClusterMap map, GroupDescriptor group, NodeSilence silence) =>
-        group.Replicas.FirstOrDefault(replica => map.IsLost(replica)
+        group.Voters.FirstOrDefault(replica => map.IsLost(replica)
             && map.Find(replica.Node) is { State: NodeState.Active } && silence.IsLive(replica.Node)) is { } lost
         ? ReplicaTargets.MoveLost(map, group, lost) : null;
 
@@ -80,21 +88,23 @@ internal static class NextChange
     /// </summary>
     private static NodeId SilentForGood(ClusterMap map, List<GroupDescriptor> data, NodeSilence silence)
     {
-        var silent = data.SelectMany(group => group.Replicas).Select(replica => replica.Node).Distinct()
+        var silent = data.SelectMany(group => group.Replicas).Where(replica => !replica.IsReadReplica)
+            .Select(replica => replica.Node).Distinct()
             .Where(node => !silence.IsLive(node)).ToList();
         return silent is [var only] && silence.Of(only) >= silence.ReplaceAfter && map.Nodes.Count > 1
             ? only : NodeId.None;
     }
 
-    private static MoveReplica? Replace(ClusterMap map, GroupDescriptor group, Func<ReplicaDescriptor, bool> isToGo,
-        ReplicaTargets targets, NodeSilence silence)
+    /// <summary>Replaces the first voter that should move, given the best node for its successor.</summary>
+    private static MoveReplica? Replace(ClusterMap map, GroupDescriptor group,
+        Func<ReplicaDescriptor, NodeId, bool> shouldMove, ReplicaTargets targets, NodeSilence silence)
     {
-        foreach (var leaving in group.Replicas.Where(isToGo))
+        foreach (var leaving in group.Voters)
         {
-            var staying = group.Replicas.Where(replica => replica != leaving).ToList();
-            // Its place is wanted only when nobody else needs one more.
-            if (silence.IsLive(leaving, map) && staying.Exists(replica => !silence.IsLive(replica, map))) continue;
-            if (targets.For(staying, leaving.Node) is { } target) return ReplicaTargets.Move(group, leaving, target);
+            // A live voter stays while another voter is unresponsive.
+            if (silence.IsLive(leaving, map) && group.Voters.Any(voter => !silence.IsLive(voter, map))) continue;
+            if (targets.For(group, leaving) is { } target && shouldMove(leaving, target))
+                return ReplicaTargets.Move(group, leaving, target);
         }
         return null;
     }
@@ -106,12 +116,13 @@ internal static class NextChange
         ClusterMap map, GroupDescriptor group, ReplicaTargets targets, NodeSilence silence)
     {
         if (map.ReplicasPerGroup == 0) return null;
-        if (group.Replicas.Count < map.ReplicasPerGroup && targets.For(group.Replicas, NodeId.None) is { } target)
+        var (voters, wanted) = (group.Voters.ToList(), map.VotersOf(group.Placement));
+        if (voters.Count < wanted && targets.For(group, null) is { } target)
             return new MoveReplica { GroupId = group.Id.Value, ToNode = target.Value };
-        if (group.Replicas.Count <= map.ReplicasPerGroup) return null;
-        var silent = group.Replicas.Where(replica => !silence.IsLive(replica, map)).ToList();
+        if (voters.Count <= wanted) return null;
+        var silent = voters.FindAll(voter => !silence.IsLive(voter, map));
         return silent.Count > 1 ? null
-            : ReplicaTargets.Move(group, silent is [var only] ? only : targets.Surplus(group.Replicas), NodeId.None);
+            : ReplicaTargets.Move(group, silent is [var only] ? only : targets.Surplus(group), NodeId.None);
     }
 
     /// <summary>The meta group's replica goes last, since it brings the node its map.</summary>

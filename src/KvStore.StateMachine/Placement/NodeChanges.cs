@@ -156,7 +156,8 @@ internal static class NodeChanges
         if (others == 0) return $"node {id} is the last one that may hold replicas: add a node first";
         foreach (var group in map.Groups)
         {
-            var replicas = group.Wanted.Count > 0 ? group.Wanted : group.Replicas;
+            var replicas = (group.Wanted.Count > 0 ? group.Wanted : group.Replicas)
+                .Where(replica => !replica.IsReadReplica).ToList();
             if (group.Id != GroupId.Meta && replicas.Count > others && replicas.Any(replica => replica.Node == id))
                 return $"{others + 1} nodes hold {replicas.Count} replicas: add a node first";
         }

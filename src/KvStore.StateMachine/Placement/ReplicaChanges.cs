@@ -12,7 +12,7 @@ internal static class ReplicaChanges
     /// <summary>
     /// One replica more, one less, or one in the place of another, under an id that no replica ever had. A second wish
     /// waits until all that the first one wants have come. What is left of that then is a replica that should leave and
-    /// may not while another one is silent: the silent one can be replaced.
+    /// may not while another one is silent: the silent one can be replaced. A read replica can become the voter.
     /// </summary>
     public static MapChange Move(ClusterMap map, MoveReplica command)
     {
@@ -22,8 +22,9 @@ internal static class ReplicaChanges
         if (IsChanging(map, group)) return MapChange.Refused($"the replicas of group {id} are changing already");
         if (from == ReplicaId.None && to == NodeId.None)
             return MapChange.Refused("neither a replica that goes nor a node that gets one is named");
-        var current = Target(group);
-        if (from != ReplicaId.None && current.All(replica => replica.Id != from))
+        var current = Target(map, group);
+        if (from != ReplicaId.None && current.All(replica => replica.Id != from)
+            && !group.Replicas.Any(replica => replica.Id == from && replica.IsReadReplica))
             return MapChange.Refused($"group {id} has no replica {from}");
         List<ReplicaDescriptor> wanted = [.. current.Where(replica => replica.Id != from)];
         if (to == NodeId.None)
@@ -33,9 +34,14 @@ internal static class ReplicaChanges
         if (map.Find(to) is not { } node) return MapChange.Refused($"there is no node {to}");
         if (node.State != NodeState.Active && id != GroupId.Meta)
             return MapChange.Refused($"node {to} is being drained");
+        if (!command.ReadReplica && wanted.Find(replica => replica.Node == to && replica.IsReadReplica) is { } reader)
+        {
+            wanted[wanted.IndexOf(reader)] = reader with { Kind = ReplicaKind.Voter, IsReadReplica = false };
+            return MapChange.To(With(map, group with { Wanted = wanted }), reader.Id.Value);
+        }
         if (group.Replicas.Concat(current).Any(replica => replica.Node == to && !map.IsLost(replica)))
             return MapChange.Refused($"node {to} has a replica of group {id} already");
-        return Add(map, group, wanted, to);
+        return Add(map, group, wanted, to, command.ReadReplica ? ReplicaKind.Learner : ReplicaKind.Voter);
     }
 
     /// <summary>
@@ -50,21 +56,24 @@ internal static class ReplicaChanges
             return MapChange.Refused($"group {id} has no replica {old}");
         if (group.Wanted.FirstOrDefault(wanted => wanted.Node == replica.Node && wanted.Id > old) is { } coming)
             return MapChange.None(coming.Id.Value);
-        List<ReplicaDescriptor> others = [.. Target(group).Where(each => each.Id != old)];
+        List<ReplicaDescriptor> others = [.. Target(map, group).Where(each => each.Id != old)];
         // A move whose new replica is the damaged one would never end.
         if (IsChanging(map, group with { Wanted = others }))
             return MapChange.Refused($"the replicas of group {id} are changing already");
         return others.All(each => each.Kind == ReplicaKind.Learner)
             ? MapChange.Refused($"replica {old} is the last one of group {id}: there is none to copy")
-            : Add(map, group, others, replica.Node);
+            : Add(map, group, others, replica.Node, replica.IsReadReplica ? ReplicaKind.Learner : ReplicaKind.Voter);
     }
 
     private static MapChange Add(
-        ClusterMap map, GroupDescriptor group, IReadOnlyList<ReplicaDescriptor> wanted, NodeId node)
+        ClusterMap map, GroupDescriptor group, IReadOnlyList<ReplicaDescriptor> wanted, NodeId node, ReplicaKind kind)
     {
         // One of the meta group learns until it is picked to vote: it is there before its node is.
         var added = new ReplicaDescriptor(new ReplicaId(map.LastReplica.Value + 1), node,
-            group.Id == GroupId.Meta ? ReplicaKind.Learner : ReplicaKind.Voter) { Joins = true };
+            group.Id == GroupId.Meta ? ReplicaKind.Learner : kind)
+        {
+            Joins = true, IsReadReplica = group.Id != GroupId.Meta && kind == ReplicaKind.Learner,
+        };
         return MapChange.To(With(map, group with { Wanted = [.. wanted, added] }, added.Id), added.Id.Value);
     }
 
@@ -149,13 +158,18 @@ internal static class ReplicaChanges
                 ?? new ReplicaDescriptor(new ReplicaId(member), new NodeId(i < nodes.Count ? nodes[i] : 0), kind)
                 {
                     Joins = true,
-                }) with { Kind = kind });
+                }) with { Kind = kind })
+            .Select(member => kind == ReplicaKind.Voter ? member with { IsReadReplica = false } : member);
 
-    /// <summary>What the group is to have: what is wished for, else what it has; who learns for nobody goes.</summary>
-    private static IReadOnlyList<ReplicaDescriptor> Target(GroupDescriptor group) =>
-        group.Wanted.Count > 0 ? group.Wanted
-            : group.Id == GroupId.Meta ? group.Replicas
-            : [.. group.Replicas.Where(replica => replica.Kind == ReplicaKind.Voter)];
+    /// <summary>
+    /// The members that a change starts from: the wanted ones, or else the current ones. The learners of a cancelled
+    /// move and lost read replicas are left out.
+    /// </summary>
+    private static List<ReplicaDescriptor> Target(ClusterMap map, GroupDescriptor group) =>
+    [
+        .. (group.Wanted.Count > 0 ? group.Wanted : group.Replicas).Where(replica => replica.IsReadReplica
+            ? !map.IsLost(replica) : replica.Kind == ReplicaKind.Voter || group.Id == GroupId.Meta),
+    ];
 
     private static bool IsChanging(ClusterMap map, GroupDescriptor group) =>
         group.Wanted.Any(wanted => !HasCome(group, wanted) && !map.IsLost(wanted));

@@ -3,49 +3,65 @@ using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.StateMachine.Placement;
 
-/// <summary>Where replicas of groups with data go: zones are spread first, then their number is kept even.</summary>
+/// <summary>
+/// Chooses nodes for the replicas of data groups: first by the group's <see cref="VoterLayout"/>, then by the number of
+/// replicas on each node.
+/// </summary>
 internal sealed class ReplicaTargets
 {
+    private readonly ClusterMap _map;
     private readonly Dictionary<NodeId, int> _load;
-    private readonly Dictionary<NodeId, string> _zones;
     private readonly List<NodeId> _free;
 
     public ReplicaTargets(ClusterMap map, NodeSilence silence)
     {
-        _zones = map.Nodes.ToDictionary(node => node.Id, node => node.Zone);
+        _map = map;
         _free = [.. map.Nodes.Where(node => node.State == NodeState.Active && silence.IsLive(node.Id))
             .Select(node => node.Id)];
         _load = map.Nodes.ToDictionary(node => node.Id, node => map.Groups.Where(group => group.Id != GroupId.Meta)
             .Count(group => group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == node.Id)));
     }
 
-    /// <summary>Null when no node is left that may hold one more.</summary>
-    public NodeId? For(IReadOnlyList<ReplicaDescriptor> staying, NodeId leaving) =>
-        _free.Where(node => node != leaving && staying.All(replica => replica.Node != node))
-            .OrderBy(node => InZoneOf(node, staying)).ThenBy(node => _load[node])
+    /// <summary>The best node for a voter that replaces <paramref name="leaving"/> or is added, or null.</summary>
+    public NodeId? For(GroupDescriptor group, ReplicaDescriptor? leaving) =>
+        _free.Where(node => group.Voters.All(voter => voter.Node != node))
+            .OrderBy(node => CostOf(group, node, leaving)).ThenBy(node => _load[node])
             .Select(node => (NodeId?)node).FirstOrDefault();
 
-    /// <summary>The one that is missed least: on a node that is to get empty, then by zone, then by number.</summary>
-    public ReplicaDescriptor Surplus(IReadOnlyList<ReplicaDescriptor> replicas) =>
-        replicas.OrderBy(replica => _free.Contains(replica.Node)).ThenByDescending(
-            replica => InZoneOf(replica.Node, replicas)).ThenByDescending(
-            replica => _load.GetValueOrDefault(replica.Node)).First();
+    /// <summary>The best node of the region for a read replica, or null.</summary>
+    public NodeId? ForReads(GroupDescriptor group, string region) =>
+        _free.Where(node => _map.Find(node)!.Region == region
+                && group.Replicas.All(replica => replica.Node != node || _map.IsLost(replica)))
+            .OrderBy(node => _load[node]).Select(node => (NodeId?)node).FirstOrDefault();
+
+    /// <summary>The voter that is missed least: on a draining node, then by layout, then by load.</summary>
+    public ReplicaDescriptor Surplus(GroupDescriptor group) =>
+        group.Voters.OrderBy(voter => _free.Contains(voter.Node))
+            .ThenByDescending(voter => CostOf(group, voter.Node, voter))
+            .ThenByDescending(voter => _load.GetValueOrDefault(voter.Node)).First();
+
+    /// <summary>Negative if the move improves the group's layout, and positive if it makes the layout worse.</summary>
+    public int EffectOf(GroupDescriptor group, ReplicaDescriptor leaving, NodeId target) =>
+        CostOf(group, target, leaving).CompareTo(CostOf(group, leaving.Node, leaving));
+
+    /// <summary>Whether the group would breach its policy more after the move than before.</summary>
+    public bool Breaches(GroupDescriptor group, ReplicaDescriptor leaving, NodeId target) =>
+        CostOf(group, target, leaving).Breaches > CostOf(group, leaving.Node, leaving).Breaches;
 
     /// <summary>
-    /// A move that makes the spread better by more than one: over the zones of a group, or over nodes and no worse over
-    /// zones. So no move is ever worth taking back. Null when there is none, or somebody is silent.
+    /// A move that improves the layout of a group, or that keeps it and evens out two nodes whose loads differ by more
+    /// than one. No move is therefore ever worth reversing. Null if there is none, or if a voter is unresponsive.
     /// </summary>
     public MoveReplica? Balance(List<GroupDescriptor> groups)
     {
-        if (groups.Exists(group => group.Replicas.Any(replica => !_free.Contains(replica.Node)))) return null;
-        return (from byZone in (bool[])[true, false]
+        if (groups.Exists(group => group.Voters.Any(voter => !_free.Contains(voter.Node)))) return null;
+        return (from byLayout in (bool[])[true, false]
                 from @group in groups
-                from leaving in @group.Replicas.OrderByDescending(replica => _load[replica.Node])
-                let staying = @group.Replicas.Where(replica => replica != leaving).ToList()
-                let target = For(staying, leaving.Node)
+                from leaving in @group.Voters.OrderByDescending(voter => _load[voter.Node])
+                let target = For(@group, leaving)
                 where target is not null
-                let zones = InZoneOf(leaving.Node, staying) - InZoneOf(target.Value, staying)
-                where byZone ? zones > 0 : zones == 0 && _load[leaving.Node] - _load[target.Value] > 1
+                let effect = EffectOf(@group, leaving, target.Value)
+                where byLayout ? effect < 0 : effect == 0 && _load[leaving.Node] - _load[target.Value] > 1
                 select Move(@group, leaving, target.Value)).FirstOrDefault();
     }
 
@@ -57,6 +73,8 @@ internal sealed class ReplicaTargets
         Move(group, lost, map.Find(lost.Node) is null
             || group.Replicas.Any(other => other.Node == lost.Node && !map.IsLost(other)) ? NodeId.None : lost.Node);
 
-    private int InZoneOf(NodeId node, IReadOnlyList<ReplicaDescriptor> replicas) =>
-        replicas.Count(replica => _zones.GetValueOrDefault(replica.Node) == _zones.GetValueOrDefault(node));
+    private (int Breaches, bool, int, int, int) CostOf(GroupDescriptor group, NodeId node,
+        ReplicaDescriptor? leaving) =>
+        VoterLayout.Of(_map, group.Placement)
+            .CostOf(node, group.Voters.Where(voter => voter != leaving).Select(voter => voter.Node));
 }

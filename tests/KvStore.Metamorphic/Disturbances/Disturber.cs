@@ -7,7 +7,7 @@ namespace KvStore.Metamorphic.Disturbances;
 internal sealed class Disturber
 {
     private readonly TestClient _client;
-    private readonly VirtualRandom _random;
+    private readonly VirtualRandom _random, _policies;
     private readonly Coverage _coverage;
     private readonly Action<string> _log;
     private readonly RangeChanges _ranges;
@@ -22,6 +22,7 @@ internal sealed class Disturber
     {
         (_client, _changeover, _coverage, _log) = (client, changeover, coverage, log);
         _random = VirtualRandom.Stream(seed, "disturbances");
+        _policies = VirtualRandom.Stream(seed, "policies");
         _ranges = new RangeChanges(client.Cluster, _random, Report);
         _backup = new BackupAndRestore(client.Cluster);
         if (changeover < Schedule.Steps && _random.Chance(50)) _logStart = Math.Max(0, changeover - _random.Next(50));
@@ -37,6 +38,7 @@ internal sealed class Disturber
             Report("StartContinuousBackup", "", true);
         }
         if (_restarts.Contains(step)) await RestartAsync();
+        if (_policies.Chance(1)) await _ranges.PlaceAsync();
         if (!_random.Chance(15)) return;
         await FinishHandOffAsync();
         if (_random.Chance(20))

@@ -34,6 +34,17 @@ internal sealed class RangeChanges(TestCluster cluster, VirtualRandom random, Ac
         await MoveAsync(admin, range, (ulong)random.Pick(others));
     }
 
+    /// <summary>Sets or removes a placement policy. The ranges then move during the next steps.</summary>
+    public async Task PlaceAsync()
+    {
+        using var admin = cluster.Connect();
+        var name = random.Pick(await MovableRangesAsync(admin)).Keyspace;
+        var placed = (await admin.Cluster.MapAsync()).Keyspaces.Where(keyspace => keyspace.Placement is not null);
+        if (placed.FirstOrDefault() is { } old)
+            await TryAsync("ClearPlacement", old.Name, admin.Keyspaces.PlaceAsync(old.Name, null));
+        else await TryAsync("Place", name, admin.Keyspaces.PlaceAsync(name, new KvPlacement { Replicas = 1 }));
+    }
+
     /// <summary>Returns the merged range if the merge was allowed to drop history and took effect.</summary>
     public async Task<KvRangePlace?> MergeAsync()
     {

@@ -18,7 +18,7 @@ public sealed class KeyspacePermissionTests(UserCluster cluster) : IClassFixture
             async () => await app.Keyspace("orders").PutAsync("other/1", "1"),
             async () => await app.PutAsync("app/1", "1"), () => app.Keyspaces.CreateAsync("mine"),
             () => app.Keyspaces.SetQuotaAsync("orders", null), () => app.Keyspaces.DropAsync("orders"),
-            () => app.Keyspaces.ListAsync(),
+            () => app.Keyspaces.ListAsync(), () => app.Keyspaces.PlaceAsync("orders", null),
         ];
         foreach (var call in forbidden) await Assert.ThrowsAsync<KvPermissionDeniedException>(call);
 

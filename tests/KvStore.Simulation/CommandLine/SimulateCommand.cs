@@ -18,7 +18,7 @@ internal static class SimulateCommand
     private const string Help = """
         usage: simulate [--seed N [--trace | --shrink]] [--runs N] [--hours H] [--minutes M] [--from SEED]
                         [--workload NAME[,NAME]] [--seconds S] [--clients C] [--without FAULTS] [--one-machine]
-                        [--spare-nodes] [--commits N] [--move-ranges] [--regions]
+                        [--spare-nodes] [--commits N] [--move-ranges] [--regions] [--policies]
                simulate metamorphic [--help]
           --seed N        runs one seed; --trace prints a readable log of every event
           --shrink        minimizes a failing seed: less time, fewer faults and fewer clients
@@ -35,6 +35,7 @@ internal static class SimulateCommand
           --spare-nodes   uses four to six nodes that join, leave and lose disks, with three replicas per group
           --move-ranges   splits, moves and merges ranges at random; clients keep stale maps
           --regions       spreads the nodes over three regions that are 30 to 80 ms apart and fail as a whole
+          --policies      changes placement policies on five nodes, and implies --regions and --move-ranges
           --world W       simulates a cluster, or a single Raft group of one of these kinds: {1}
           --large-cluster runs the planner on a model of 50 nodes, 64 groups and 1,024 ranges;
                           --seed varies the data, and --seconds cuts each phase short without judging it
@@ -61,7 +62,8 @@ internal static class SimulateCommand
             return (int)Run(new Arguments(args,
                 ["seed", "runs", "from", "minutes", "hours", "workload", "seconds", "clients", "without", "plant",
                     "plants", "world", "commits"],
-                ["trace", "shrink", "one-machine", "spare-nodes", "move-ranges", "regions", "large-cluster"]), output);
+                ["trace", "shrink", "one-machine", "spare-nodes", "move-ranges", "regions", "policies",
+                    "large-cluster"]), output);
         }
         catch (UsageException wrong)
         {
@@ -134,8 +136,9 @@ internal static class SimulateCommand
         {
             Trace = arguments.Has("trace") ? output : null, Workload = arguments.Text("workload"),
             Clients = (int?)arguments.Number("clients", 1, 1000), OnOneMachine = arguments.Has("one-machine"),
-            HasSpareNodes = arguments.Has("spare-nodes"), MovesRanges = arguments.Has("move-ranges"),
-            HasRegions = arguments.Has("regions"),
+            HasSpareNodes = arguments.Has("spare-nodes"), ChangesPolicies = arguments.Has("policies"),
+            MovesRanges = arguments.Has("move-ranges") || arguments.Has("policies"),
+            HasRegions = arguments.Has("regions") || arguments.Has("policies"),
         };
         foreach (var name in options.Workload?.Split(',') ?? [])
             if (!WorkloadNames.Contains(name))

@@ -103,7 +103,8 @@ internal sealed class Recovery(SimulationRun run)
         && (map.ClusterVersion < ClusterVersions.ChangingMap || NextChange.Of(map, Silence) is null)
         && map.Groups.All(
             group => group.Wanted.Count == 0 && !group.Replicas.Any(map.IsLost)
-            && (group.Id == GroupId.Meta || group.Replicas.All(replica => replica.Kind == ReplicaKind.Voter))
+            && (group.Id == GroupId.Meta
+                || group.Replicas.All(replica => replica.Kind == ReplicaKind.Voter || replica.IsReadReplica))
             && group.Replicas.Any(replica => replica.Node == node.Id) == node.Node.Status()
             .Replicas.Any(replica => replica.Group == group.Id));
 

@@ -20,6 +20,7 @@ internal static class ReplayCommand
         if (options.HasSpareNodes) text.Append(" --spare-nodes");
         if (options.MovesRanges) text.Append(" --move-ranges");
         if (options.HasRegions) text.Append(" --regions");
+        if (options.ChangesPolicies) text.Append(" --policies");
         return text.ToString();
     }
 }

@@ -25,6 +25,7 @@ internal sealed class SimulationRun : IDisposable
     private readonly ReplicaBook _book;
     private readonly FaultPlan _plan;
     private readonly RandomHandOffs? _handOffs;
+    private readonly RandomPolicies? _policies;
     private readonly IReadOnlyList<IWorkload> _workloads;
     private int _historyNumbers = 1_000_000;
     private int _clientsRunning;
@@ -34,7 +35,7 @@ internal sealed class SimulationRun : IDisposable
     public SimulationRun(ulong seed, SimulationOptions options)
     {
         (Seed, Options) = (seed, options);
-        Shape = ClusterShape.Of(seed, options.HasSpareNodes);
+        Shape = ClusterShape.Of(seed, options.HasSpareNodes || options.ChangesPolicies);
         CrossesGroups = WorkloadList.CrossesGroups(options.Workload);
         if (CrossesGroups || options.MovesRanges) Shape = Shape.WithSeveralGroups(seed);
         Cluster = new VirtualCluster(seed, Shape.Nodes, options.Trace)
@@ -43,6 +44,7 @@ internal sealed class SimulationRun : IDisposable
                 ? node => VirtualCluster.OnOneMachine(Shape.Configure(node)) : Shape.Configure,
         };
         if (options.HasRegions) Cluster.Network.Regions = RegionLayout.Of(seed);
+        if (options.ChangesPolicies) _policies = new RandomPolicies(this);
         Findings = new Findings(() => Cluster.IsHalted = true);
         Machines = new Machines(this);
         Operator = new Operator(this);
@@ -156,6 +158,7 @@ internal sealed class SimulationRun : IDisposable
             StartCluster();
             RunUnderFaults();
             new Recovery(this).Run();
+            _policies?.WaitUntilMet();
             _handOffs?.WaitUntilEnded();
             if (CrossesGroups) SettleTransactions();
             ReadEverything();
@@ -192,6 +195,7 @@ internal sealed class SimulationRun : IDisposable
             Options.Clients ?? (CrossesGroups ? ClientsPerCrossGroupWorkload * _workloads.Count : Shape.Clients);
         if (CrossesGroups) CrossGroup.Start();
         _handOffs?.Start();
+        if (_policies is not null) Watch(_policies.RunAsync());
         for (var i = 0; i < count; i++) Watch(_workloads[i % _workloads.Count].RunAsync(new SimulatedClient(this, i)));
         if (_workloads.All(workload => workload.Faults == FaultSource.Plan))
         {

@@ -1,0 +1,141 @@
+using System.CommandLine;
+using KvStore.Cli.Output;
+using KvStore.Client;
+
+namespace KvStore.Cli.Commands;
+
+/// <summary><c>kvctl keyspace place</c>: shows, replaces or removes the placement policy of a keyspace.</summary>
+internal static class PlaceCommand
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
+
+    public static Command Build(CommandBuilder builder)
+    {
+        var name = new Argument<string>("NAME") { Description = "The keyspace" };
+        var leaders = new Option<string?>("--leader-region")
+        {
+            Description = "The regions for the leaders, most preferred first, separated by commas",
+            HelpName = "REGIONS",
+        };
+        var survive = new Option<string?>("--survive")
+        {
+            Description = "The failure that must leave a quorum. With zone, all voters are in the leader region",
+            HelpName = "zone|region",
+        };
+        var replicas = new Option<int?>("--replicas")
+        {
+            Description = "The number of voting replicas, 1 to 5. Default: the cluster's ReplicasPerGroup",
+            HelpName = "N",
+        };
+        var readers = new Option<string?>("--read-regions")
+        {
+            Description = "The regions that get a non-voting replica unless they have a voter, separated by commas",
+            HelpName = "REGIONS",
+        };
+        var clear = new Option<bool>("--clear") { Description = "Remove the policy" };
+        var wait = new Option<bool>("--wait") { Description = "Wait until replicas and leaders match the policy" };
+        var command = CommandBuilder.New("place",
+            "Sets where the replicas and leaders of a keyspace belong. The options replace the whole policy. Without "
+            + "options, the command shows the policy and whether it is met.",
+            "kvctl keyspace place orders --leader-region eu --survive region");
+        command.Add(name);
+        Option[] parts = [leaders, survive, replicas, readers];
+        foreach (var option in parts.Append(clear).Append(wait)) command.Add(option);
+        command.Validators.Add(result =>
+        {
+            if (result.GetValue(clear) && parts.Append(wait).FirstOrDefault(
+                option => result.GetResult(option) is { Implicit: false }) is { } other)
+                result.AddError($"--clear cannot be combined with {other.Name}");
+        });
+        return builder.Runs(command, async (parsed, context, token) =>
+        {
+            var keyspace = parsed.GetValue(name)!;
+            var placement = new KvPlacement
+            {
+                LeaderRegions = ParseRegions(parsed.GetValue(leaders)), Survive = ParseGoal(parsed.GetValue(survive)),
+                Replicas = ParseReplicas(parsed.GetValue(replicas)),
+                ReadRegions = ParseRegions(parsed.GetValue(readers)),
+            };
+            var isGiven = placement != new KvPlacement();
+            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            if (isGiven || parsed.GetValue(clear))
+            {
+                var placed = await client.Keyspaces.PlaceAsync(keyspace, isGiven ? placement : null, token)
+                    .ConfigureAwait(false);
+                // The state needs the metrics permission, which a change of the policy does not.
+                if (!parsed.GetValue(wait)) return Print(context, placed, isGiven ? "accepted" : "none", null);
+            }
+            var status = parsed.GetValue(wait)
+                ? await WaitAsync(client, keyspace, context.Console.Error, token).ConfigureAwait(false)
+                : await StatusAsync(client, keyspace, token).ConfigureAwait(false);
+            return Print(context, status.Keyspace, StateOf(status), status.PlacementViolation);
+        });
+    }
+
+    public static string StateOf(KvKeyspaceStatus status) =>
+        status.Keyspace.Placement is null ? "none" : status.PlacementViolation is null ? "met" : "violated";
+
+    /// <summary>Reports each policy that is not met on standard error.</summary>
+    public static async Task WarnOfViolationsAsync(KvClient client, KvClusterMap map, TextWriter error,
+        CancellationToken cancellationToken)
+    {
+        if (map.Keyspaces.All(keyspace => keyspace.Placement is null)) return;
+        try
+        {
+            foreach (var status in await client.Keyspaces.ListAsync(cancellationToken).ConfigureAwait(false))
+                if (status.PlacementViolation is { } violation)
+                    error.WriteLine($"kvctl: the placement policy of '{status.Keyspace.Name}' is not met: {violation}");
+        }
+        catch (KvException e)
+        {
+            error.WriteLine($"kvctl: the placement policies could not be checked: {e.Message}");
+        }
+    }
+
+    private static async Task<KvKeyspaceStatus> WaitAsync(KvClient client, string name, TextWriter progress,
+        CancellationToken cancellationToken)
+    {
+        Waiting.Silenced = true;
+        var time = TimeProvider.System;
+        for (long? reportedAt = null; ; await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false))
+        {
+            var status = await StatusAsync(client, name, cancellationToken).ConfigureAwait(false);
+            if (status.PlacementViolation is not { } violation) return status;
+            if (reportedAt is { } at && time.GetElapsedTime(at) < ReportInterval) continue;
+            progress.WriteLine($"kvctl: waiting, because {violation}");
+            reportedAt = time.GetTimestamp();
+        }
+    }
+
+    private static async Task<KvKeyspaceStatus> StatusAsync(KvClient client, string name,
+        CancellationToken cancellationToken) =>
+        (await client.Keyspaces.ListAsync(cancellationToken).ConfigureAwait(false))
+            .FirstOrDefault(status => status.Keyspace.Name == name)
+        ?? throw new CommandException(ExitCode.NotFound, $"there is no keyspace '{name}'");
+
+    private static ExitCode Print(CommandContext context, KvKeyspaceInfo keyspace, string state, string? violation)
+    {
+        var placement = keyspace.Placement ?? new KvPlacement();
+        context.Print(CommandResult.One(("keyspace", keyspace.Name), ("leader_regions", Join(placement.LeaderRegions)),
+            ("survive", placement.Survive.ToString().ToLowerInvariant()), ("replicas", placement.Replicas),
+            ("read_regions", Join(placement.ReadRegions)), ("placement", state), ("violation", violation)));
+        return ExitCode.Ok;
+
+        static string? Join(IReadOnlyList<string> regions) => regions.Count == 0 ? null : string.Join(',', regions);
+    }
+
+    private static string[] ParseRegions(string? text) => text?.Split(',', StringSplitOptions.TrimEntries) ?? [];
+
+    private static int? ParseReplicas(int? replicas) => replicas is null or (>= 1 and <= 5) ? replicas
+        : throw new CommandException(ExitCode.Usage, $"--replicas: expected a number from 1 to 5, not {replicas}");
+
+    private static KvSurvivalGoal ParseGoal(string? text) => text switch
+    {
+        null => KvSurvivalGoal.None,
+        "zone" => KvSurvivalGoal.Zone,
+        "region" => KvSurvivalGoal.Region,
+        _ => throw new CommandException(ExitCode.Usage,
+            $"--survive: '{text}' is not a survival goal; expected zone or region"),
+    };
+}

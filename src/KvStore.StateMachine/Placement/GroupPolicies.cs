@@ -1,0 +1,81 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Placement;
+
+/// <summary>
+/// Derives the policies of groups from those of keyspaces. A group adopts the policy on which its ranges agree, which
+/// moves replicas. If they disagree, the misplaced ranges move to a group with their policy. A range that can never
+/// move decides for its group. Immutable.
+/// </summary>
+internal sealed class GroupPolicies
+{
+    private readonly ClusterMap _map;
+    private readonly Dictionary<GroupId, PlacementPolicy> _intended = [];
+    private readonly List<RangeDescriptor> _misplaced = [];
+
+    public GroupPolicies(ClusterMap map)
+    {
+        _map = map;
+        if (map.Keyspaces.All(each => each.Placement.IsNone) && map.Groups.All(each => each.Placement.IsNone)) return;
+        var policies = map.Keyspaces.Where(each => each.Drop is null).ToDictionary(each => each.Id,
+            each => each.Placement);
+        var held = map.Ranges.Where(range => policies.ContainsKey(range.Keyspace)).ToLookup(range => range.Group);
+        foreach (var group in map.Groups.Where(group => group.Id != GroupId.Meta))
+        {
+            var ranges = held[group.Id].ToLookup(range => HandOffRules.IsPinned(map, range));
+            var pinned = ranges[true].Select(range => policies[range.Keyspace]).ToList();
+            var movable = ranges[false].Select(range => policies[range.Keyspace]).Distinct().ToList();
+            var intended = pinned.Count > 0 ? pinned.Find(policy => !policy.IsNone) ?? PlacementPolicy.None
+                : movable is [var common] ? common
+                : movable.Count > 0 || policies.ContainsValue(group.Placement) ? group.Placement : PlacementPolicy.None;
+            _intended[group.Id] = intended;
+            _misplaced.AddRange(ranges[false].Where(range => policies[range.Keyspace] != intended));
+        }
+    }
+
+    /// <summary>The ranges that must move to a group with the policy of their keyspace.</summary>
+    public IReadOnlyList<RangeDescriptor> Misplaced => _misplaced;
+
+    /// <summary>Whether a misplaced range needs a new group that the cluster cannot have.</summary>
+    public bool IsOutOfGroups => _map.Groups.Count - 1 >= GroupChanges.DataGroupsMax
+        && Needed.Count(policy => !_map.Groups.Any(group => Serves(group, policy))) > _map.Groups.Count(IsSpare);
+
+    private IEnumerable<PlacementPolicy> Needed =>
+        _misplaced.Select(range => _map.Find(range.Keyspace)!.Placement).Distinct();
+
+    /// <summary>Whether the group has this policy, will keep it, and takes ranges.</summary>
+    public bool Serves(GroupDescriptor group, PlacementPolicy policy) => group.Id != GroupId.Meta
+        && !_map.IsDedicated(group.Id) && group.Placement == policy && IntendedFor(group) == policy;
+
+    /// <summary>Whether the group's policy is final and all its ranges can stay.</summary>
+    public bool IsSettled(GroupDescriptor group) => group.Placement == IntendedFor(group) && !HasMisplaced(group);
+
+    /// <summary>Returns the next change of a group's policy, or the next group to add, or null.</summary>
+    public ChangeClusterMap? Next(Func<NodeId, bool> isLive)
+    {
+        // Misplaced ranges leave first, because the new policy may give them fewer replicas than their own does.
+        if (_map.Groups.FirstOrDefault(group => group.Placement != IntendedFor(group) && !HasMisplaced(group))
+            is { } outdated)
+            return Place(outdated, IntendedFor(outdated));
+        if (Needed.FirstOrDefault(policy => !_map.Groups.Any(group => Serves(group, policy))) is not { } needed)
+            return null;
+        if (_map.Groups.FirstOrDefault(IsSpare) is { } spare) return Place(spare, needed);
+        if (_map.Groups.Count - 1 >= GroupChanges.DataGroupsMax) return null;
+        // A group that starts without all its voters could not take ranges either.
+        var added = NewGroups.Place(_map, isLive, needed);
+        return added.Nodes.Count > 0 && added.Nodes.Count == NewGroups.Place(_map, static _ => true, needed).Nodes.Count
+            ? new ChangeClusterMap { AddGroup = added } : null;
+    }
+
+    private PlacementPolicy IntendedFor(GroupDescriptor group) =>
+        _intended.GetValueOrDefault(group.Id, group.Placement);
+
+    private bool HasMisplaced(GroupDescriptor group) => _misplaced.Exists(range => range.Group == group.Id);
+
+    private bool IsSpare(GroupDescriptor group) =>
+        EtcdGroups.IsFree(_map, group.Id) && !Needed.Contains(group.Placement);
+
+    private static ChangeClusterMap Place(GroupDescriptor group, PlacementPolicy policy) =>
+        new() { PlaceGroup = new() { Id = group.Id.Value, Placement = policy.ToRecord() } };
+}

@@ -1,0 +1,29 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Placement;
+
+/// <summary>
+/// Records placement policies in the cluster map. <see cref="PolicyRules"/> runs before the proposal, so its rules can
+/// change between releases. The reasons here are part of the state hash, so their wording is frozen.
+/// </summary>
+internal static class PolicyChanges
+{
+    public static MapChange PlaceKeyspace(ClusterMap map, SetPlacement command)
+    {
+        if (map.Find(new KeyspaceId(command.Id)) is not { Drop: null } keyspace)
+            return MapChange.Refused($"keyspace {command.Id} has been dropped");
+        var placed = keyspace with { Placement = PlacementPolicy.FromRecord(command.Placement) };
+        return placed == keyspace ? MapChange.None(command.Id) : MapChange.To(
+            map.Next(keyspaces: [.. map.Keyspaces.Where(other => other.Id != placed.Id), placed]), command.Id);
+    }
+
+    public static MapChange PlaceGroup(ClusterMap map, SetPlacement command)
+    {
+        if (map.Find(new GroupId(command.Id)) is not { } group || group.Id == GroupId.Meta)
+            return MapChange.Refused($"there is no data group {command.Id}");
+        var placed = group with { Placement = PlacementPolicy.FromRecord(command.Placement) };
+        return placed == group ? MapChange.None(command.Id)
+            : MapChange.To(map.Next(groups: [.. map.Groups.Where(other => other.Id != placed.Id), placed]), command.Id);
+    }
+}

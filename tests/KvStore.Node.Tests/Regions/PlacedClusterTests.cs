@@ -1,0 +1,94 @@
+using KvStore.Node.Calls;
+using KvStore.Node.Keyspaces;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using static KvStore.Node.Tests.Regions.PolicyLayoutTests;
+
+namespace KvStore.Node.Tests.Regions;
+
+/// <summary>Placement policies on whole nodes in virtual time, with 60 ms between regions.</summary>
+public sealed class PlacedClusterTests
+{
+    private static readonly TimeSpan Enough = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public void Writes_survive_the_loss_of_the_leader_region_and_the_leaders_return()
+    {
+        using var world = Start("eu us ap eu us");
+        world.Put("a", "before");
+        Place(world, Policy("us,eu", SurvivalGoal.Region, replicas: 5));
+        var group = world.RangeOf("a").Group;
+        Assert.Equal(5, world.Map.Find(group)!.Voters.Count());
+
+        var (lost, began) = (world.NodesIn("us").ToList(), world.Clock.Now);
+        foreach (var node in lost) node.Kill();
+        world.PutUntilAcknowledged("b", "during");
+        Assert.InRange(world.Clock.Now - began, TimeSpan.Zero, TimeSpan.FromSeconds(5));
+        world.RunUntil(() => world.NodesIn("eu").Contains(world.LeaderOf(group)), TimeSpan.FromSeconds(5));
+        Assert.NotNull(ViolationOf(world));
+
+        foreach (var node in lost) node.Start();
+        world.RunUntil(() => ViolationOf(world) is null, TimeSpan.FromSeconds(10), () => ViolationOf(world)!);
+        world.RunFor(TimeSpan.FromSeconds(1));
+        Assert.Equal(("before", "during"), (world.Get("a"), world.Get("b")));
+
+        // Leader balancing begins after 30 s, and must keep the leaders in their region.
+        var term = world.LeaderOf(group)!.Node.TermOf(group);
+        world.RunFor(TimeSpan.FromSeconds(35));
+        Assert.Null(ViolationOf(world));
+        Assert.InRange(world.LeaderOf(group)!.Node.TermOf(group).Value - term.Value, 0UL, 1UL);
+    }
+
+    [Fact]
+    public void A_read_replica_stays_is_rebuilt_and_becomes_a_voter()
+    {
+        using var world = Start("eu us ap");
+        world.Put("a", "1");
+        Place(world, Policy("eu", replicas: 1, readers: "us"));
+        var (group, reader) = (world.RangeOf("a").Group, world.Nodes[1]);
+        var first = ReadReplica();
+        world.Put("a", "2");
+        world.RunFor(TimeSpan.FromSeconds(3));
+        Assert.Equal("2", world.Get("a", ReadConsistency.Stale, reader));
+
+        var reseed = new ReseedReplica { GroupId = group.Value, ReplicaId = first.Id.Value };
+        reader.Node.Writes.Propose(GroupId.Meta, KeyspaceProposals.ForMap(new() { ReseedReplica = reseed }),
+            world.SoonEnough, CallRetry.UntilAnswered, static (_, _, error) => Assert.Null(error));
+        world.RunFor(TimeSpan.FromSeconds(5));
+        var second = ReadReplica();
+        Assert.True(second.Id > first.Id);
+        Assert.Equal("2", world.Get("a", ReadConsistency.Stale, reader));
+
+        Place(world, Policy("us", SurvivalGoal.Region));
+        Assert.Contains(second with { Kind = ReplicaKind.Voter, IsReadReplica = false }, world.Map.Find(group)!.Voters);
+
+        ReplicaDescriptor ReadReplica() => Assert.Single(world.Map.Find(group)!.Replicas, each => each.IsReadReplica);
+    }
+
+    private static VirtualCluster Start(string nodes)
+    {
+        var regions = nodes.Split(' ');
+        var world = VirtualCluster.Started(seed: 1, regions.Length, options => options with
+        {
+            Founders = [.. options.Founders.Select((founder, i) => founder with { Region = regions[i] })],
+        });
+        world.Network.Regions = new RegionLayout(["eu", "us", "ap"], TimeSpan.FromMilliseconds(60));
+        return world;
+    }
+
+    private static void Place(VirtualCluster world, PlacementPolicy policy)
+    {
+        world.Run(new NodeKeyspaces(world.Nodes[0].Node).PlaceAsync(KeyspaceId.Default, policy, world.SoonEnough));
+        for (var end = world.Clock.Now + Enough; ViolationOf(world) is { } violation;)
+        {
+            Assert.True(world.Clock.Now < end, violation);
+            world.RunFor(TimeSpan.FromMilliseconds(100));
+        }
+        world.RunFor(TimeSpan.FromSeconds(1));
+    }
+
+    private static string? ViolationOf(VirtualCluster world) => PolicyViolations.Of(
+        world.Map, world.Map.Find(KeyspaceId.Default)!, group => world.LeaderOf(group)?.Id ?? NodeId.None);
+}
