@@ -96,7 +96,7 @@ internal sealed class NodeRuntime
         Outdated = new OutdatedReplicas(services.FileSystem, directory.Path, () => View, logger);
         var led = new LedGroups(() => View);
         var leaders = new LeaderLog(options, logger);
-        var longApply = new LongApplyPool(services.Workers, Admission, time, failure);
+        var longApply = new LongApplyPool(services.Workers, failure);
         Workers = new ReplicaWorkers(
             [.. Enumerable.Range(0, options.ReplicaLoops).Select(NewLoop)],
             [.. Enumerable.Range(0, options.ApplyWorkers).Select(NewApplyWorker)]);

@@ -171,12 +171,6 @@ public sealed class GroupStateMachine
     /// </summary>
     public Configuration Configuration { get; set; }
 
-    /// <summary>
-    /// Called for each key that a transaction finds for deletion, and for each key that is deleted. It may pause the
-    /// thread, and has no effect on the state.
-    /// </summary>
-    internal Action? DeleteStep { get => _entry.DeleteStep; set => _entry.DeleteStep = value; }
-
     /// <summary>The cluster map as applied (meta group), or null. Immutable; safe to read from any thread.</summary>
     public ClusterMap? Map => _groupCommands.Map;
 

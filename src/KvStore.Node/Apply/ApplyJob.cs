@@ -55,8 +55,8 @@ internal readonly struct ApplyJob
     /// <summary>Starts a checkpoint.</summary>
     public static ApplyJob Cut(ReplicaApplier applier) => new(ApplyJobKind.Cut, applier);
 
-    /// <summary>Frees some of the history that a compaction has discarded.</summary>
-    public static ApplyJob CompactionStep(ReplicaApplier applier) => new(ApplyJobKind.CompactionStep, applier);
+    /// <summary>Writes some tombstones of a deleted interval, and frees some compacted history.</summary>
+    public static ApplyJob BacklogStep(ReplicaApplier applier) => new(ApplyJobKind.BacklogStep, applier);
 
     /// <summary>
     /// Runs an action on the state at one applied index. It also runs in a stopped replica, so the action must check
@@ -97,4 +97,4 @@ internal readonly struct ApplyJob
     }
 }
 
-internal enum ApplyJobKind { Apply, Read, ReadTogether, Cut, CompactionStep, Inspect, Attach, Return, Hash, Stop }
+internal enum ApplyJobKind { Apply, Read, ReadTogether, Cut, BacklogStep, Inspect, Attach, Return, Hash, Stop }

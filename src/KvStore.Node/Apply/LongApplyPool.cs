@@ -1,5 +1,3 @@
-using KvStore.Node.Admission;
-using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 
@@ -9,8 +7,7 @@ namespace KvStore.Node.Apply;
 /// The few <see cref="LongApplyWorker"/>s that all groups of a node share. Each starts when it is first needed.
 /// Thread-safe.
 /// </summary>
-internal sealed class LongApplyPool(IWorkerHost host, BackgroundAdmission admission, ITimeSource time,
-    NodeFailure failure)
+internal sealed class LongApplyPool(IWorkerHost host, NodeFailure failure)
 {
     private const int WorkersPerPriority = 4;
 
@@ -33,10 +30,7 @@ internal sealed class LongApplyPool(IWorkerHost host, BackgroundAdmission admiss
         for (var other = 0; other < WorkersPerPriority; other++)
             if ((workers[other]?.Pending ?? 0) < (workers[chosen]?.Pending ?? 0)) chosen = other;
         if (workers[chosen] is { } running) return running;
-        var worker = new LongApplyWorker(chosen, priority, failure)
-        {
-            NewDeletePace = priority == LongApplyPriority.Low ? () => new DeletePace(admission, time, host) : null,
-        };
+        var worker = new LongApplyWorker(chosen, priority, failure);
         worker.StartOn(host);
         return workers[chosen] = worker;
     }

@@ -1,4 +1,3 @@
-using KvStore.Node.Admission;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 
@@ -22,9 +21,6 @@ internal sealed class LongApplyWorker : NodeWorker
 
     public override bool GivesWay => _priority == LongApplyPriority.Low;
 
-    /// <summary>Null if this worker's deletes never pause.</summary>
-    public Func<DeletePace>? NewDeletePace { get; init; }
-
     /// <summary>The number of posted jobs that have not finished.</summary>
     public int Pending => Volatile.Read(ref _pending);
 
@@ -38,7 +34,7 @@ internal sealed class LongApplyWorker : NodeWorker
     {
         foreach (var (applier, entries) in _inbox.Drain())
         {
-            applier.ApplyAway(entries, NewDeletePace is { } create ? create().Step : null);
+            applier.ApplyAway(entries);
             Interlocked.Decrement(ref _pending);
             applier.Replica.ApplyWorker.Post(ApplyJob.Return(applier));
         }

@@ -21,6 +21,8 @@ namespace KvStore.Node.Apply;
 internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, GroupStateMachine machine,
     ApplierServices services)
 {
+    private const int CutStepGrowth = 8;
+
     private readonly List<CommandResult> _results = [];
     private readonly PriorityQueue<ReadWaiter, LogIndex> _readers = new();
     private readonly HashComparison _hashes = new(replica, services.Logger);
@@ -37,7 +39,9 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private IReadOnlyList<PendingRemoval> _removals = [];
     private long _bytesSinceCheckpoint;
     private bool _checkpointWanted;
-    private bool _isCompactionStepPosted;
+    /// <summary>The number of steps that the wanted checkpoint has taken to empty the tombstone backlog.</summary>
+    private long _cutSteps;
+    private bool _isBacklogStepPosted;
     private bool _detached;
     /// <summary>
     /// True while a <see cref="LongApplyWorker"/> is applying entries. That worker then owns the state and the store,
@@ -99,7 +103,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
                 foreach (var reader in job.Readers) Add(reader);
                 break;
             case ApplyJobKind.Cut: Cut(); break;
-            case ApplyJobKind.CompactionStep: FreeCompactedHistory(); break;
+            case ApplyJobKind.BacklogStep: RunBacklogStep(); break;
             case ApplyJobKind.Inspect or ApplyJobKind.Attach: job.Action(this); break;
             case ApplyJobKind.Return: Return(); break;
             case ApplyJobKind.Hash: Compare(job.Report); break;
@@ -108,9 +112,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     }
 
     /// <summary>Applies entries on the <see cref="LongApplyWorker"/>.</summary>
-    public void ApplyAway(ApplyJob.Committed entries, Action? deleteStep)
+    public void ApplyAway(ApplyJob.Committed entries)
     {
-        _machine.DeleteStep = deleteStep;
         try
         {
             Apply(entries);
@@ -123,7 +126,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
 
     private void Return()
     {
-        (_isAway, _machine.DeleteStep) = (false, null);
+        _isAway = false;
         if (_stopsWith is { } reason) Stop(reason);
         DoHeld();
     }
@@ -200,15 +203,16 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         // The barrier follows the publication of revisions, so a watch that is missed here sees them itself.
         Interlocked.MemoryBarrier();
         Replica.Watching?.Wake();
-        if (_isCompactionStepPosted || _store.CompactionBacklog.IsEmpty) return;
-        // The step queues behind the jobs that are waiting, so a large compaction delays none of them for long.
-        _isCompactionStepPosted = true;
-        Replica.ApplyWorker.Post(ApplyJob.CompactionStep(this));
+        if (_isBacklogStepPosted || (_store.TombstoneBacklog.IsEmpty && _store.CompactionBacklog.IsEmpty)) return;
+        // The step queues behind the jobs that are waiting, so a large backlog delays none of them for long.
+        _isBacklogStepPosted = true;
+        Replica.ApplyWorker.Post(ApplyJob.BacklogStep(this));
     }
 
-    private void FreeCompactedHistory()
+    private void RunBacklogStep()
     {
-        _isCompactionStepPosted = false;
+        _isBacklogStepPosted = false;
+        _store.TombstoneBacklog.Write(TombstoneBacklog.StepRecords);
         _store.CompactionBacklog.FreeStep();
     }
 
@@ -319,7 +323,15 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
 
     private void Cut()
     {
-        _checkpointWanted = false;
+        // A checkpoint would write the whole backlog at once, so the job takes a step and queues again instead. The
+        // steps grow slowly, so that further deletes cannot postpone the checkpoint indefinitely.
+        _store.TombstoneBacklog.Write(TombstoneBacklog.StepRecords + CutStepGrowth * _cutSteps++);
+        if (!_store.TombstoneBacklog.IsEmpty)
+        {
+            Replica.ApplyWorker.Post(ApplyJob.Cut(this));
+            return;
+        }
+        (_checkpointWanted, _cutSteps) = (false, 0);
         // A checkpoint must not include entries that are missing from the local WAL. This happens only while the log
         // reset after an installed snapshot is still being written.
         if (_machine.Applied > Replica.Durable)

@@ -34,11 +34,6 @@ public interface IWorkerHost
     /// <summary>Whether a worker that <see cref="IWorker.GivesWay"/> runs at a lower priority.</summary>
     bool HasPriorities => false;
 
-    /// <summary>Blocks the calling worker for a moment. A host whose workers share one thread does nothing.</summary>
-    void Pause(TimeSpan time)
-    {
-    }
-
     IWakeup Start(IWorker worker);
     /// <summary>
     /// Does all of them and returns then: side by side in a process, one after the other in simulation. An exception

@@ -85,7 +85,7 @@ internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWrit
             }
             leaseBytes = run.AttachedBytes;
             result.KeysVisited += (ulong)reads.Visited;
-            result.Writes |= staged.InOrder.Count > 0;
+            result.Writes |= !staged.IsEmpty;
             for (var i = 0; i < staged.InOrder.Count; i++)
                 if (staged.InOrder[i].Put is { Value.Lease: not LeaseAttachments.None and var lease }) named.Add(lease);
             if (result.KeysVisited > TransactionLimits.KeysVisitedMax) break;
@@ -113,7 +113,7 @@ internal sealed class ShareRunner(RangeTable ranges, PartTable parts, RecordWrit
                 new TransactionRun(range, reads, staged, leases, entry, RunMode.Finish)
                     .Execute(share, PathEncoding.Decode(share, path));
             }
-            if (staged.InOrder.Count > 0) ranges.Hold(range, range.Held.DatedForTransaction(second, range.Revision));
+            if (!staged.IsEmpty) ranges.Hold(range, range.Held.DatedForTransaction(second, range.Revision));
             staged.WriteTo(range, records);
             range.Publish();
         }

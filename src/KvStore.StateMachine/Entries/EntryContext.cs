@@ -26,9 +26,6 @@ internal sealed class EntryContext
     /// <summary>The quotas under which the entry's writes are applied.</summary>
     public Keyspaces.KeyspaceTable Keyspaces { get; } = new();
 
-    /// <inheritdoc cref="GroupStateMachine.DeleteStep"/>
-    public Action? DeleteStep { get; set; }
-
     public void Begin(Entry entry, ulong groupTime, uint clusterVersion)
     {
         (Index, Term, Now) = (entry.Index, entry.Term, groupTime);

@@ -66,6 +66,8 @@ internal sealed class KeyspaceTable
             if (staged.InOrder[i].Put is { Value: var put }) growth += put.Key.Length + put.Value.Length;
         for (var i = 0; i < staged.InOrder.Count && growth > room; i++)
             growth -= range.Store.NewestBytesOf(staged.InOrder[i].Key.Span);
+        for (var i = 0; i < staged.Intervals.Length && growth > room; i++)
+            growth -= range.Store.NewestBytesIn(staged.Intervals[i].Keys);
         if (!Admit(range.Descriptor.Keyspace, growth, room))
             throw new TransactionRefusedException(CommandStatus.QuotaExceeded, "quota exceeded");
     }

@@ -35,10 +35,21 @@ internal sealed class RecordWriter(EffectHash hash, LeaseAttachments leases, Exp
     public bool Delete(HostedRange range, ReadOnlySpan<byte> key, Revision revision, uint sub)
     {
         if (!range.Store.Delete(key, revision, sub, out var before)) return false;
+        RecordDeletion(range, key, revision, sub, before);
+        return true;
+    }
+
+    /// <summary>Deletes the keys of an interval in ascending order, and returns their number.</summary>
+    public int DeleteInterval(HostedRange range, KeyBounds keys, Revision revision, uint firstSub) =>
+        range.Store.DeleteInterval(keys, revision, firstSub,
+            (ReadOnlySpan<byte> key, uint sub, in KeyState before) =>
+                RecordDeletion(range, key, revision, sub, before));
+
+    private void RecordDeletion(HostedRange range, ReadOnlySpan<byte> key, Revision revision, uint sub,
+        in KeyState before)
+    {
         hash.Tombstone(range.Store.Stay, revision, sub, key);
         if (before.Lease != LeaseAttachments.None) leases.Move(range, key, before.Lease, LeaseAttachments.None);
         if (before.Deadline != 0) expiries.Move(range, key, before.Deadline, 0);
-        entry.DeleteStep?.Invoke();
-        return true;
     }
 }

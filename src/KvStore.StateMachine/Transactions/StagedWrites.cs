@@ -16,7 +16,7 @@ internal sealed record StagedPut(KeyValue Value);
 
 /// <summary>
 /// What a transaction has written so far: in order, for the records, and by key, for its own reads. No key twice (the
-/// rules see to it).
+/// rules see to it). A deleted interval is staged as a whole if possible, and otherwise key by key.
 /// </summary>
 internal sealed class StagedWrites
 {
@@ -32,11 +32,28 @@ internal sealed class StagedWrites
     /// </summary>
     private readonly SortedSet<StagedWrite> _byKey = new(new ByKey());
 
+    /// <summary>Every read of the transaction searches all staged intervals, so their number is limited.</summary>
+    private const int IntervalsMax = 64;
+    private StagedInterval[] _intervals = [];
+
     private const int KeysBytesMin = 256, KeysBytesMax = 32 << 10;
     private Memory<byte> _keysRoom;
     private int _keysBytes;
 
+    /// <summary>The writes of single keys.</summary>
     public PiecewiseList<StagedWrite> InOrder => _inOrder;
+
+    public ReadOnlySpan<StagedInterval> Intervals => _intervals;
+
+    public bool IsEmpty => _inOrder.Count == 0 && _intervals.Length == 0;
+
+    /// <summary>Whether there is room for another interval, and nothing that is staged lies in these keys.</summary>
+    public bool CanAddInterval(KeyBounds keys) =>
+        _intervals.Length < IntervalsMax && !Array.Exists(_intervals, interval => interval.Keys.Overlaps(keys))
+        && (_inOrder.Count == 0 || Between(keys.Start, keys.End).Count == 0);
+
+    public void AddInterval(KeyBounds keys, int count) =>
+        _intervals = [.. _intervals, new StagedInterval(keys, count, _inOrder.Count)];
 
     public void Add(StagedWrite write) => _inOrder.Add(write);
 
@@ -58,19 +75,34 @@ internal sealed class StagedWrites
     /// <summary>Writes all records at the range's next revision. Without a record, the revision stays.</summary>
     public void WriteTo(HostedRange range, RecordWriter records)
     {
-        if (_inOrder.Count == 0) return;
+        if (IsEmpty) return;
         var revision = range.Revision.Next;
-        for (var i = 0; i < _inOrder.Count; i++)
+        var (position, sub) = (0, 0u);
+        foreach (var interval in _intervals)
+        {
+            sub = WriteKeys(range, records, position, interval.Position, sub);
+            Raft.Invariant.That(records.DeleteInterval(range, interval.Keys, revision, sub) == interval.Count,
+                "an interval still has the keys that the transaction counted");
+            (position, sub) = (interval.Position, sub + (uint)interval.Count);
+        }
+        WriteKeys(range, records, position, _inOrder.Count, sub);
+        range.Advance(revision);
+    }
+
+    /// <summary>Writes the single keys at the positions [from, to), and returns the next sub-revision.</summary>
+    private uint WriteKeys(HostedRange range, RecordWriter records, int from, int to, uint sub)
+    {
+        var revision = range.Revision.Next;
+        for (var i = from; i < to; i++, sub++)
         {
             if (i % RangeStore.TouchedMax == 0 && _inOrder.Count > RangeStore.TouchedMax) Prefetch(range.Store, i);
             var write = _inOrder[i];
             if (write.Put is not { Value: var put })
-                Raft.Invariant.That(records.Delete(range, write.Key.Span, revision, (uint)i),
+                Raft.Invariant.That(records.Delete(range, write.Key.Span, revision, sub),
                     "a key that the transaction found can be deleted");
-            else records.Put(range, write.Key.Span, put.Value.Span, revision, (uint)i, put.Lease,
-                deadline: put.Deadline);
+            else records.Put(range, write.Key.Span, put.Value.Span, revision, sub, put.Lease, deadline: put.Deadline);
         }
-        range.Advance(revision);
+        return sub;
     }
 
     /// <summary>In a large transaction, the index entries of the next keys are no longer in the CPU's cache.</summary>
@@ -82,7 +114,15 @@ internal sealed class StagedWrites
     }
 
     public StagedWrite? Find(ReadOnlyMemory<byte> key) =>
-        _inOrder.Count != 0 && Sorted().TryGetValue(Probe(key), out var found) ? found : null;
+        _inOrder.Count != 0 && Sorted().TryGetValue(Probe(key), out var found) ? found
+            : IsInDeletedInterval(key.Span) ? new StagedWrite(key, Put: null) : null;
+
+    private bool IsInDeletedInterval(ReadOnlySpan<byte> key)
+    {
+        foreach (var interval in _intervals)
+            if (interval.Keys.Contains(key)) return true;
+        return false;
+    }
 
     private SortedSet<StagedWrite> Sorted()
     {
@@ -95,6 +135,7 @@ internal sealed class StagedWrites
     public IEnumerable<KeyValue> Over(IEnumerable<KeyValue> stored, ReadOnlyMemory<byte> start,
         ReadOnlyMemory<byte> end, ScanOrder order)
     {
+        if (_intervals.Length > 0) stored = stored.Where(value => !IsInDeletedInterval(value.Key.Span));
         if (_inOrder.Count == 0) return stored;
         var staged = Between(start, end);
         return staged.Count == 0

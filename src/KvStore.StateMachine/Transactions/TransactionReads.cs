@@ -59,6 +59,14 @@ internal sealed class TransactionReads(HostedRange range, StagedWrites staged,
         }
     }
 
+    /// <summary>Counts the keys of an interval that has no staged writes. Each key counts as visited.</summary>
+    public int CountStored(KeyBounds keys)
+    {
+        var count = _store.CountNewest(keys, countMax: keysVisitedMax - Visited + 1);
+        Visit(count);
+        return count;
+    }
+
     /// <summary>Whether the key has had no put or delete after a revision. Staged writes do not count.</summary>
     public bool IsUnchanged(ReadOnlySpan<byte> key, Revision since)
     {
@@ -77,9 +85,12 @@ internal sealed class TransactionReads(HostedRange range, StagedWrites staged,
     /// <summary>Before the transaction's records are written.</summary>
     public void Dispose() => _snapshot?.Dispose();
 
-    private void Visit()
+    private void Visit() => Visit(keys: 1);
+
+    private void Visit(int keys)
     {
-        if (++Visited > keysVisitedMax)
+        Visited += keys;
+        if (Visited > keysVisitedMax)
             throw TransactionRefusedException.Invalid($"the transaction would look at more than {keysVisitedMax} keys");
     }
 }

@@ -139,12 +139,19 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
     private TransactionDeleteResult Delete(TransactionDelete delete)
     {
         var result = new TransactionDeleteResult();
+        var keys = new KeyBounds(delete.Key.Memory, delete.End.Memory);
+        if (delete.HasEnd && !delete.ReturnPrevious && staged.CanAddInterval(keys))
+        {
+            var count = reads.CountStored(keys);
+            if (count > 0) staged.AddInterval(keys, count);
+            result.Deleted = (ulong)count;
+            return result;
+        }
         var content = delete.ReturnPrevious ? ScanContent.KeysAndValues : ScanContent.KeysOnly;
         var found = delete.HasEnd ? Scan(delete, content) : Find(delete);
         foreach (var value in found)
         {
             staged.AddDelete(value.Key.Span);
-            entry.DeleteStep?.Invoke();
             result.Deleted++;
             if (delete.ReturnPrevious) result.Previous.Add(ToProto(value, keysOnly: false));
         }

@@ -24,9 +24,10 @@ public sealed class GroupStore : IDisposable
     private volatile bool _isDisposed;
 
     private GroupStore(IRecordStore records, SortedDictionary<Stay, RangeStore> ranges, CompactionBacklog backlog,
-        ReadOnlyMemory<byte>? state, ILogger logger, Func<long> verifyCurrent)
+        TombstoneBacklog tombstones, ReadOnlyMemory<byte>? state, ILogger logger, Func<long> verifyCurrent)
     {
-        (_records, _ranges, CompactionBacklog, RecoveredState, _logger) = (records, ranges, backlog, state, logger);
+        (_records, _ranges, RecoveredState, _logger) = (records, ranges, state, logger);
+        (CompactionBacklog, TombstoneBacklog) = (backlog, tombstones);
         CurrentScrub = new CheckpointScrub(verifyCurrent, () => this, () => _isDisposed);
         CheckpointScrub = records.ScrubCheckpoint();
         RecordScrub = records.ScrubRecords(IsNeeded);
@@ -34,6 +35,9 @@ public sealed class GroupStore : IDisposable
 
     /// <summary>The compacted history that the apply thread still has to free.</summary>
     public CompactionBacklog CompactionBacklog { get; }
+
+    /// <summary>The tombstones that the apply thread still has to write.</summary>
+    public TombstoneBacklog TombstoneBacklog { get; }
 
     /// <summary>Verifies the file CURRENT, which selects this store at a start.</summary>
     public IScrubTarget CurrentScrub { get; }
@@ -79,7 +83,7 @@ public sealed class GroupStore : IDisposable
     {
         Invariant.That(!_ranges.ContainsKey(description.Stay), "a range incarnation is never reused");
         var range = new RangeStore(_records, description with { Revision = Revision.Zero },
-            new KeyIndex(new IndexTables()), CompactionBacklog);
+            new KeyIndex(new IndexTables()), CompactionBacklog, TombstoneBacklog);
         _ranges = new SortedDictionary<Stay, RangeStore>(_ranges) { { description.Stay, range } };
         return range;
     }
@@ -108,12 +112,16 @@ public sealed class GroupStore : IDisposable
         range.End();
     }
 
-    /// <summary>Apply thread: cuts here. See <see cref="IRecordStore.BeginCheckpoint"/>.</summary>
+    /// <summary>
+    /// Apply thread: writes the rest of the <see cref="TombstoneBacklog"/> and cuts here. See
+    /// <see cref="IRecordStore.BeginCheckpoint"/>.
+    /// </summary>
     public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed)
     {
         foreach (var range in _ranges.Values)
             Invariant.That(range.Written == range.Revision,
                 "a checkpoint is cut between entries, when all that was written is published");
+        TombstoneBacklog.Write(recordsMax: long.MaxValue);
         var mark = _marks.Add(_records, _ranges.Values);
         var ranges = _ranges.Values.Select(r => new StoredRange(r.Description, r.Keys, r.Bytes));
         var hasBegun = _records.BeginCheckpoint(new GroupStoreState([.. ranges], state).Encode(), failure =>
@@ -252,9 +260,10 @@ public sealed class GroupStore : IDisposable
         try
         {
             var state = records.RecoveredState is { } bytes ? Decode(directory, bytes) : null;
-            var backlog = new CompactionBacklog();
-            return new GroupStore(records, Rebuild(directory, records, state?.Ranges ?? [], backlog), backlog,
-                state?.NodeState, logger, () => CurrentStore.Verify(fileSystem, directory));
+            var (backlog, tombstones) = (new CompactionBacklog(), new TombstoneBacklog(records));
+            var ranges = Rebuild(directory, records, state?.Ranges ?? [], backlog, tombstones);
+            return new GroupStore(records, ranges, backlog, tombstones, state?.NodeState, logger,
+                () => CurrentStore.Verify(fileSystem, directory));
         }
         catch
         {
@@ -290,7 +299,7 @@ public sealed class GroupStore : IDisposable
     }
 
     private static SortedDictionary<Stay, RangeStore> Rebuild(string directory, IRecordStore records,
-        IReadOnlyList<StoredRange> stored, CompactionBacklog backlog)
+        IReadOnlyList<StoredRange> stored, CompactionBacklog backlog, TombstoneBacklog tombstones)
     {
         var indexes =
             stored.Select(s => (s.Description, Recovery: new IndexRecovery(s.Description.CompactRevision))).ToList();
@@ -307,7 +316,8 @@ public sealed class GroupStore : IDisposable
         });
         var ranges = new SortedDictionary<Stay, RangeStore>();
         foreach (var (description, recovery) in indexes)
-            if (!ranges.TryAdd(description.Stay, new RangeStore(records, description, recovery.Finish(), backlog)))
+            if (!ranges.TryAdd(description.Stay,
+                new RangeStore(records, description, recovery.Finish(), backlog, tombstones)))
                 throw new StoreDamagedException(directory,
                     $"the checkpoint lists range incarnation {description.Stay.Value} twice");
         RefuseLostRecords(directory, records, ranges.Values);

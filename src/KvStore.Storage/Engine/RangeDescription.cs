@@ -1,3 +1,5 @@
+using KvStore.Storage.Engine.Index;
+
 namespace KvStore.Storage.Engine;
 
 /// <summary>
@@ -29,7 +31,10 @@ public sealed record RangeDescription(Stay Stay, Revision Revision, Revision Com
         return -1;
     }
 
-    internal Stay StayOf(int lineage) => lineage == 0 ? Stay : Lineage[lineage - 1].Stay;
+    internal RecordId IdOf(in VersionSlot version) =>
+        new(StayOf(version.Lineage), new Revision(version.Modified), version.Sub);
+
+    private Stay StayOf(int lineage) => lineage == 0 ? Stay : Lineage[lineage - 1].Stay;
 }
 
 /// <summary>A stay that a range was split from, and the newest revision that came from it.</summary>

@@ -337,8 +337,7 @@ public abstract class RangeReader
         if (_wasSplit) throw new SnapshotEndedException(at);
     }
 
-    internal RecordId IdOf(in VersionSlot version) =>
-        new(_description.StayOf(version.Lineage), new Revision(version.Modified), version.Sub);
+    internal RecordId IdOf(in VersionSlot version) => _description.IdOf(version);
 
     internal static KeyValue Read(byte[] bytes, in RecordId id, ReadOnlySpan<byte> key)
     {

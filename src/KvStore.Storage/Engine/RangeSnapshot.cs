@@ -191,7 +191,7 @@ public sealed class RangeSnapshot : IDisposable
         if (from <= compacted)
             foreach (var pair in Read(RecordsUpTo(compacted, from, start, end))) yield return pair;
         var after = from <= compacted ? compacted : new Revision(from.Value - 1);
-        foreach (var pair in Read(JournalIds(after, start, end))) yield return pair;
+        foreach (var pair in ReadJournal(after, start, end)) yield return pair;
     }
 
     /// <summary>
@@ -201,7 +201,7 @@ public sealed class RangeSnapshot : IDisposable
     public IEnumerable<(RecordId Id, byte[] Record)> RecordsAfter(Revision revision)
     {
         Invariant.That(_pin.Revision <= revision, "records are read under a pin on what was before them");
-        return Read(JournalIds(revision, default, default));
+        return ReadJournal(revision, default, default);
     }
 
     internal Pin? Fork() => _pin.Fork();
@@ -249,18 +249,28 @@ public sealed class RangeSnapshot : IDisposable
             yield return ids.GetRange(i, Math.Min(Leaf.Capacity, ids.Count - i)).ToArray();
     }
 
-    private IEnumerable<RecordId[]> JournalIds(Revision after, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
+    private IEnumerable<(RecordId Id, byte[] Record)> ReadJournal(Revision after, ReadOnlyMemory<byte> start,
+        ReadOnlyMemory<byte> end)
     {
         var wanted = Description with { Start = start, End = end };
         var page = new IndexPage();
+        var writes = new int[Leaf.Capacity];
         var place = _index.JournalStart;
         var more = true;
         while (more)
         {
             more = _index.ReadJournal(ref place, after, Revision, page);
-            var (ids, count) = (new RecordId[page.Count], 0);
-            for (int i = 0; i < ids.Length; i++) if (wanted.Holds(page.Key(i))) ids[count++] = IdOf(page[i]);
-            yield return count == ids.Length ? ids : ids[..count];
+            int count = 0;
+            for (int i = 0; i < page.Count; i++) if (wanted.Holds(page.Key(i))) writes[count++] = i;
+            // A store that was closed cannot be read, and has ended its snapshots before.
+            ThrowIfEnded();
+            var records = JournalRecords.Read(_records, Description, page, writes.AsSpan(0, count));
+            ThrowIfEnded();
+            for (int i = 0; i < count; i++)
+            {
+                var id = IdOf(page[writes[i]]);
+                yield return (id, Checked(records[i] ?? throw RangeStore.Missing(id), id));
+            }
         }
     }
 
@@ -271,8 +281,7 @@ public sealed class RangeSnapshot : IDisposable
             false) { Deadline = state.Deadline };
     }
 
-    private RecordId IdOf(in VersionSlot version) =>
-        new(Description.StayOf(version.Lineage), new Revision(version.Modified), version.Sub);
+    private RecordId IdOf(in VersionSlot version) => Description.IdOf(version);
 
     private void ThrowIfEnded()
     {

@@ -9,19 +9,23 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 public sealed class RangeStore : RangeReader
 {
+    private const uint TombstoneFlag = 0x8000_0000;
+
     /// <summary>The newest revision written, published or not.</summary>
     private Revision _written;
     private int _endedPinsSeen;
     private byte[] _buffer = new byte[256];
     private readonly CompactionBacklog _backlog;
+    private readonly TombstoneBacklog _tombstones;
     /// <summary>
     /// The writes since the last step of an unfinished compaction. The next step frees that many more, so that the
     /// backlog shrinks under any load.
     /// </summary>
     private long _writesSinceStep;
 
-    internal RangeStore(IRecordStore records, RangeDescription description, KeyIndex index, CompactionBacklog backlog)
-        : base(records, description, index) => (_written, _backlog) = (description.Revision, backlog);
+    internal RangeStore(IRecordStore records, RangeDescription description, KeyIndex index, CompactionBacklog backlog,
+        TombstoneBacklog tombstones) : base(records, description, index) =>
+        (_written, _backlog, _tombstones) = (description.Revision, backlog, tombstones);
 
     /// <summary>The newest revision, including writes of this apply that are not yet published.</summary>
     public Revision Written => _written;
@@ -60,6 +64,37 @@ public sealed class RangeStore : RangeReader
     public long NewestBytesOf(ReadOnlySpan<byte> key) =>
         _index.TryGetNewest(_index.Find(key), out var version) && !version.IsTombstone
             ? key.Length + version.ValueLength : 0;
+
+    /// <summary>The total size of the keys in an interval and of their newest values. Reads no record.</summary>
+    public long NewestBytesIn(KeyBounds keys)
+    {
+        Span<int> entries = stackalloc int[Leaf.Capacity];
+        long bytes = 0;
+        for (byte[]? next = keys.Start.ToArray(); next is not null;)
+        {
+            next = _index.FindLive(next, keys.End.Span, entries, out int count);
+            foreach (int entry in entries[..count])
+                if (_index.TryGetNewest(new KeyPlace(0, entry), out var version))
+                    bytes += _index.KeyOf(entry).Length + version.ValueLength;
+        }
+        return bytes;
+    }
+
+    /// <summary>
+    /// Counts the keys in an interval, including unpublished writes, up to <paramref name="countMax"/>. It takes one
+    /// step per leaf of the index, and none per key.
+    /// </summary>
+    public int CountNewest(KeyBounds keys, int countMax)
+    {
+        Span<int> entries = stackalloc int[Leaf.Capacity];
+        long total = 0;
+        for (byte[]? next = keys.Start.ToArray(); next is not null && total < countMax;)
+        {
+            next = _index.FindLive(next, keys.End.Span, entries, out int count);
+            total += count;
+        }
+        return (int)Math.Min(total, countMax);
+    }
 
     /// <summary>The newest value, for compares inside apply. May wait for the disk.</summary>
     /// <exception cref="RecordDamagedException">The record is not what was written.</exception>
@@ -135,6 +170,36 @@ public sealed class RangeStore : RangeReader
         Write(key, place, [], new RecordId(Stay, revision, sub), new KeyState(default, revision, 0, 0),
             RecordKind.Tombstone);
         return true;
+    }
+
+    /// <summary>
+    /// Deletes the keys of an interval in ascending order. The result is the same as that of deleting them one by one,
+    /// but this only changes the index, and leaves the records to the <see cref="TombstoneBacklog"/>.
+    /// </summary>
+    /// <returns>The number of deleted keys.</returns>
+    public int DeleteInterval(KeyBounds keys, Revision revision, uint firstSub, KeyDeleted deleted)
+    {
+        ArgumentNullException.ThrowIfNull(deleted);
+        Invariant.That(revision > Revision && revision >= _written, "a write's revision is not yet published");
+        Span<int> entries = stackalloc int[Leaf.Capacity];
+        var tombstone = new VersionSlot { Modified = revision.Value, Sub = firstSub, LengthAndFlag = TombstoneFlag };
+        for (byte[]? next = keys.Start.ToArray(); next is not null;)
+        {
+            next = _index.FindLive(next, keys.End.Span, entries, out int count);
+            _index.Touch(entries[..count]);
+            foreach (int entry in entries[..count])
+            {
+                var place = new KeyPlace(0, entry);
+                var key = _index.KeyOf(entry);
+                Invariant.That(TryGetNewest(place, out var before), "a leaf marks only existing keys as live");
+                _index.Add(key, place, tombstone);
+                _tombstones.Add(new RecordId(Stay, revision, tombstone.Sub), key);
+                _written = revision;
+                deleted(key, tombstone.Sub++, before);
+            }
+            _writesSinceStep += count;
+        }
+        return (int)(tombstone.Sub - firstSub);
     }
 
     /// <summary>
@@ -221,7 +286,8 @@ public sealed class RangeStore : RangeReader
         Drop(CompactRevision, long.MaxValue);
         var bounds = new KeyBounds(start.ToArray(), end.ToArray());
         _index.Clip(bounds);
-        return new RangeStore(_records, Description with { Start = bounds.Start, End = bounds.End }, _index, _backlog);
+        return new RangeStore(_records, Description with { Start = bounds.Start, End = bounds.End }, _index, _backlog,
+            _tombstones);
     }
 
     private void DropStep(Revision compacted)
@@ -253,12 +319,14 @@ public sealed class RangeStore : RangeReader
         if (_buffer.Length < length) _buffer = new byte[Math.Max(length, _buffer.Length * 2)];
         var record = _buffer.AsSpan(0, length);
         StoredRecord.Write(record, id, state, kind, key, value, leaseDeadline);
+        // Every key was written before it was deleted, so this keeps the backlog from growing under any load.
+        if (!_tombstones.IsEmpty) _tombstones.Write(recordsMax: 1);
         _records.Append(id, record);
         _index.Add(key, place, new VersionSlot
         {
             Modified = id.Revision.Value, Create = state.Create.Value, Version = state.Version,
             LeaseOrDeadline = state.Lease | state.Deadline, HasDeadline = state.Deadline != 0, Sub = id.Sub,
-            LengthAndFlag = (uint)valueLength | (kind == RecordKind.Tombstone ? 0x8000_0000 : 0),
+            LengthAndFlag = (uint)valueLength | (kind == RecordKind.Tombstone ? TombstoneFlag : 0),
         });
         _written = id.Revision;
         _writesSinceStep++;

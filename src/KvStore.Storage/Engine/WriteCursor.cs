@@ -66,13 +66,13 @@ public sealed class WriteCursor : IDisposable
     /// <exception cref="RecordDamagedException">A record is not what was written.</exception>
     public void Read(ReadOnlySpan<int> writes, Span<KeyValue> values)
     {
-        Span<RecordId> ids = stackalloc RecordId[PageWritesMax];
-        var records = new byte[]?[writes.Length];
-        for (int i = 0; i < writes.Length; i++) ids[i] = IdOf(_page[writes[i]]);
-        _records.ReadMany(ids[..writes.Length], records);
+        var records = JournalRecords.Read(_records, _description, _page, writes);
         ThrowIfEnded();
         for (int i = 0; i < writes.Length; i++)
-            values[i] = RangeStore.Read(records[i] ?? throw RangeStore.Missing(ids[i]), ids[i], _page.Key(writes[i]));
+        {
+            var id = IdOf(_page[writes[i]]);
+            values[i] = RangeStore.Read(records[i] ?? throw RangeStore.Missing(id), id, _page.Key(writes[i]));
+        }
     }
 
     /// <summary>What the key of a write was before its revision; false when there was no such key.</summary>
@@ -117,8 +117,7 @@ public sealed class WriteCursor : IDisposable
 
     public void Dispose() => _pin.Release();
 
-    private RecordId IdOf(in VersionSlot version) =>
-        new(_description.StayOf(version.Lineage), new Revision(version.Modified), version.Sub);
+    private RecordId IdOf(in VersionSlot version) => _description.IdOf(version);
 
     private void ThrowIfEnded()
     {

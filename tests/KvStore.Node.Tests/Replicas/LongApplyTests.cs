@@ -39,13 +39,13 @@ public sealed class LongApplyTests
     }
 
     [Fact]
-    public void A_large_delete_prefetches_its_keys()
+    public void A_large_delete_that_is_applied_key_by_key_prefetches_its_keys()
     {
         using var group = WithRange(out _);
         group.Apply(Batch([.. Enumerable.Range(0, 150).Select(i => Put($"b/{i}", "v"))]));
         var before = group.Store.KeysTouched;
-        var result = group.Apply(Txn.Command(Txn.Of(DeleteAll("b/", "b0"))));
-        Assert.Equal((150UL, 150L), (result.Response().Results[0].Delete.Deleted, group.Store.KeysTouched - before));
+        var result = group.Apply(Txn.Command(Txn.Of(Txn.Delete("b/0"), DeleteAll("b/", "b0"))));
+        Assert.Equal((149UL, 150L), (result.Response().Results[1].Delete.Deleted, group.Store.KeysTouched - before));
     }
 
     [Fact]

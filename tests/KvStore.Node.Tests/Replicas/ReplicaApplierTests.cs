@@ -7,6 +7,7 @@ using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Engine;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Node.Tests.Replicas;
@@ -16,19 +17,22 @@ public sealed class ReplicaApplierTests : IDisposable
 {
     private readonly GroupHarness _group = GroupHarness.WithRange(out _);
     private readonly ReplicaApplier _applier;
+    private readonly List<Exception?> _checkpoints = [];
 
     public ReplicaApplierTests()
     {
         var failure = new NodeFailure(NullLogger.Instance);
         var options = new NodeOptions { Id = new NodeId(1), DataDirectory = "/data", Founders = [], Token = "token" };
         var replica = new GroupReplica(new GroupId(1), new ReplicaId(1),
-            new ReplicaLoop(0, null!, null!, null!, options.HeartbeatInterval, failure), null!,
+            new ReplicaLoop(0, null!, null!, null!, options.HeartbeatInterval, failure),
+            new ApplyWorker(0, failure),
             new ReplicaView(RaftRole.Follower, new Term(1), NodeId.None, Configuration.Empty), _group.Machine);
-        _applier = new ReplicaApplier(replica, null!, _group.Machine,
+        _applier = new ReplicaApplier(replica, _group.GroupStore, _group.Machine,
             new ApplierServices(options, null!, null!, null!, NullLogger.Instance)
             {
-                Time = null!, MapApplied = null!, Checkpointed = null!, LockWaits = new(), Admission = new(),
-                LongApply = new LongApplyPool(new IdleHost(), new(), null!, failure),
+                Time = null!, MapApplied = null!, LockWaits = new(), Admission = new(),
+                Checkpointed = (_, _, _, outcome) => _checkpoints.Add(outcome),
+                LongApply = new LongApplyPool(new IdleHost(), failure),
                 Budgets = new NodeBudgets(options),
             });
     }
@@ -68,6 +72,21 @@ public sealed class ReplicaApplierTests : IDisposable
         Assert.False(isInspected);
         _applier.Do(ApplyJob.Return(_applier));
         Assert.True(isInspected);
+    }
+
+    [Fact]
+    public void A_checkpoint_writes_the_tombstones_of_a_deleted_interval_in_steps_first()
+    {
+        var keys = Enumerable.Range(0, 3 * TombstoneBacklog.StepRecords);
+        _group.Apply(GroupHarness.Batch([.. keys.Select(i => GroupHarness.Put($"a/{i}", "1"))]));
+        _group.Apply(Txn.Command(Txn.Of(Txn.DeleteInterval("a/", "a0"))));
+        _applier.Replica.Durable = _group.Machine.Applied;
+
+        _applier.Do(ApplyJob.Cut(_applier));
+        _applier.Do(ApplyJob.Cut(_applier));
+        Assert.Empty(_checkpoints);
+        _applier.Do(ApplyJob.Cut(_applier));
+        Assert.Equal([null], _checkpoints);
     }
 
     private void Apply(Entry entry, Configuration? members = null) =>

@@ -41,6 +41,7 @@ internal sealed class GroupHarness : IDisposable
     /// <summary>The cluster version that entries name.</summary>
     public uint Version { get; set; }
     public IReadOnlyList<Entry> Log => _log;
+    public GroupStore GroupStore => _store;
     public RangeStore Store => _store.FindRange(Machine.Owned.Find(new RangeId(RangeNumber))!.Store.Stay)!;
 
     /// <summary>

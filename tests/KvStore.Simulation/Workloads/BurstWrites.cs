@@ -21,6 +21,7 @@ internal sealed class BurstWrites(string[] prefixes, int keys)
                 var key = $"{prefix}{client.Random.Next(keys)}";
                 await client.WriteAsync(key, client.Random.Next(100) switch
                 {
+                    < 4 => DeleteInterval(key, prefix + "\x7F"),
                     < 20 => new Command { Delete = new Delete { Key = ByteString.CopyFromUtf8(key) } },
                     < 75 => new Command
                     {
@@ -31,6 +32,12 @@ internal sealed class BurstWrites(string[] prefixes, int keys)
             }
             await client.ThinkAsync();
         }
+    }
+
+    private static Command DeleteInterval(string start, string end)
+    {
+        var delete = new TransactionDelete { Key = ByteString.CopyFromUtf8(start), End = ByteString.CopyFromUtf8(end) };
+        return new Command { Transaction = new() { Success = { new TransactionOperation { Delete = delete } } } };
     }
 
     private ByteString NewValue(SimulatedClient client) => ByteString.CopyFromUtf8($"{client.Number}.{++_values}");

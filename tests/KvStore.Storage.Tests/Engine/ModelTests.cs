@@ -33,7 +33,9 @@ public sealed class ModelTests
             switch (random.Next(100))
             {
                 case < 70: Put(range, key, $"{step}-{new string('x', random.Next(200))}"); break;
-                case < 85: Delete(range, key); break;
+                case < 82: Delete(range, key); break;
+                case < 84: DeleteInterval(range, key, $"key/{random.Next(70):00}"); break;
+                case < 85: store.TombstoneBacklog.Write(recordsMax: random.Next(10)); break;
                 case < 90: Compact(range, random); break;
                 case < 93: GroupStoreTests.Checkpoint(store, $"{_revision}"); break;
                 case < 95:
@@ -69,6 +71,20 @@ public sealed class ModelTests
         if (!exists) return;
         range.Publish(new Revision(++_revision));
         _model[key].Add(_revision, null);
+    }
+
+    private void DeleteInterval(RangeStore range, string start, string end)
+    {
+        var keys = new KeyBounds(Encoding.UTF8.GetBytes(start), Encoding.UTF8.GetBytes(end));
+        var expected = _model.Keys.Order(StringComparer.Ordinal)
+            .Where(key => keys.Contains(Encoding.UTF8.GetBytes(key)) && At(key, _revision) is not null).ToList();
+        var deleted = new List<string>();
+        Assert.Equal(expected.Count, range.CountNewest(keys, int.MaxValue));
+        range.DeleteInterval(keys, new Revision(++_revision), 0,
+            (ReadOnlySpan<byte> key, uint _, in KeyState _) => deleted.Add(Encoding.UTF8.GetString(key)));
+        range.Publish(new Revision(_revision));
+        Assert.Equal(expected, deleted);
+        foreach (var key in expected) _model[key].Add(_revision, null);
     }
 
     private void Compact(RangeStore range, Random random)

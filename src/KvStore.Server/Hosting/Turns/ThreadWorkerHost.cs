@@ -7,9 +7,6 @@ namespace KvStore.Server.Hosting.Turns;
 /// <summary>Gives every worker a thread of its own; see <see cref="WorkerThread"/> for who takes its turns.</summary>
 internal sealed class ThreadWorkerHost(ITimeSource time) : IWorkerHost
 {
-    /// <summary>Nobody sets this event. Unlike a sleep, its timeout can be shorter than a millisecond.</summary>
-    [ThreadStatic] private static FutexEvent? _pause;
-
     private readonly List<WorkerThread> _threads = [];
     private volatile bool _stopping;
 
@@ -26,12 +23,6 @@ internal sealed class ThreadWorkerHost(ITimeSource time) : IWorkerHost
     public bool IsStopping => _stopping;
 
     public ITimeSource Time => time;
-
-    public void Pause(TimeSpan time)
-    {
-        (_pause ??= new FutexEvent()).Wait(time);
-        ThreadUsage.CountYield(time);
-    }
 
     public IWakeup Start(IWorker worker)
     {

@@ -15,7 +15,6 @@ internal readonly partial record struct ThreadUsage
 
     /// <summary>The thread's scheduler statistics. Opening the file costs more than reading it.</summary>
     [ThreadStatic] private static SafeFileHandle? _schedulerFile;
-    [ThreadStatic] private static TimeSpan _yielded;
 
     /// <summary>The time for which the garbage collector has stopped all threads.</summary>
     public TimeSpan GarbageCollection { get; init; }
@@ -38,12 +37,9 @@ internal readonly partial record struct ThreadUsage
         {
             UserCpu = TimeSpan.FromSeconds(fields[0], microseconds: fields[1]),
             SystemCpu = TimeSpan.FromSeconds(fields[2], microseconds: fields[3]),
-            MinorFaults = fields[8], MajorFaults = fields[9], CpuWait = ReadRunQueueTime() + _yielded,
+            MinorFaults = fields[8], MajorFaults = fields[9], CpuWait = ReadRunQueueTime(),
         };
     }
-
-    /// <summary>Counts a pause in which the calling thread deliberately left the CPU to others.</summary>
-    public static void CountYield(TimeSpan time) => _yielded += time;
 
     /// <summary>Closes the file of a thread that is about to exit. For pool threads, the finalizer does it.</summary>
     public static void ReleaseThread()

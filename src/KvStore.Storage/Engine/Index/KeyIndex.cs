@@ -108,6 +108,29 @@ internal sealed class KeyIndex
         return new KeyPlace(hash, _tables.Find(key, hash));
     }
 
+    /// <summary>
+    /// Copies the entries of one leaf that lie in [from, end) and whose newest version is not a tombstone. It reads
+    /// keys only at the two ends of the interval.
+    /// </summary>
+    /// <returns>Where to continue, or null at the end.</returns>
+    public byte[]? FindLive(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, Span<int> entries, out int count)
+    {
+        const ulong Newest = EmptySubtrees.Never - 1;
+        if (_bounds is { } bounds)
+        {
+            from = bounds.Value.ClipStart(from);
+            end = bounds.Value.ClipEnd(end);
+        }
+        count = _tables.Tree.CopyFrom(from, Newest, entries, out byte[]? next);
+        if (count == 0 && next is not null) next = _tables.Tree.SkipAscending(next, Newest);
+        if (next is not null && KeyBounds.IsBefore(next, end)) return next;
+        while (count > 0 && !KeyBounds.IsBefore(_tables.KeyOf(entries[count - 1]), end)) count--;
+        return null;
+    }
+
+    /// <summary>The key of an entry that <see cref="FindLive"/> has returned.</summary>
+    public ReadOnlySpan<byte> KeyOf(int entry) => _tables.KeyOf(entry);
+
     /// <summary>The newest version, tombstone or not, published or not.</summary>
     public bool TryGetNewest(in KeyPlace place, out VersionSlot version)
     {
@@ -145,6 +168,12 @@ internal sealed class KeyIndex
             if (!_tables.Map.Find(hashes[i]).Next(out entries[i])) continue;
             CacheLine.Fetch(ref _tables.Entries[entries[i]]);
         }
+        Touch(entries);
+    }
+
+    /// <summary>Fetches the keys and the newest versions of entries.</summary>
+    public void Touch(ReadOnlySpan<int> entries)
+    {
         foreach (int entry in entries)
         {
             ref var slot = ref _tables.Entries[entry];

@@ -61,7 +61,8 @@ public sealed class TransactionModelTests
             case 5: return Txn.GetAll(First, Last, (uint)random.Next(4), random.Next(2) == 0);
             case 6:
                 var start = random.Next(30);
-                return Txn.DeleteAll($"a/{start:d2}", $"a/{start + random.Next(1, 6):d2}");
+                var (from, to) = ($"a/{start:d2}", $"a/{start + random.Next(1, 6):d2}");
+                return random.Next(3) == 0 ? Txn.DeleteAll(from, to) : Txn.DeleteInterval(from, to);
             default: return depth > 1 ? Txn.Nested(RandomTransaction(random, depth - 1)) : Txn.Get(Key(random));
         }
     }

@@ -31,6 +31,10 @@ internal static class Txn
     public static TransactionOperation DeleteAll(string start, string end) =>
         new() { Delete = new TransactionDelete { Key = Bytes(start), End = Bytes(end), ReturnPrevious = true } };
 
+    /// <summary>Unlike <see cref="DeleteAll"/>, it returns no previous values.</summary>
+    public static TransactionOperation DeleteInterval(string start, string end) =>
+        new() { Delete = new TransactionDelete { Key = Bytes(start), End = Bytes(end) } };
+
     public static TransactionOperation Nested(Transaction transaction) => new() { Transaction = transaction };
 
     public static Compare Value(string key, CompareRelation relation, string value) =>

@@ -1,0 +1,83 @@
+using System.Buffers.Binary;
+
+namespace KvStore.Storage.Engine;
+
+/// <summary>
+/// The tombstones of deleted intervals that are in the index but not yet in the record store. Readers do not notice the
+/// delay, because they build tombstones from the index (<see cref="JournalRecords"/>). A checkpoint includes all of
+/// them, and after a crash the Raft log deletes the interval again. The backlog has its own copy of the keys, so it is
+/// independent of compactions and splits. Only the thread that writes the store may use it.
+/// </summary>
+public sealed class TombstoneBacklog
+{
+    /// <summary>The tombstones that one step writes, which takes less than a millisecond.</summary>
+    public const int StepRecords = 512;
+
+    private const int FirstRunBytes = 256, RunBytes = 32 << 10;
+
+    private readonly IRecordStore _records;
+    private readonly Queue<Run> _runs = new();
+    private readonly byte[] _buffer = new byte[StoredRecord.BytesOf(StoredRecord.KeyBytesMax, 0)];
+    /// <summary>The last of <see cref="_runs"/>, or null if there is none.</summary>
+    private Run? _newest;
+
+    internal TombstoneBacklog(IRecordStore records) => _records = records;
+
+    public bool IsEmpty => _newest is null;
+
+    internal void Add(in RecordId id, ReadOnlySpan<byte> key)
+    {
+        int bytes = sizeof(ushort) + key.Length;
+        bool continues = _newest?.End == id;
+        if (!continues || _newest!.Room < bytes)
+            _runs.Enqueue(_newest = new Run(id, Math.Max(bytes, continues ? RunBytes : FirstRunBytes)));
+        _newest.Add(key);
+    }
+
+    /// <summary>Appends the oldest tombstones to the record store.</summary>
+    public void Write(long recordsMax)
+    {
+        while (recordsMax-- > 0 && _runs.TryPeek(out var run))
+        {
+            var id = run.First;
+            var key = run.Take();
+            var record = _buffer.AsSpan(0, StoredRecord.BytesOf(key.Length, 0));
+            StoredRecord.Write(record, id, new KeyState(default, id.Revision, 0, 0), RecordKind.Tombstone, key, [], 0);
+            _records.Append(id, record);
+            if (run.First == run.End) _runs.Dequeue();
+        }
+        if (_runs.Count == 0) _newest = null;
+    }
+
+    /// <summary>The keys of tombstones with consecutive ids, each preceded by its length.</summary>
+    private sealed class Run(RecordId first, int bytes)
+    {
+        private readonly byte[] _keys = GC.AllocateUninitializedArray<byte>(bytes);
+        private int _taken, _added;
+
+        public RecordId First { get; private set; } = first;
+
+        /// <summary>The id that follows the last tombstone.</summary>
+        public RecordId End { get; private set; } = first;
+
+        public int Room => _keys.Length - _added;
+
+        public void Add(ReadOnlySpan<byte> key)
+        {
+            BinaryPrimitives.WriteUInt16LittleEndian(_keys.AsSpan(_added), (ushort)key.Length);
+            key.CopyTo(_keys.AsSpan(_added + sizeof(ushort)));
+            _added += sizeof(ushort) + key.Length;
+            End = After(End);
+        }
+
+        public ReadOnlySpan<byte> Take()
+        {
+            int length = BinaryPrimitives.ReadUInt16LittleEndian(_keys.AsSpan(_taken));
+            _taken += sizeof(ushort) + length;
+            First = After(First);
+            return _keys.AsSpan(_taken - length, length);
+        }
+
+        private static RecordId After(in RecordId id) => new(id.Stay, id.Revision, id.Sub + 1);
+    }
+}
