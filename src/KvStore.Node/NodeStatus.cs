@@ -48,6 +48,9 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
     /// <summary>How often it has become the group's leader since the node's start.</summary>
     internal long TimesLed { get; init; }
 
+    /// <inheritdoc cref="ReplicaView.LeadersSeen"/>
+    internal long LeadersSeen { get; init; }
+
     /// <summary>The group's other members, as its leader sees them; none from who does not lead.</summary>
     internal IReadOnlyList<FollowerStatus> Followers { get; init; } = [];
 
@@ -89,7 +92,8 @@ public sealed record ReplicaStatus(GroupId Group, ReplicaId Replica, RaftRole Ro
             OldestPartAge = parts.Count == 0 ? default : PartResolver.AgeOf(parts[0], replica.GroupTimeAt(now)),
             TornTransactions = tornTransactions ?? [], Owned = machine?.Owned,
             CompleteAt = replica.HasCaughtUp ? replica.FreshSince : null,
-            TimesLed = replica.TimesLed, Followers = view.IsLeader ? replica.Followers : [],
+            TimesLed = replica.TimesLed, LeadersSeen = view.LeadersSeen,
+            Followers = view.IsLeader ? replica.Followers : [],
             Holds = replica.Machine?.Owned.All.SelectMany(HoldStatus.Of).ToArray() ?? [],
         };
     }

@@ -38,11 +38,11 @@ internal sealed class ClientApi(
     /// <summary>The same services for callers within the process. It is filled by <see cref="Create"/>.</summary>
     public LocalServices Local { get; } = new();
 
-    public void MapTo(WebApplication web, MonitoringService monitoring, DiskSpace disk)
+    public void MapTo(WebApplication web, MonitoringService monitoring, MetricReader metrics, DiskSpace disk)
     {
         var (services, gateway) = Create(monitoring, disk, web.Lifetime.ApplicationStopping);
         foreach (var service in services) web.MapGrpcService(_streams.Count(service));
-        gateway.MapTo(web);
+        gateway.MapTo(web, metrics, access.Metrics);
         web.MapGrpcHealthChecksService();
     }
 

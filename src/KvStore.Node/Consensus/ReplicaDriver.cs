@@ -439,7 +439,10 @@ internal sealed class ReplicaDriver
         if (before.Role == _raft.Role && before.Term == _raft.Term && before.Leader == leader
             && ReferenceEquals(before.Configuration, _raft.Configuration))
             return;
-        Replica.View = new ReplicaView(_raft.Role, _raft.Term, leader, _raft.Configuration);
+        Replica.View = new ReplicaView(_raft.Role, _raft.Term, leader, _raft.Configuration)
+        {
+            LeadersSeen = before.LeadersSeen + (leader != NodeId.None && leader != before.Leader ? 1 : 0),
+        };
         if (_raft.Role == RaftRole.Leader && before.Role != RaftRole.Leader) _followers.Clear(now);
         if (_raft.Role != RaftRole.Leader && before.Role == RaftRole.Leader)
             _proposals.LeadershipLost(now + _services.Options.ElectionTimeoutMax);

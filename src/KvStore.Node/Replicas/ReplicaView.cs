@@ -8,5 +8,8 @@ namespace KvStore.Node.Replicas;
 /// </summary>
 internal sealed record ReplicaView(RaftRole Role, Term Term, NodeId Leader, Configuration Configuration)
 {
+    /// <summary>How often the replica has learned of a new leader since the node's start.</summary>
+    public long LeadersSeen { get; init; }
+
     public bool IsLeader => Role == RaftRole.Leader;
 }

@@ -60,6 +60,7 @@ internal sealed class RoundTripMeter(NodeOptions options, RoundTrips published, 
             samples.Misses = 0;
             if (samples.Times.Count == SamplesMax) samples.Times.Dequeue();
             samples.Times.Enqueue(now - sent);
+            published.Samples.GetOrAdd(from, static _ => new()).Add(now - sent);
         }
     }
 

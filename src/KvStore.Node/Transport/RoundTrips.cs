@@ -1,3 +1,7 @@
+using System.Collections.Concurrent;
+using KvStore.Node.Measures;
+using KvStore.Raft;
+
 namespace KvStore.Node.Transport;
 
 /// <summary>
@@ -19,6 +23,9 @@ internal sealed class RoundTrips
 
     /// <summary>Sorted by node.</summary>
     public IReadOnlyList<PeerRoundTrip> Peers => _measured.Peers;
+
+    /// <summary>Every sample since the node's start, by peer.</summary>
+    public ConcurrentDictionary<NodeId, DurationCounts> Samples { get; } = [];
 
     /// <summary>The round trip to the most distant peer, without queueing.</summary>
     public TimeSpan Distance => _measured.Distance;

@@ -7,6 +7,7 @@ using KvStore.Server.Etcd.Gateway;
 using KvStore.Server.Etcd.Keys;
 using KvStore.Server.Etcd.Leases;
 using KvStore.Server.Etcd.Locking;
+using KvStore.Server.Etcd.Metrics;
 using KvStore.Server.Etcd.Watches;
 using KvStore.Server.Grpc;
 using KvStore.Server.Metrics;
@@ -48,13 +49,15 @@ internal sealed class EtcdApi
             KvStore.Etcd.V3.Locking.Lock.BindService(new EtcdLockService(queues)),
             KvStore.Etcd.V3.Locking.Election.BindService(new EtcdElectionService(queues, watches)),
         ];
+        var calls = new CallMetrics();
         Services =
         [
             .. services.Select(service =>
-                EtcdCalls.Wrap(StreamsEndWithServer.Wrap(UnservableCalls.Wrap(service), stopping), access)),
+                EtcdCalls.Wrap(StreamsEndWithServer.Wrap(UnservableCalls.Wrap(service), stopping), access, calls)),
         ];
         var methods = new GatewayMethods(Services, new GatewayAdmission(access.Gate, access.Callers));
-        Gateway = new JsonGateway(methods, new EtcdProbes(node, keyspaces, alarms));
+        Gateway = new JsonGateway(methods, new EtcdProbes(node, keyspaces, alarms),
+            new EtcdMetrics(node, keyspaces, revisions, alarms, disk, calls));
     }
 
     /// <summary>The same services as JSON over HTTP.</summary>

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Server.Access;
+using KvStore.Server.Etcd.Metrics;
 using KvStore.Server.Grpc;
 using Microsoft.AspNetCore.Http;
 
@@ -8,67 +9,95 @@ namespace KvStore.Server.Etcd;
 
 /// <summary>
 /// The outermost layer of every etcd service. It identifies the caller before the handler runs, because the keyspace
-/// and the relay depend on the caller, and it translates the handler's errors.
+/// and the relay depend on the caller, it translates the handler's errors, and it counts the call.
 /// </summary>
-internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, NodeAccess access) : PassingBinder(builder)
+internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, NodeAccess access, CallMetrics metrics)
+    : PassingBinder(builder)
 {
     private const string TokenHeader = "token";
     private const string Bearer = "Bearer ";
 
-    public static ServerServiceDefinition Wrap(ServerServiceDefinition service, NodeAccess access)
+    public static ServerServiceDefinition Wrap(ServerServiceDefinition service, NodeAccess access, CallMetrics metrics)
     {
         var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new EtcdCalls(builder, access));
+        service.BindService(new EtcdCalls(builder, access, metrics));
         return builder.Build();
     }
 
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        UnaryServerMethod<TRequest, TResponse>? handler) =>
-        Builder.AddMethod(method, async (TRequest request, ServerCallContext context) =>
+        UnaryServerMethod<TRequest, TResponse>? handler)
+    {
+        var counts = metrics.Add(method);
+        Builder.AddMethod(counts.CountingBytes(method), async (TRequest request, ServerCallContext context) =>
         {
+            var (began, code) = (counts.Begin(), StatusCode.OK);
             try
             {
                 if (access.Gate.IsOn)
                     await IdentifyAsync(access.Callers, context.GetHttpContext()).ConfigureAwait(false);
                 return await handler!(request, context).ConfigureAwait(false);
             }
-            catch (Exception e) when (Translate(e, context) is { } translated)
+            catch (Exception e) when (Translate(e, context, out code) is { } translated)
             {
                 throw translated;
             }
+            finally
+            {
+                counts.End(began, code);
+            }
         });
+    }
 
     public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Builder.AddMethod(method,
-            (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
-                StreamAsync(context, () => handler!(request, responses, context)));
-
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Builder.AddMethod(method,
-            (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
-                ServerCallContext context) => StreamAsync(context, () => handler!(requests, responses, context)));
-
-    private async Task StreamAsync(ServerCallContext context, Func<Task> run)
+        ServerStreamingServerMethod<TRequest, TResponse>? handler)
     {
+        var counts = metrics.Add(method);
+        Builder.AddMethod(counts.CountingBytes(method),
+            (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
+                StreamAsync(context, counts, () => handler!(request, responses, context)));
+    }
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+        DuplexStreamingServerMethod<TRequest, TResponse>? handler)
+    {
+        var counts = metrics.Add(method);
+        Builder.AddMethod(counts.CountingBytes(method),
+            (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
+                ServerCallContext context) =>
+                StreamAsync(context, counts, () => handler!(requests, responses, context)));
+    }
+
+    private async Task StreamAsync(ServerCallContext context, MethodCounts counts, Func<Task> run)
+    {
+        var (began, code) = (counts.Begin(), StatusCode.OK);
         try
         {
             if (access.Gate.IsOn) await IdentifyAsync(access.Callers, context.GetHttpContext()).ConfigureAwait(false);
             await run().ConfigureAwait(false);
         }
-        catch (Exception e) when (Translate(e, context) is { } translated)
+        catch (Exception e) when (Translate(e, context, out code) is { } translated)
         {
             throw translated;
         }
+        finally
+        {
+            counts.End(began, code);
+        }
     }
 
-    private static RpcException? Translate(Exception failure, ServerCallContext context) => failure switch
+    /// <summary>Returns etcd's error, or null if the failure stays as it is, and gives the call's status.</summary>
+    private static RpcException? Translate(Exception failure, ServerCallContext context, out StatusCode code)
     {
-        NodeException node => EtcdErrors.Translate(node.Error, context),
-        RpcException rpc when EtcdErrors.Translate(rpc, context) is var translated && translated != rpc => translated,
-        _ => null,
-    };
+        var translated = failure switch
+        {
+            NodeException node => EtcdErrors.Translate(node.Error, context),
+            RpcException rpc => EtcdErrors.Translate(rpc, context),
+            _ => null,
+        };
+        code = translated?.StatusCode
+            ?? (failure is OperationCanceledException or IOException ? StatusCode.Cancelled : StatusCode.Unknown);
+        return translated == failure ? null : translated;
+    }
 
     /// <summary>etcd clients send a bare token. The native handlers expect a bearer token.</summary>
     public static async ValueTask IdentifyAsync(Callers callers, HttpContext http)

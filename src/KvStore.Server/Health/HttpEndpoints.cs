@@ -15,12 +15,7 @@ internal static class HttpEndpoints
     public static RequestDelegate Create(KvNode node, NodeMetrics metrics, OtherPort advice, MetricsAccess access,
         ConsoleEndpoints? console)
     {
-        var scrape = access.Guard(context =>
-        {
-            context.Response.ContentType = "text/plain; version=0.0.4; charset=utf-8";
-            var text = PrometheusText.Of(metrics.Reader.Read());
-            return context.Response.Body.WriteAsync(Encoding.UTF8.GetBytes(text)).AsTask();
-        });
+        var scrape = access.Guard(context => PrometheusText.WriteAsync(context.Response, metrics.Reader.Read()));
         return context => context.Request.Path.Value?.TrimEnd('/').ToLowerInvariant() switch
         {
             "/healthz" => Answer(context, node.Failure?.Message),

@@ -8,7 +8,14 @@ namespace KvStore.Server.Metrics;
 /// <param name="Kind">What its values are.</param>
 /// <param name="Series">Each with its labels.</param>
 internal sealed record MetricFamily(string Name, string Description, MetricKind Kind,
-    IReadOnlyList<MetricSeries> Series);
+    IReadOnlyList<MetricSeries> Series)
+{
+    public static MetricFamily Gauge(string name, string description, double value) =>
+        new(name, description, MetricKind.Gauge, [new([], value)]);
+
+    public static MetricFamily Counter(string name, string description, double value) =>
+        new(name, description, MetricKind.Counter, [new([], value)]);
+}
 
 /// <param name="Labels">Names and values.</param>
 /// <param name="Value">0 in a histogram.</param>

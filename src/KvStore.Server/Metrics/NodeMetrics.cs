@@ -117,6 +117,19 @@ internal sealed class NodeMetrics : IDisposable
             description: "Time spent in stalls of more than 100 ms, by cause.");
     }
 
+    public void DescribeTraffic(TcpTransport transport)
+    {
+        PerPeer("kvstore_peer_sent_bytes_total", traffic => traffic.SentBytes, "Bytes sent to another node, by node.");
+        PerPeer("kvstore_peer_received_bytes_total", traffic => traffic.ReceivedBytes,
+            "Bytes received from another node, by node.");
+        PerPeer("kvstore_peer_dropped_frames_total", traffic => traffic.DroppedFrames,
+            "Messages to another node that were dropped for lack of a working connection, by node. Investigate if it "
+            + "increases steadily.");
+
+        void PerPeer(string name, Func<PeerTraffic, long> value, string description) => Counters(name,
+            () => transport.Traffic.Select(peer => Of(value(peer.Traffic), ("node", peer.Node.Value))), description);
+    }
+
     /// <summary>Adds the metrics of cloned and rolled-back data directories.</summary>
     public void DescribeCopies(PeerProcesses processes)
     {

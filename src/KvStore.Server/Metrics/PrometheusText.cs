@@ -1,12 +1,19 @@
 using System.Globalization;
 using System.Text;
 using KvStore.Node.Measures;
+using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Metrics;
 
 /// <summary>Prometheus' text format (version 0.0.4).</summary>
 internal static class PrometheusText
 {
+    public static Task WriteAsync(HttpResponse response, IEnumerable<MetricFamily> families)
+    {
+        response.ContentType = "text/plain; version=0.0.4; charset=utf-8";
+        return response.Body.WriteAsync(Encoding.UTF8.GetBytes(Of(families))).AsTask();
+    }
+
     public static string Of(IEnumerable<MetricFamily> families)
     {
         var text = new StringBuilder();

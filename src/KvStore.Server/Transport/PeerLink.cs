@@ -55,6 +55,8 @@ internal sealed class PeerLink
         _thread.Start();
     }
 
+    public PeerTraffic Traffic { get; } = new();
+
     /// <summary>Where the node may be, the likeliest first.</summary>
     public void SetAddresses(IReadOnlyList<string> addresses)
     {
@@ -93,11 +95,16 @@ internal sealed class PeerLink
         _transport.Copies?.Stamp(frame);
         lock (_lock)
         {
-            if (_socket is null) return;
+            if (_socket is null)
+            {
+                Traffic.CountDropped();
+                return;
+            }
             var encoded = PeerFraming.Encode(frame);
             if (_queuedBytes + encoded.Count > QueuedBytesMax)
             {
                 ArrayPool<byte>.Shared.Return(encoded.Array!);
+                Traffic.CountDropped();
                 dropped = true;
             }
             else
@@ -201,6 +208,7 @@ internal sealed class PeerLink
                 return false;
             }
 
+            Traffic.CountSent(sent);
             _sentOfFirst += sent;
             if (_sentOfFirst < first.Count) continue;
             _queue.Dequeue();

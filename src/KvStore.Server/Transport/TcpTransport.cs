@@ -93,6 +93,9 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
     /// <summary>The process that is admitted for each other node.</summary>
     internal PeerProcesses Processes { get; } = new();
 
+    internal IEnumerable<(NodeId Node, PeerTraffic Traffic)> Traffic =>
+        _published.Select(link => (link.Key, link.Value.Traffic));
+
     /// <summary>Where it listens, once started.</summary>
     public IPEndPoint? LocalEndPoint => _listener?.LocalEndPoint as IPEndPoint;
 
@@ -348,12 +351,14 @@ internal sealed class TcpTransport(IPEndPoint listen, ILogger<TcpTransport> logg
             socket.ReceiveTimeout = 0;
             LinkTo(from)?.Hurry();
             var isCounted = tls is not null || Tls is null;
+            var traffic = LinkTo(from)?.Traffic;
             SeenRun? run = null;
             while (frames.TryRead(out body))
             {
                 // One that only greets asks whether there is TLS.
                 if (!isCounted) Plain?.Count(PlainConnections.Nodes);
                 isCounted = true;
+                traffic?.CountReceived(body.Length);
                 var frame = PeerFrame.Parser.ParseFrom(body);
                 Copies?.Observe(hello, frame, ref run);
                 if (frame.Probe != 0) Send(from, new PeerFrame { ProbeAnswer = frame.Probe });

@@ -92,7 +92,7 @@ public sealed class StartTests : IDisposable
             request.Headers.Host = "localhost:8301";
             using var answer = await http.SendAsync(request);
             Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
-            using var atClients = new HttpRequestMessage(HttpMethod.Get, $"http://{node.Options.ClientAddress}/metrics")
+            using var atClients = new HttpRequestMessage(HttpMethod.Get, $"http://{node.Options.ClientAddress}/healthz")
             {
                 Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact,
             };

@@ -105,6 +105,15 @@ public sealed class EtcdAuthTests(UserCluster cluster) : IClassFixture<UserClust
     }
 
     [Fact]
+    public async Task The_metrics_on_the_client_port_need_a_permission()
+    {
+        var metrics = new Uri($"https://{cluster.Homes[0].Options.ClientAddress}/metrics");
+        using var anonymous = await cluster.Http(null).GetAsync(metrics);
+        using var user = await cluster.Http(cluster.Authority.MakeClient(await AddUserAsync("mia"))).GetAsync(metrics);
+        Assert.Equal((HttpStatusCode.Unauthorized, HttpStatusCode.Forbidden), (anonymous.StatusCode, user.StatusCode));
+    }
+
+    [Fact]
     public async Task A_node_that_requires_TLS_serves_no_JSON_in_plain_text()
     {
         using var response =

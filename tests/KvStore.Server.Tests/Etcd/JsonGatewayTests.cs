@@ -122,6 +122,10 @@ public sealed class JsonGatewayTests(SingleNode node) : IClassFixture<SingleNode
     [InlineData("/health", """{"health":"true","reason":""}""")]
     [InlineData("/livez", "ok\n")]
     [InlineData("/readyz", "ok\n")]
+    [InlineData("/livez/serializable_read", "ok\n")]
+    [InlineData("/readyz/linearizable_read?verbose", "[+]linearizable_read ok\nok\n")]
+    [InlineData("/readyz?verbose&exclude=data_corruption&exclude=non_learner",
+        "[+]serializable_read ok\n[+]linearizable_read ok\nok\n")]
     public async Task Probes_answer_as_etcd_does(string path, string expected) =>
         Assert.Equal(expected, await _http.GetStringAsync(new Uri(path, UriKind.Relative)));
 

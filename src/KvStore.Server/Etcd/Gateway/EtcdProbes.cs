@@ -1,6 +1,7 @@
 using KvStore.Etcd.V3;
 using KvStore.Node;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 
 namespace KvStore.Server.Etcd.Gateway;
 
@@ -32,11 +33,19 @@ internal sealed class EtcdProbes(KvNode node, EtcdKeyspaces keyspaces, EtcdAlarm
         });
     }
 
-    public Task LiveAsync(HttpContext http) => WriteTextAsync(http, node.Failure?.Message);
+    public Task LiveAsync(HttpContext http) => WriteChecksAsync(http, ("serializable_read", node.Failure?.Message));
 
-    /// <summary>A node whose disk is full is ready, because it still serves reads and deletes.</summary>
-    public Task ReadyAsync(HttpContext http) =>
-        WriteTextAsync(http, node.NotReadyReason ?? KeyspaceProblem(http, name => name == "CORRUPT"));
+    /// <summary>
+    /// A node whose disk is full is ready, because it still serves reads and deletes. No node is a learner in etcd's
+    /// sense, because every node serves every call.
+    /// </summary>
+    public Task ReadyAsync(HttpContext http)
+    {
+        var unusable = node.Failure?.Message ?? KeyspaceProblem(http, _ => false);
+        return WriteChecksAsync(http,
+            ("data_corruption", unusable is null ? KeyspaceProblem(http, name => name == "CORRUPT") : null),
+            ("serializable_read", unusable), ("linearizable_read", node.NotReadyReason), ("non_learner", null));
+    }
 
     private string? KeyspaceProblem(HttpContext http, Func<string, bool> alarmCounts)
     {
@@ -52,10 +61,23 @@ internal sealed class EtcdProbes(KvNode node, EtcdKeyspaces keyspaces, EtcdAlarm
         }
     }
 
-    private static Task WriteTextAsync(HttpContext http, string? problem)
+    /// <summary>A subpath selects one check, <c>exclude=NAME</c> skips one, and <c>verbose</c> lists them.</summary>
+    private static Task WriteChecksAsync(HttpContext http, params (string Name, string? Problem)[] all)
     {
-        if (problem is not null) http.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+        var (query, selected) = (http.Request.Query, http.GetRouteValue("check") as string);
         http.Response.ContentType = "text/plain; charset=utf-8";
-        return http.Response.WriteAsync($"{problem ?? "ok"}\n", http.RequestAborted);
+        if (selected is not null && !all.Any(check => check.Name == selected))
+        {
+            http.Response.StatusCode = StatusCodes.Status404NotFound;
+            return http.Response.WriteAsync(
+                $"The checks are: {string.Join(", ", all.Select(check => check.Name))}\n", http.RequestAborted);
+        }
+        var checks = Array.FindAll(all,
+            check => (selected ?? check.Name) == check.Name && !query["exclude"].Contains(check.Name));
+        var hasFailed = checks.Any(check => check.Problem is not null);
+        if (hasFailed) http.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+        var lines = !hasFailed && !query.ContainsKey("verbose") ? [] : checks.Select(
+            check => check.Problem is null ? $"[+]{check.Name} ok\n" : $"[-]{check.Name} failed: {check.Problem}\n");
+        return http.Response.WriteAsync(string.Concat(lines) + (hasFailed ? "" : "ok\n"), http.RequestAborted);
     }
 }

@@ -1,4 +1,7 @@
 using Grpc.Core;
+using KvStore.Server.Access;
+using KvStore.Server.Etcd.Metrics;
+using KvStore.Server.Metrics;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -9,19 +12,20 @@ using BadHttpRequestException = Microsoft.AspNetCore.Http.BadHttpRequestExceptio
 namespace KvStore.Server.Etcd.Gateway;
 
 /// <summary>Serves the etcd API as JSON over HTTP, by calling the same handlers as gRPC does.</summary>
-internal sealed class JsonGateway(GatewayMethods methods, EtcdProbes probes)
+internal sealed class JsonGateway(GatewayMethods methods, EtcdProbes probes, EtcdMetrics metrics)
 {
     /// <summary>HTTP/1.1 has one request per connection at a time, so closing it affects no other call.</summary>
     private static readonly MinDataRate SlowestReader = new(bytesPerSecond: 240, TimeSpan.FromSeconds(30));
 
-    public void MapTo(IEndpointRouteBuilder routes)
+    public void MapTo(IEndpointRouteBuilder routes, MetricReader reader, MetricsAccess access)
     {
         routes.Map("/v3/{**path}", Guarded(CallAsync));
         routes.Map("/v3beta/{**path}", Guarded(CallAsync));
         routes.Map("/version", Guarded(EtcdProbes.VersionAsync));
         routes.Map("/health", Guarded(probes.HealthAsync));
-        routes.Map("/livez", Guarded(probes.LiveAsync));
-        routes.Map("/readyz", Guarded(probes.ReadyAsync));
+        routes.Map("/livez/{check?}", Guarded(probes.LiveAsync));
+        routes.Map("/readyz/{check?}", Guarded(probes.ReadyAsync));
+        routes.Map("/metrics", Guarded(access.Guard(http => metrics.ServeAsync(http, reader))));
     }
 
     private static RequestDelegate Guarded(RequestDelegate handler) => async http =>

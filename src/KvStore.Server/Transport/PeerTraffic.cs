@@ -1,0 +1,17 @@
+namespace KvStore.Server.Transport;
+
+/// <summary>Counts the frames that were exchanged with one other node. Thread-safe.</summary>
+internal sealed class PeerTraffic
+{
+    private long _sentBytes, _receivedBytes, _droppedFrames;
+
+    public long SentBytes => Interlocked.Read(ref _sentBytes);
+    public long ReceivedBytes => Interlocked.Read(ref _receivedBytes);
+
+    /// <summary>The frames that were not sent, because there was no connection or its queue was full.</summary>
+    public long DroppedFrames => Interlocked.Read(ref _droppedFrames);
+
+    public void CountSent(int bytes) => Interlocked.Add(ref _sentBytes, bytes);
+    public void CountReceived(int bytes) => Interlocked.Add(ref _receivedBytes, bytes);
+    public void CountDropped() => Interlocked.Increment(ref _droppedFrames);
+}
