@@ -29,6 +29,8 @@ internal sealed class MigrateCommand
         Flag("--abandon", "Discard the copied keys, and open the empty keyspace to clients");
     private readonly Option<bool> _skipHistory = Flag("--skip-history",
         "Begin at etcd's current revision instead of its oldest. Watches from earlier revisions cannot resume");
+    private readonly Option<bool> _fullHistory =
+        Flag("--full-history", "Copy even a long history, although that stalls the writes of etcd");
     private readonly Option<bool> _skipVerify =
         Flag("--skip-verify", "With --cut-over: compare only the number of keys, for example after --verify");
 
@@ -38,13 +40,14 @@ internal sealed class MigrateCommand
     };
 
     private Option<bool>[] Modes => [_once, _verify, _cutOver, _status, _abandon];
+    private Option<bool>[] Histories => [_skipHistory, _fullHistory];
 
     public static Command Build(CommandBuilder builder)
     {
         var migrate = new MigrateCommand();
         var command = CommandBuilder.New("migrate", Does, "kvctl etcd migrate --status");
         migrate._source.AddTo(command);
-        foreach (var option in (Option[])[.. migrate.Modes, migrate._skipHistory, migrate._skipVerify])
+        foreach (var option in (Option[])[.. migrate.Modes, .. migrate.Histories, migrate._skipVerify])
             command.Add(option);
         command.Add(migrate._quietFor);
         return builder.Runs(command, migrate.RunAsync);
@@ -54,8 +57,11 @@ internal sealed class MigrateCommand
 
     private async Task<ExitCode> RunAsync(ParseResult parsed, CommandContext context, CancellationToken token)
     {
-        if (Modes.Where(parsed.GetValue).ToList() is [var one, var other, ..])
-            throw new CommandException(ExitCode.Usage, $"{one.Name} and {other.Name} cannot be combined");
+        foreach (var alternatives in (Option<bool>[][])[Modes, Histories])
+        {
+            if (alternatives.Where(parsed.GetValue).ToList() is [var one, var other, ..])
+                throw new CommandException(ExitCode.Usage, $"{one.Name} and {other.Name} cannot be combined");
+        }
         if (!parsed.GetValue(_cutOver) && (parsed.GetValue(_skipVerify) || parsed.GetValue(_quietFor) is not null))
             throw new CommandException(ExitCode.Usage, "--skip-verify and --quiet-for require --cut-over");
         var quietPeriod = Durations.Parse(parsed.GetValue(_quietFor) ?? "10s", _quietFor.Name, TimeSpan.FromHours(1));
@@ -88,7 +94,8 @@ internal sealed class MigrateCommand
         using var reporter = new MigrationReporter(context.Console);
         var replication = new Replication(source, cluster.Migrations, reporter);
         var verification = new Verification(source, cluster, reporter, context.Show);
-        var history = parsed.GetValue(_skipHistory) ? HistoryToCopy.None : HistoryToCopy.All;
+        var history = parsed.GetValue(_skipHistory) ? HistoryToCopy.None
+            : parsed.GetValue(_fullHistory) ? HistoryToCopy.All : HistoryToCopy.AllIfShort;
         var status = await replication.BeginOrResumeAsync(keyspace, history, token).ConfigureAwait(false);
         if (status.IsCompleted)
         {

@@ -38,19 +38,15 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
     public Task<RangeResponse> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
         CallAsync((channel, options) => new KV.KVClient(channel).RangeAsync(request, options), cancellationToken);
 
-    /// <summary>Returns keys that exist at the revision, in the given order.</summary>
+    /// <summary>
+    /// Returns keys that exist at the revision, in the given order. Each key has its own call, because a full etcd
+    /// before 3.5.7 refuses even a transaction that only reads, and raises its NOSPACE alarm.
+    /// </summary>
     /// <exception cref="SourceCompactedException">The revision has been compacted.</exception>
     public async Task<IEnumerable<KeyValue>> GetAsync(IEnumerable<ByteString> keys, long revision,
-        CancellationToken cancellationToken)
-    {
-        var request = new TxnRequest
-        {
-            Success = { keys.Select(key => new RequestOp { RequestRange = new() { Key = key, Revision = revision } }) },
-        };
-        var response = await CallAsync((channel, options) => new KV.KVClient(channel).TxnAsync(request, options),
-            cancellationToken).ConfigureAwait(false);
-        return response.Responses.SelectMany(each => each.ResponseRange.Kvs);
-    }
+        CancellationToken cancellationToken) =>
+        (await Task.WhenAll(keys.Select(key => RangeAsync(new() { Key = key, Revision = revision }, cancellationToken)))
+            .ConfigureAwait(false)).SelectMany(response => response.Kvs);
 
     /// <summary>Returns the granted TTL of each lease in seconds.</summary>
     public async Task<Dictionary<long, long>> LeasesAsync(CancellationToken cancellationToken)

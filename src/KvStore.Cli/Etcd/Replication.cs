@@ -13,10 +13,13 @@ namespace KvStore.Cli.Etcd;
 /// </summary>
 internal sealed class Replication(EtcdSource source, KvMigrations migrations, MigrationReporter reporter)
 {
-    private const int KeysPerPage = 10_000;
+    private const int KeysPerPage = 10_000, ConcurrentReads = 64;
 
-    /// <summary>By default, etcd accepts 128 operations in a transaction.</summary>
-    private const int ValuesPerRead = 64;
+    /// <summary>
+    /// For every 1,000 revisions that it sends to a watch, etcd decodes all remaining ones while its writes wait. A
+    /// client cannot shorten those stalls, because a watch has no last revision.
+    /// </summary>
+    private const int HarmlessRevisionsMax = 20_000;
 
     private static readonly TimeSpan LagInterval = TimeSpan.FromSeconds(1);
 
@@ -34,6 +37,10 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
         {
             var baseRevision = history == HistoryToCopy.None
                 ? head.Revision : await _history.OldestRevisionAsync(cancellationToken).ConfigureAwait(false);
+            if (history == HistoryToCopy.AllIfShort && head.Revision - baseRevision > HarmlessRevisionsMax)
+                throw new CommandException(ExitCode.Error, $"etcd has {head.Revision - baseRevision} revisions of "
+                    + $"history, and reading more than {HarmlessRevisionsMax} stalls its writes. Compact etcd first, "
+                    + "or pass --skip-history. If etcd serves no clients, pass --full-history.");
             status = await migrations.BeginAsync(keyspace, name, (ulong)baseRevision, cancellationToken)
                 .ConfigureAwait(false);
         }
@@ -123,7 +130,7 @@ internal sealed class Replication(EtcdSource source, KvMigrations migrations, Mi
         {
             var keys = await ListAsync(revision, (long)status.Revision, cancellationToken).ConfigureAwait(false);
             var copied = 0;
-            foreach (var chunk in keys.OrderBy(each => each.Modified).Select(each => each.Key).Chunk(ValuesPerRead))
+            foreach (var chunk in keys.OrderBy(each => each.Modified).Select(each => each.Key).Chunk(ConcurrentReads))
             {
                 reporter.Progress($"copying revision {revision}: {copied} of {keys.Count} keys");
                 foreach (var record in await source.GetAsync(chunk, revision, cancellationToken).ConfigureAwait(false))

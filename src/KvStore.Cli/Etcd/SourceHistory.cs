@@ -16,24 +16,15 @@ internal sealed class SourceHistory(EtcdSource source)
     /// <summary>Returns the oldest revision at which the keys can be read.</summary>
     public async Task<long> OldestRevisionAsync(CancellationToken cancellationToken)
     {
-        try
+        if (await IsReadableAsync(1, cancellationToken).ConfigureAwait(false)) return 1;
+        // Only a watch reports the compaction revision.
+        var started = Stopwatch.GetTimestamp();
+        await foreach (var response in WatchAsync(new() { StartRevision = 1 }, cancellationToken).ConfigureAwait(false))
         {
-            await source.RangeAsync(new RangeRequest { Key = EtcdSource.Unbounded, Revision = 1 }, cancellationToken)
-                .ConfigureAwait(false);
-            return 1;
+            if (response.CompactRevision > 0) return response.CompactRevision;
+            if (Stopwatch.GetElapsedTime(started) > source.Timeout) break;
         }
-        catch (SourceCompactedException)
-        {
-            // Only a watch reports the compaction revision.
-            var started = Stopwatch.GetTimestamp();
-            await foreach (var response in ReadAsync(new() { StartRevision = 1 }, cancellationToken)
-                .ConfigureAwait(false))
-            {
-                if (response.CompactRevision > 0) return response.CompactRevision;
-                if (Stopwatch.GetElapsedTime(started) > source.Timeout) break;
-            }
-            throw Interrupted("it did not report the compaction revision");
-        }
+        throw Interrupted("it did not report the compaction revision");
     }
 
     /// <summary>
@@ -59,11 +50,61 @@ internal sealed class SourceHistory(EtcdSource source)
     }
 
     /// <summary>
-    /// Yields the responses of a watch without end. <see cref="Idle"/> precedes each wait, and follows each second
-    /// of waiting.
+    /// Yields the responses of a watch. <see cref="Idle"/> precedes each wait, and follows each second of waiting. The
+    /// only end is a response that has a compaction revision.
     /// </summary>
+    /// <remarks>
+    /// Some releases of etcd omit the deletions of the compaction revision without an error. So the revision before the
+    /// first one must still be readable, and a skipped revision counts as a compaction.
+    /// </remarks>
     /// <exception cref="CommandException">The watch was interrupted or refused.</exception>
     public async IAsyncEnumerable<WatchResponse> ReadAsync(WatchCreateRequest request,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var newest = request.StartRevision - 1;
+        if (await IsReadableAsync(newest, cancellationToken).ConfigureAwait(false))
+        {
+            await foreach (var response in WatchAsync(request, cancellationToken).ConfigureAwait(false))
+            {
+                if (response.CompactRevision > 0 || !TryAdvance(ref newest, response)) break;
+                yield return response;
+            }
+        }
+        yield return new WatchResponse { CompactRevision = newest + 1 };
+    }
+
+    /// <summary>Moves <paramref name="newest"/> past the events, and returns false if they skip a revision.</summary>
+    internal static bool TryAdvance(ref long newest, WatchResponse response)
+    {
+        foreach (var change in response.Events)
+        {
+            if (change.Kv.ModRevision > newest + 1) return false;
+            newest = change.Kv.ModRevision;
+        }
+        return true;
+    }
+
+    /// <summary>Returns an error after which a new watch may succeed, and selects another endpoint for it.</summary>
+    public CommandException Interrupted(string reason)
+    {
+        source.FailOver();
+        return new CommandException(ExitCode.Unavailable, $"the watch on etcd was interrupted: {reason}");
+    }
+
+    private async Task<bool> IsReadableAsync(long revision, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await source.GetAsync([EtcdSource.Unbounded], revision, cancellationToken).ConfigureAwait(false);
+            return true;
+        }
+        catch (SourceCompactedException)
+        {
+            return false;
+        }
+    }
+
+    private async IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         (request.Key, request.RangeEnd, request.Fragment) = (EtcdSource.Unbounded, EtcdSource.Unbounded, true);
@@ -84,13 +125,6 @@ internal sealed class SourceHistory(EtcdSource source)
                 throw new CommandException(ExitCode.Error, $"etcd refused to watch all keys: {response.CancelReason}");
             yield return response;
         }
-    }
-
-    /// <summary>Returns an error after which a new watch may succeed, and selects another endpoint for it.</summary>
-    public CommandException Interrupted(string reason)
-    {
-        source.FailOver();
-        return new CommandException(ExitCode.Unavailable, $"the watch on etcd was interrupted: {reason}");
     }
 
     /// <summary>A failure is a result, because the reader may leave without awaiting the last call.</summary>

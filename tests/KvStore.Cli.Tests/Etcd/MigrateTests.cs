@@ -110,6 +110,56 @@ public sealed class MigrateTests : IDisposable
     }
 
     [EtcdFact]
+    public async Task A_full_etcd_is_copied_and_a_deletion_at_its_compaction_revision_is_not_lost()
+    {
+        await using var scene = await StartAsync(nodes: 1, "--quota-backend-bytes", "262144");
+        await scene.PutAsync("a");
+        Succeeded(await scene.MigrateAsync("--once"));
+        var deletion = await scene.Source.TxnAsync(new()
+        {
+            Success =
+            {
+                new RequestOp { RequestDeleteRange = new() { Key = Bytes("a") } },
+                new RequestOp { RequestPut = new() { Key = Bytes("b") } },
+            },
+        });
+        await scene.Source.CompactAsync(new() { Revision = deletion.Header.Revision, Physical = true });
+        AssertFailed(1, "etcd has compacted revision 3", await scene.MigrateAsync("--once"));
+        Succeeded(await scene.RunAsync("--abandon"));
+
+        await Assert.ThrowsAsync<RpcException>(async () =>
+        {
+            while (true) await scene.PutAsync("b", new string('x', 200));
+        });
+        Succeeded(await scene.CutOverAsync("--skip-history"));
+        await scene.AssertEqualAsync();
+    }
+
+    [Fact]
+    public void A_revision_that_a_watch_skips_is_noticed()
+    {
+        var newest = 4L;
+        Assert.True(Cli.Etcd.SourceHistory.TryAdvance(ref newest, EventsAt(5, 5, 6)));
+        Assert.False(Cli.Etcd.SourceHistory.TryAdvance(ref newest, EventsAt(6, 7, 9)));
+        Assert.Equal(7, newest);
+
+        static WatchResponse EventsAt(params long[] revisions) =>
+            new() { Events = { revisions.Select(revision => new Event { Kv = new() { ModRevision = revision } }) } };
+    }
+
+    [EtcdFact]
+    public async Task A_long_history_is_copied_only_on_request()
+    {
+        await using var scene = await StartAsync();
+        await Parallel.ForAsync(0, 20_001, new ParallelOptions { MaxDegreeOfParallelism = 256 },
+            async (_, _) => await scene.PutAsync("a"));
+        AssertFailed(1, "has 20001 revisions of history", await scene.MigrateAsync("--once"));
+        AssertState("none", await scene.RunAsync("--status", "-o", "json"));
+        Succeeded(await scene.CutOverAsync("--full-history"));
+        await scene.AssertEqualAsync(revision: 2);
+    }
+
+    [EtcdFact]
     public async Task The_expiry_of_a_lease_in_etcd_is_not_taken_for_a_client_write()
     {
         await using var etcd = await EtcdProcess.StartAsync();
@@ -187,6 +237,7 @@ public sealed class MigrateTests : IDisposable
     [Theory]
     [InlineData("specify the client URLs")]
     [InlineData("cannot be combined", "--status", "--abandon")]
+    [InlineData("cannot be combined", "--skip-history", "--full-history")]
     [InlineData("require --cut-over", "--skip-verify")]
     [InlineData("not a valid endpoint", "--from", "ftp://127.0.0.1:1")]
     [InlineData("use --from-user", "--from", "http://root:secret@127.0.0.1:1")]
