@@ -4,7 +4,7 @@ using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Etcd.Translation;
 
-/// <summary>Translates one of etcd's comparisons to one or two native conditions.</summary>
+/// <summary>Translates one of etcd's comparisons to native conditions, or evaluates it.</summary>
 internal static class CompareTranslation
 {
     public static void Add(Compare compare, ICollection<Native.Compare> conditions)
@@ -24,6 +24,18 @@ internal static class CompareTranslation
         }
         conditions.Add(Translate(compare, On(interval)));
     }
+
+    /// <summary>Evaluates a comparison on the keys that its interval contains.</summary>
+    public static bool Holds(Compare compare, IReadOnlyCollection<KeyValue> found) =>
+        found.Count == 0 ? HoldsForMissingKey(compare) : found.All(entry => Accepts(compare, compare.Target switch
+        {
+            CompareTarget.Value => entry.Value.Span.SequenceCompareTo(compare.Value.Span),
+            CompareTarget.Version => entry.Version.CompareTo(compare.Version),
+            CompareTarget.Create => entry.CreateRevision.CompareTo(compare.CreateRevision),
+            CompareTarget.Mod => entry.ModRevision.CompareTo(compare.ModRevision),
+            CompareTarget.Lease => entry.Lease.CompareTo(compare.Lease),
+            _ => 0,
+        }));
 
     private static Native.Compare Translate(Compare compare, Native.Compare condition)
     {
@@ -60,14 +72,17 @@ internal static class CompareTranslation
         compare is { Target: CompareTarget.Lease, Result: CompareResult.Equal or CompareResult.NotEqual };
 
     private static bool HoldsForMissingKey(Compare compare) =>
-        compare.Target != CompareTarget.Value && compare.Result switch
-        {
-            CompareResult.Equal => NumberOf(compare) == 0,
-            CompareResult.NotEqual => NumberOf(compare) != 0,
-            CompareResult.Greater => NumberOf(compare) < 0,
-            CompareResult.Less => NumberOf(compare) > 0,
-            _ => true,
-        };
+        compare.Target != CompareTarget.Value && Accepts(compare, 0L.CompareTo(NumberOf(compare)));
+
+    /// <param name="order">The sign of the stored field minus the operand.</param>
+    private static bool Accepts(Compare compare, int order) => compare.Result switch
+    {
+        CompareResult.Equal => order == 0,
+        CompareResult.NotEqual => order != 0,
+        CompareResult.Greater => order > 0,
+        CompareResult.Less => order < 0,
+        _ => true,
+    };
 
     /// <summary>As in etcd, the operand is 0 if the request sets another field than its target names.</summary>
     private static long NumberOf(Compare compare) => compare.Target switch

@@ -9,11 +9,6 @@ namespace KvStore.Etcd.Translation;
 /// </summary>
 internal static class TxnTranslation
 {
-    /// <summary>False for a transaction that consists of empty transactions, which the native API refuses.</summary>
-    public static bool NamesKey(TxnRequest request) =>
-        request.Compare.Count > 0 || request.Success.Concat(request.Failure)
-            .Any(static operation => operation.RequestTxn is not { } nested || NamesKey(nested));
-
     public static Native.TransactionRequest ToNative(TxnRequest request)
     {
         var native = new Native.TransactionRequest();
@@ -22,18 +17,6 @@ internal static class TxnTranslation
         for (var i = 0; i < request.Failure.Count; i++) native.Failure.Add(ToNative(request.Failure[i]));
         return native;
     }
-
-    /// <summary>Returns the result of a transaction that names no key.</summary>
-    public static Native.TransactionResponse ResultWithoutKeys(TxnRequest request, ulong revision) => new()
-    {
-        Succeeded = true,
-        Revision = revision,
-        Results =
-        {
-            request.Success.Select(
-                nested => new Native.TransactionResult { Transaction = ResultWithoutKeys(nested.RequestTxn, 0) }),
-        },
-    };
 
     /// <summary>
     /// Returns the response, whose outermost header the caller sets. As in etcd, the header of each result has the

@@ -1,5 +1,6 @@
 using KvStore.Node;
 using KvStore.Node.Reads;
+using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Server.Etcd;
@@ -25,8 +26,14 @@ internal sealed class EtcdRevisions(KvNode node)
     public long Applied(EtcdKeyspace keyspace) => (long)StoreOf(keyspace).Revision.Value;
 
     /// <exception cref="NodeException">This node has no replica.</exception>
-    public RangeReader StoreOf(EtcdKeyspace keyspace) =>
-        node.Reads.Applied(keyspace.Group).Find(keyspace.Range.Id)?.Store
+    public RangeReader StoreOf(EtcdKeyspace keyspace) => RangeOf(keyspace).Store;
+
+    /// <summary>Returns the revision of the newest <c>Compact</c> call that this node has applied.</summary>
+    /// <exception cref="NodeException">This node has no replica.</exception>
+    public long Compacted(EtcdKeyspace keyspace) => (long)RangeOf(keyspace).RequestedCompaction.Value;
+
+    private OwnedRange RangeOf(EtcdKeyspace keyspace) =>
+        node.Reads.Applied(keyspace.Group).Find(keyspace.Range.Id)
         ?? throw new NodeException(new NodeError(NodeErrorCode.Unavailable,
             $"this node does not hold the keyspace '{keyspace.Name}' at the moment"));
 }

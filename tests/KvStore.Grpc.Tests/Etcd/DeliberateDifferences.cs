@@ -56,7 +56,7 @@ internal static class DeliberateDifferences
 
     /// <summary>
     /// As etcd 3.6, a watch from the compaction revision gets all events of that revision. etcd 3.4 omits deletions, so
-    /// the expected events come from an earlier watch. Only KvStore may have their previous values.
+    /// the expected events come from an earlier watch.
     /// </summary>
     public static bool IsAtCompaction(Event change, long compacted) => change.Kv.ModRevision == compacted;
 

@@ -68,7 +68,6 @@ internal sealed class WatchComparison(ChannelBase etcd, ChannelBase kvStore, Sto
             Events = { Matching(watch).Where(IsAtCompaction), _theirs.EventsOf(id).Where(e => !IsAtCompaction(e)) },
         };
         var actual = new WatchResponse { Events = { _ours.EventsOf(id) } };
-        foreach (var change in actual.Events.Where(IsAtCompaction)) change.PrevKv = null;
         findings.CompareEvents(watch.Request, expected.Events, actual.Events);
 
         bool IsAtCompaction(Event change) => DeliberateDifferences.IsAtCompaction(change, watch.Compacted);

@@ -21,9 +21,11 @@ public sealed class JsonTranscodingTests
         }.SelectMany(service => service.Methods),
     ];
 
+    /// <summary>etcd serves RangeStream only over gRPC.</summary>
     [Fact]
     public void Every_method_has_a_path() =>
-        Assert.Equal(Methods.Select(method => $"/{method.Service.FullName}/{method.Name}").Order(),
+        Assert.Equal(Methods.Where(method => method.Name != "RangeStream")
+                .Select(method => $"/{method.Service.FullName}/{method.Name}").Order(),
             GatewayPaths.Methods.Values.Distinct().Order());
 
     /// <summary>The library's formatter needs reflection, so only tests can use it.</summary>

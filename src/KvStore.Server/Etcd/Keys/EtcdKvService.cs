@@ -33,6 +33,15 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
         return _ranges.ReadAsync(keyspaces.Of(context), request, context);
     }
 
+    public override async Task RangeStream(RangeRequest request,
+        IServerStreamWriter<RangeStreamResponse> responseStream, ServerCallContext context)
+    {
+        RequestChecks.Check(request);
+        await foreach (var part in _ranges.StreamAsync(keyspaces.Of(context), request, context).ConfigureAwait(false))
+            await responseStream.WriteAsync(new() { RangeResponse = part }, context.CancellationToken)
+                .ConfigureAwait(false);
+    }
+
     public override async Task<PutResponse> Put(PutRequest request, ServerCallContext context)
     {
         RequestChecks.Check(request);
@@ -78,6 +87,7 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
     public override Task<TxnResponse> Txn(TxnRequest request, ServerCallContext context)
     {
         RequestChecks.Check(request);
+        if (ReadOnlyTxn.OnlyReads(request)) return ReadAsync(keyspaces.Of(context), request, context);
         CheckSize(request);
         return RunAsync(keyspaces.Of(context), request, context);
     }
@@ -94,22 +104,29 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
 
     private async Task<TxnResponse> RunAsync(EtcdKeyspace keyspace, TxnRequest request, ServerCallContext context)
     {
-        Native.TransactionResponse result;
-        if (TxnTranslation.NamesKey(request))
-        {
-            var transaction = TxnTranslation.ToNative(request);
-            transaction.Keyspace = keyspace.Name;
-            result = await _transaction(transaction, context).ConfigureAwait(false);
-        }
-        else
-        {
-            var history = await _history(new() { Keyspace = keyspace.Name, Consistency = Native.Consistency.Follower },
-                context).ConfigureAwait(false);
-            result = TxnTranslation.ResultWithoutKeys(request, history.Header.Revision);
-        }
+        var transaction = TxnTranslation.ToNative(request);
+        transaction.Keyspace = keyspace.Name;
+        var result = await _transaction(transaction, context).ConfigureAwait(false);
         var response = TxnTranslation.ToResponse(request, result);
         response.Header = headers.Of(keyspace, (long)result.Revision);
         return response;
+    }
+
+    private async Task<TxnResponse> ReadAsync(EtcdKeyspace keyspace, TxnRequest request, ServerCallContext context)
+    {
+        var newest = new Native.DescribeHistoryRequest
+        {
+            Keyspace = keyspace.Name, Consistency = ReadOnlyTxn.ConsistencyOf(request),
+        };
+        while (true)
+        {
+            context.CancellationToken.ThrowIfCancellationRequested();
+            var revision = (long)(await _history(newest, context).ConfigureAwait(false)).Header.Revision;
+            var transaction = new ReadOnlyTxn(_ranges, keyspace, revision, context);
+            if (await transaction.TryRunAsync(request).ConfigureAwait(false) is not { } response) continue;
+            response.Header = headers.Of(keyspace, revision);
+            return response;
+        }
     }
 
     private void CheckSize(IMessage request)

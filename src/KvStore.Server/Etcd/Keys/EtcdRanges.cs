@@ -22,6 +22,27 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
         RangeTranslation.IntervalOf(request).HasEnd
             ? ScanAsync(keyspace, request, context) : GetAsync(keyspace, request, context);
 
+    /// <summary>Yields the result in parts, so that it need not fit into memory.</summary>
+    public async IAsyncEnumerable<RangeResponse> StreamAsync(EtcdKeyspace keyspace, RangeRequest request,
+        ServerCallContext context)
+    {
+        if (!RangeTranslation.IntervalOf(request).HasEnd)
+            yield return await GetAsync(keyspace, request, context).ConfigureAwait(false);
+        else
+            await foreach (var part in PagesAsync(keyspace, request, context).ConfigureAwait(false)) yield return part;
+    }
+
+    public static bool IsCompacted(RpcException error) =>
+        EtcdErrors.NativeOf(error)?.Code == Native.ErrorCode.Compacted;
+
+    /// <exception cref="RpcException">A response of this size is too large.</exception>
+    public static void CheckSize(long bytes)
+    {
+        if (bytes > ResponseBytesMax)
+            throw new RpcException(new Status(StatusCode.ResourceExhausted,
+                "etcdserver: the response would exceed 1 GiB; read the interval in pages with a limit"));
+    }
+
     private async Task<RangeResponse> GetAsync(EtcdKeyspace keyspace, RangeRequest request, ServerCallContext context)
     {
         var found = await _get(RangeTranslation.ToGet(request, keyspace.Name), context).ConfigureAwait(false);
@@ -38,8 +59,7 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
             {
                 return await JoinPagesAsync(keyspace, request, context).ConfigureAwait(false);
             }
-            catch (RpcException e) when (request.Revision <= 0
-                && EtcdErrors.NativeOf(e)?.Code == Native.ErrorCode.Compacted)
+            catch (RpcException e) when (request.Revision <= 0 && IsCompacted(e))
             {
                 // The first page's revision was compacted before the last page, but the caller wants the newest one.
                 context.CancellationToken.ThrowIfCancellationRequested();
@@ -50,35 +70,43 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
     private async Task<RangeResponse> JoinPagesAsync(EtcdKeyspace keyspace, RangeRequest request,
         ServerCallContext context)
     {
+        RangeResponse? joined = null;
+        long bytes = 0;
+        await foreach (var part in PagesAsync(keyspace, request, context).ConfigureAwait(false))
+        {
+            foreach (var entry in part.Kvs) bytes += EntryOverheadBytes + entry.Key.Length + entry.Value.Length;
+            CheckSize(bytes);
+            if (joined is null) joined = part;
+            else joined.MergeFrom(part);
+        }
+        return joined!;
+    }
+
+    /// <summary>Yields at least one page. Only the last one has the header, the count and <c>more</c>.</summary>
+    private async IAsyncEnumerable<RangeResponse> PagesAsync(EtcdKeyspace keyspace, RangeRequest request,
+        ServerCallContext context)
+    {
         var scan = RangeTranslation.ToScan(request, keyspace.Name);
         var page = await _scan(scan, context).ConfigureAwait(false);
         // Clients watch from the header's revision, so it must be the one that was read unless they chose that.
         var revision = request.Revision > 0 ? page.NewestRevision : page.Header.Revision;
-        var response = new RangeResponse
-        {
-            Header = headers.Of(keyspace, (long)revision),
-            Count = (long)(scan.CountOnly ? page.Count : page.TotalCount),
-        };
-        if (scan.CountOnly) return response;
-        long bytes = 0;
+        var (count, returned) = ((long)(scan.CountOnly ? page.Count : page.TotalCount), 0L);
         while (true)
         {
-            foreach (var entry in page.Kvs)
+            var part = new RangeResponse { Kvs = { Capacity = page.Kvs.Count } };
+            foreach (var entry in page.Kvs) part.Kvs.Add(RangeTranslation.ToEtcd(entry));
+            returned += page.Kvs.Count;
+            if (scan.CountOnly || page.Next.IsEmpty || (request.Limit > 0 && returned >= request.Limit))
             {
-                response.Kvs.Add(RangeTranslation.ToEtcd(entry));
-                bytes += EntryOverheadBytes + entry.Key.Length + entry.Value.Length;
+                part.Header = headers.Of(keyspace, (long)revision);
+                (part.More, part.Count) = (!scan.CountOnly && !page.Next.IsEmpty, Math.Max(count, returned));
+                yield return part;
+                yield break;
             }
-            if (bytes > ResponseBytesMax) throw TooLarge();
-            if (page.Next.IsEmpty || (request.Limit > 0 && response.Kvs.Count >= request.Limit)) break;
+            yield return part;
             (scan.Resume, scan.TotalCount) = (page.Next, false);
             if (request.Limit > 0) scan.Limit -= (uint)page.Kvs.Count;
             page = await _scan(scan, context).ConfigureAwait(false);
         }
-        response.More = !page.Next.IsEmpty;
-        response.Count = Math.Max(response.Count, response.Kvs.Count);
-        return response;
     }
-
-    private static RpcException TooLarge() => new(new Status(StatusCode.ResourceExhausted,
-        "etcdserver: the response would exceed 1 GiB; read the interval in pages with a limit"));
 }

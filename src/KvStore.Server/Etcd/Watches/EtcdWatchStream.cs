@@ -165,7 +165,10 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
             await EndAsync(watch, error).ConfigureAwait(false);
             return;
         }
-        foreach (var (response, revision) in WatchEvents.Pack(batch, watch))
+        // As in etcd, the events of the compaction revision have no previous values.
+        var previousFrom = !watch.Request.PrevKv ? long.MaxValue
+            : requests.StartsAtCompaction(watch) ? watch.Request.StartRevision + 1 : 0;
+        foreach (var (response, revision) in WatchEvents.Pack(batch, watch, previousFrom))
             await SendAsync(response, revision).ConfigureAwait(false);
         HasNews(watch);
     }

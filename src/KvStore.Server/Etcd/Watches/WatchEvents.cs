@@ -12,16 +12,18 @@ internal static class WatchEvents
     private const int EntryOverheadBytes = 64;
 
     /// <summary>Each response comes with the revision for its header. Only fragments split a revision.</summary>
-    public static IEnumerable<(WatchResponse Response, long Revision)> Pack(WatchBatch batch, EtcdWatch watch)
+    /// <param name="previousFrom">The first revision whose events include the previous value.</param>
+    public static IEnumerable<(WatchResponse Response, long Revision)> Pack(WatchBatch batch, EtcdWatch watch,
+        long previousFrom)
     {
         var response = new WatchResponse { WatchId = watch.Id };
         long bytes = 0, last = 0;
         foreach (var change in batch.Events)
         {
-            // Events are shared between watches, so they may carry a previous entry that this one did not ask for.
-            var previous = watch.Request.PrevKv ? change.Previous : null;
-            var size = SizeOf(change.Current) + (previous is null ? 0 : SizeOf(previous.Value));
             var revision = (long)change.Revision.Value;
+            // Events are shared between watches, so they may carry a previous entry that this one did not ask for.
+            var previous = revision >= previousFrom ? change.Previous : null;
+            var size = SizeOf(change.Current) + (previous is null ? 0 : SizeOf(previous.Value));
             if (bytes > 0 && bytes + size > BytesMax && (revision != last || watch.Request.Fragment))
             {
                 response.Fragment = revision == last;

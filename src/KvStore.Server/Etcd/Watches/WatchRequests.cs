@@ -45,6 +45,9 @@ internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevi
         return ReasonOf(EtcdErrors.Translate(error, context).Status);
     }
 
+    /// <summary>Whether the revision before a watch's start has been compacted.</summary>
+    public bool StartsAtCompaction(EtcdWatch watch) => watch.Request.StartRevision == revisions.Compacted(keyspace);
+
     public static string ReasonOf(Status status) => $"rpc error: code = {status.StatusCode} desc = {status.Detail}";
 
     private async ValueTask<WatchStep> OpenAsync(EtcdWatch watch, CancellationToken cancellationToken)
