@@ -48,4 +48,8 @@ internal static partial class Log
 
     [LoggerMessage(41, LogLevel.Error, "An application callback threw an exception: {Callback}")]
     public static partial void CallbackFailed(ILogger logger, string callback, Exception exception);
+
+    [LoggerMessage(42, LogLevel.Warning,
+        "The failure of job {Key} could not be recorded, so the job may be retried without its delay: {Reason}")]
+    public static partial void RetryDelayNotStored(ILogger logger, string key, string reason);
 }

@@ -1,5 +1,5 @@
 using KvStore.Client.Internal.Recipes;
-using KvStore.Client.Locks;
+using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Recipes;
@@ -15,13 +15,14 @@ public sealed class KvJobRun : IAsyncDisposable
     private readonly IKvClient _client;
     private readonly JobTable _table;
     private readonly TimeProvider _clock;
-    private readonly KvLock _held;
+    private readonly JobLock _held;
+    private readonly ScheduledJob _claimed;
 
     internal KvJobRun(IKvClient client, JobTable table, TimeProvider clock, string job, ScheduledJob claimed,
-        KvLock held)
+        JobLock held)
     {
-        (_client, _table, _clock, _held) = (client, table, clock, held);
-        (Job, Payload, ScheduledFor, Attempt) = (job, claimed.Payload, claimed.Due, claimed.Attempts);
+        (_client, _table, _clock, _held, _claimed) = (client, table, clock, held, claimed);
+        (Job, Payload, ScheduledFor, Attempt) = (job, claimed.Payload.ToArray(), claimed.Due, claimed.Attempts);
     }
 
     /// <summary>The job's name.</summary>
@@ -37,14 +38,24 @@ public sealed class KvJobRun : IAsyncDisposable
     public int Attempt { get; }
 
     /// <summary>The fence to pass in <see cref="KvWriteOptions.Fence"/> with the attempt's writes.</summary>
-    public KvFence Fence => _held.Fence;
+    public KvFence Fence => _held.ShareFence();
 
     /// <summary>A token that is cancelled before another worker can claim the job.</summary>
     public CancellationToken Lost => _held.Lost;
 
     /// <inheritdoc cref="CompleteAsync(Func{IKvTransactionContext, Task}, CancellationToken)"/>
-    public Task CompleteAsync(CancellationToken cancellationToken = default) =>
-        CompleteAsync(_ => Task.CompletedTask, cancellationToken);
+    public async Task CompleteAsync(CancellationToken cancellationToken = default)
+    {
+        _held.ThrowIfReleased();
+        // The stored job contains this attempt's token. Unless it was defined again, it does not have to be read.
+        var next = _claimed.Finish();
+        var result = await _client.Transaction().AcrossRanges()
+            .When(KvCompare.Value(_table.KeyOf(Job)).EqualTo(JobTable.ValueOf(_claimed)))
+            .Then(_table.Write(new JobWrites(), Job, _claimed, next).ToOperations())
+            .CommitAsync(new KvWriteOptions { Fence = _held.CommitFence }, cancellationToken).ConfigureAwait(false);
+        await (result.Succeeded ? _held.ReleaseAsync(EndOf(next))
+            : CompleteAsync(_ => Task.CompletedTask, cancellationToken)).ConfigureAwait(false);
+    }
 
     /// <summary>Completes the occurrence and schedules the next one.</summary>
     /// <param name="effects">Reads and writes any keys in the transaction that completes the occurrence, so the writes
@@ -56,7 +67,7 @@ public sealed class KvJobRun : IAsyncDisposable
     public Task CompleteAsync(Func<IKvTransactionContext, Task> effects, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(effects);
-        return EndAsync(async (transaction, state) =>
+        return EndAsync(async (transaction, _, state) =>
         {
             await effects(transaction).ConfigureAwait(false);
             return state.Finish();
@@ -75,29 +86,39 @@ public sealed class KvJobRun : IAsyncDisposable
     public Task FailAsync(string reason, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(reason);
-        return EndAsync((transaction, state) => Task.FromResult(state.Attempts < state.MaxAttempts
+        return EndAsync((_, writes, state) => Task.FromResult(state.Attempts < state.MaxAttempts
             ? state.RetryLater(_clock.GetUtcNow())
-            : _table.GiveUp(transaction, Job, state, reason[..Math.Min(reason.Length, ReasonLengthMax)])),
+            : _table.GiveUp(writes, Job, state, reason[..Math.Min(reason.Length, ReasonLengthMax)])),
             cancellationToken);
     }
 
     /// <summary>Releases the job. An unfinished attempt is retried one delay after its start.</summary>
-    public ValueTask DisposeAsync() => _held.DisposeAsync();
+    public ValueTask DisposeAsync() => new(_held.ReleaseAsync(JobLockEnd.Returned));
 
-    private async Task EndAsync(Func<IKvTransactionContext, ScheduledJob, Task<ScheduledJob?>> change,
+    private static JobLockEnd EndOf(ScheduledJob? next) => next is null ? JobLockEnd.Deleted : JobLockEnd.Kept;
+
+    private async Task EndAsync(Func<IKvTransactionContext, JobWrites, ScheduledJob, Task<ScheduledJob?>> change,
         CancellationToken cancellationToken)
     {
-        // The body returns instead of throwing, so that a lost fence is reported first.
-        var ended = await _client.RunAsync(async transaction =>
-        {
-            var state = await _table.ReadAsync(transaction, Job, cancellationToken).ConfigureAwait(false);
-            if (state?.Token != _held.FencingToken) return false;
-            _table.Write(transaction, Job, state, await change(transaction, state).ConfigureAwait(false));
-            return true;
-        }, new KvRunOptions { Fence = Fence }, cancellationToken).ConfigureAwait(false);
-        await _held.DisposeAsync().ConfigureAwait(false);
-        if (!ended)
+        _held.ThrowIfReleased();
+        var fence = _held.CommitFence;
+        var end = await RunAsync(fence).ConfigureAwait(false);
+        // Only a fenced commit shows whether the job has changed because another worker has claimed it.
+        if (end is null && fence is null) end = await RunAsync(_held.ShareFence()).ConfigureAwait(false);
+        await _held.ReleaseAsync(end ?? JobLockEnd.Kept).ConfigureAwait(false);
+        if (end is null)
             throw new KvNotFoundException($"end the run of job '{Job}': the job was deleted or scheduled again, or an "
                 + "earlier call with an unknown outcome has ended this run");
+
+        // The body returns instead of throwing, so that a lost fence is reported first.
+        Task<JobLockEnd?> RunAsync(KvFence? commitFence) => _client.RunAsync<JobLockEnd?>(async transaction =>
+        {
+            var state = await _table.ReadAsync(transaction, Job, cancellationToken).ConfigureAwait(false);
+            if (state?.Token != _held.Token) return null;
+            var writes = new JobWrites();
+            var next = await change(transaction, writes, state).ConfigureAwait(false);
+            _table.Write(writes, Job, state, next).ApplyTo(transaction);
+            return EndOf(next);
+        }, new KvRunOptions { Fence = commitFence }, cancellationToken);
     }
 }

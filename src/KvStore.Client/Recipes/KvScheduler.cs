@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using KvStore.Client.Internal.Recipes;
+using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Locks;
 
 namespace KvStore.Client.Recipes;
@@ -28,12 +29,11 @@ namespace KvStore.Client.Recipes;
 public sealed class KvScheduler
 {
     private const int PayloadBytesMax = 64 << 10;
-    private static readonly KvScanOptions IndexScan = new() { PageSize = 16, Content = KvScanContent.KeysOnly };
 
     private readonly IKvClient _client;
-    private readonly RecipeEnvironment _environment;
     private readonly TimeProvider _clock;
     private readonly JobTable _table;
+    private readonly SchedulerSource _source;
 
     /// <summary>Creates a handle to a scheduler, whose keys and locks start with <c>scheduler/NAME/</c>.</summary>
     /// <param name="client">The client whose default keyspace holds the jobs.</param>
@@ -43,9 +43,9 @@ public sealed class KvScheduler
     public KvScheduler(IKvClient client, string name, TimeProvider? clock = null)
     {
         ArgumentNullException.ThrowIfNull(client);
-        (_client, _environment) = (client, new RecipeEnvironment(client));
-        Name = RecipeNames.Part(name, "scheduler name");
-        (_clock, _table) = (clock ?? _environment.Time, new JobTable(Name));
+        (_client, Name) = (client, RecipeNames.Part(name, "scheduler name"));
+        (_clock, _table) = (clock ?? new RecipeEnvironment(client).Time, new JobTable(Name));
+        _source = new SchedulerSource(client, _table, _clock);
     }
 
     /// <summary>The scheduler's name.</summary>
@@ -76,7 +76,7 @@ public sealed class KvScheduler
             var existing = await _table.ReadAsync(transaction, job, cancellationToken).ConfigureAwait(false);
             var defined = ScheduledJob.Define(existing, schedule, payload.ToArray(), _clock.GetUtcNow())
                 ?? throw new KvInvalidArgumentException($"The cron expression '{schedule.Times.Cron}' never occurs.");
-            _table.Write(transaction, job, existing, defined);
+            _table.Write(new JobWrites(), job, existing, defined).ApplyTo(transaction);
             return defined.Due;
         }, null, cancellationToken);
     }
@@ -89,7 +89,7 @@ public sealed class KvScheduler
         return _client.RunAsync(async transaction =>
         {
             var existing = await _table.ReadAsync(transaction, job, cancellationToken).ConfigureAwait(false);
-            _table.Write(transaction, job, existing, null);
+            _table.Write(new JobWrites(), job, existing, null).ApplyTo(transaction);
             transaction.Delete(_table.FailurePrefix + job);
             return existing is not null;
         }, null, cancellationToken);
@@ -104,81 +104,21 @@ public sealed class KvScheduler
             yield return JobTable.ParseFailure(entry);
     }
 
-    /// <summary>Claims the oldest due occurrence that no worker holds, without waiting.</summary>
+    /// <summary>Claims one of the oldest due occurrences that no worker holds, without waiting.</summary>
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The claimed occurrence, or null if none is available.</returns>
-    public async Task<KvJobRun?> TryTakeAsync(KvLockOptions? options = null,
+    public Task<KvJobRun?> TryTakeAsync(KvLockOptions? options = null,
         CancellationToken cancellationToken = default) =>
-        (await SearchAsync(options, cancellationToken).ConfigureAwait(false)).Run;
+        JobFeed<KvJobRun>.TakeAsync(_source, options, TimeSpan.Zero, cancellationToken);
 
     /// <summary>Waits until an occurrence is due, and claims it.</summary>
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="KvTimeoutException">Nothing became due within <see cref="KvLockOptions.Wait"/>.</exception>
-    public async Task<KvJobRun> TakeAsync(KvLockOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        options ??= new();
-        var started = _environment.Time.GetTimestamp();
-        using var changes = new ArrivalBell(_client, _table.IndexPrefix, _environment.Time, cancellationToken);
-        while (true)
-        {
-            var (run, nextDue) = await SearchAsync(options, cancellationToken).ConfigureAwait(false);
-            if (run is not null) return run;
-            var left = options.Wait - _environment.Time.GetElapsedTime(started) ?? TimeSpan.MaxValue;
-            if (left <= TimeSpan.Zero)
-                throw new KvTimeoutException($"take a job from scheduler '{Name}': no job became due within "
-                    + Internal.FailureTranslation.Seconds(options.Wait ?? default));
-            // The lock of a dead worker expires without a change of the index, so the search is repeated once per TTL.
-            TimeSpan[] limits = [left, options.TimeToLive, nextDue - _clock.GetUtcNow() ?? TimeSpan.MaxValue];
-            if (limits.Min() is { Ticks: > 0 } wait) await changes.WaitAsync(wait).ConfigureAwait(false);
-        }
-    }
-
-    private async Task<(KvJobRun? Run, DateTimeOffset? NextDue)> SearchAsync(KvLockOptions? options,
-        CancellationToken cancellationToken)
-    {
-        await foreach (var entry in _client.ScanAsync(KvRange.Prefix(_table.IndexPrefix), IndexScan, cancellationToken)
-            .ConfigureAwait(false))
-        {
-            var (time, job) = _table.ParseIndex(entry);
-            if (time > _clock.GetUtcNow()) return (null, time);
-            if (await _client.Locks.TryAcquireAsync(_table.KeyOf(job), options, cancellationToken)
-                .ConfigureAwait(false) is not { } held) continue;
-            if (await ClaimAsync(job, held, cancellationToken).ConfigureAwait(false) is { } run) return (run, null);
-        }
-        return (null, null);
-    }
-
-    /// <summary>Starts an attempt. If the job turns out not to be due, this releases the lock instead.</summary>
-    private async Task<KvJobRun?> ClaimAsync(string job, KvLock held, CancellationToken cancellationToken)
-    {
-        ScheduledJob? claimed = null;
-        try
-        {
-            claimed = await _client.RunAsync(async transaction =>
-            {
-                var before = await _table.ReadAsync(transaction, job, cancellationToken).ConfigureAwait(false);
-                var now = _clock.GetUtcNow();
-                if (before is null || before.NotBefore > now) return null;
-                var pending = before.Attempts < before.MaxAttempts ? before
-                    : _table.GiveUp(transaction, job, before, "The worker stopped without reporting a result.");
-                pending = pending?.WithoutMissedRuns(now);
-                var started = pending?.NotBefore <= now ? pending.Start(held.FencingToken, now) : null;
-                _table.Write(transaction, job, before, started ?? pending);
-                return started;
-            }, new KvRunOptions { Fence = held.Fence }, cancellationToken).ConfigureAwait(false);
-            return claimed is null ? null : new KvJobRun(_client, _table, _clock, job, claimed, held);
-        }
-        // A job whose time zone this worker lacks must not hold up the jobs behind it.
-        catch (KvException e) when (e is KvFencedException or KvInvalidArgumentException)
-        {
-            Internal.Log.RecipeRetry(_environment.Log, held.Name, e.Message);
-            return null;
-        }
-        finally
-        {
-            if (claimed is null) await held.DisposeAsync().ConfigureAwait(false);
-        }
-    }
+    public async Task<KvJobRun> TakeAsync(KvLockOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        await JobFeed<KvJobRun>.TakeAsync(_source, options, options?.Wait, cancellationToken).ConfigureAwait(false)
+            ?? throw new KvTimeoutException($"take a job from scheduler '{Name}': no job became due within "
+                + Internal.FailureTranslation.Seconds(options?.Wait ?? default));
 }

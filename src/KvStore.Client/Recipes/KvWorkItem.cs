@@ -1,21 +1,26 @@
 using KvStore.Client.Internal;
+using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Locks;
 using KvStore.Client.Transactions;
 
 namespace KvStore.Client.Recipes;
 
 /// <summary>
-/// A job that the caller holds until it is completed, disposed or <see cref="Lost"/>. Pass <see cref="Fence"/> with the
-/// job's writes, so that they are rejected once another worker has the job. Thread-safe.
+/// A job that the caller holds until it is completed, failed, disposed or <see cref="Lost"/>. Pass <see cref="Fence"/>
+/// with the job's writes, so that they are rejected once another worker has the job. Thread-safe.
 /// </summary>
 public sealed class KvWorkItem : IAsyncDisposable
 {
-    private readonly IKvClient _client;
-    private readonly KvBytes _key;
-    private readonly KvLock _held;
+    internal const string NoResult = "The worker stopped without reporting a result.";
 
-    internal KvWorkItem(IKvClient client, string id, KvEntry entry, KvLock held, long attempt) =>
-        (_client, _key, _held, Id, Payload, Attempt) = (client, entry.Key, held, id, entry.Value, attempt);
+    private readonly QueueTable _table;
+    private readonly JobLock _held;
+
+    /// <summary>The job's key as it was before the write that started this attempt.</summary>
+    private readonly KvEntry _before;
+
+    internal KvWorkItem(QueueTable table, string id, KvEntry before, JobLock held, long attempt) =>
+        (_table, _before, _held, Id, Payload, Attempt) = (table, before, held, id, before.Value, attempt);
 
     /// <summary>The job's id within its queue: 20 digits that sort in order of arrival.</summary>
     public string Id { get; }
@@ -29,7 +34,7 @@ public sealed class KvWorkItem : IAsyncDisposable
     public long Attempt { get; }
 
     /// <summary>The fence to pass in <see cref="KvWriteOptions.Fence"/> with the job's writes.</summary>
-    public KvFence Fence => _held.Fence;
+    public KvFence Fence => _held.ShareFence();
 
     /// <summary>
     /// A token that is cancelled before another worker can take the job. See <see cref="KvLock.Lost"/>.
@@ -38,6 +43,8 @@ public sealed class KvWorkItem : IAsyncDisposable
 
     /// <summary>How long the caller is guaranteed to hold the job without another renewal.</summary>
     public TimeSpan SafeFor => _held.SafeFor;
+
+    internal bool HasEnded => _held.IsReleased;
 
     /// <summary>
     /// Removes the job from the queue. To apply effects exactly once with the removal, use
@@ -49,9 +56,9 @@ public sealed class KvWorkItem : IAsyncDisposable
     /// will be delivered again.</exception>
     public async Task CompleteAsync(CancellationToken cancellationToken = default)
     {
-        await _client.DeleteAsync(_key, new KvWriteOptions { Fence = Fence }, cancellationToken)
-            .ConfigureAwait(false);
-        await _held.DisposeAsync().ConfigureAwait(false);
+        await TryEndAsync([], JobLockEnd.Deleted, cancellationToken).ConfigureAwait(false);
+        // A job that was deleted from the queue needs no completion.
+        await _held.ReleaseAsync(JobLockEnd.Deleted).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -75,37 +82,116 @@ public sealed class KvWorkItem : IAsyncDisposable
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(effects);
-        var transaction =
-            _client.Transaction().When(KvCompare.Exists(_key)).Then(effects.Append(KvOperation.Delete(_key)));
-        var result = await CommitAsync(transaction, cancellationToken).ConfigureAwait(false);
-        if (!result.Succeeded) throw new KvNotFoundException($"complete job {Id}: the job was deleted from the queue");
-        await _held.DisposeAsync().ConfigureAwait(false);
-        return result;
+        return await TryEndAsync(effects, JobLockEnd.Deleted, cancellationToken).ConfigureAwait(false)
+            ?? throw Deleted("complete");
     }
 
-    /// <summary>Returns the job to the queue unless it was completed. Another worker can take it immediately.</summary>
-    public ValueTask DisposeAsync() => _held.DisposeAsync();
-
-    /// <summary>Commits across ranges if the cluster supports that, and otherwise within one colocation unit.</summary>
-    private async Task<KvTransactionResult> CommitAsync(KvTransaction transaction, CancellationToken cancellationToken)
+    /// <summary>
+    /// Removes the job from the queue in a transaction that can read and write any keys, so the writes take effect
+    /// exactly once. It requires cluster version 3.
+    /// </summary>
+    /// <param name="effects">The transaction's body, which runs again after a conflict. If it throws, nothing is
+    /// changed, and the caller still holds the job.</param>
+    /// <param name="cancellationToken">Cancels the call. The transaction may still take effect.</param>
+    /// <exception cref="KvFencedException">The caller has lost the job or already completed it. Nothing was
+    /// changed.</exception>
+    /// <exception cref="KvNotFoundException">The job was deleted from the queue. Nothing was changed.</exception>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout. Either the transaction took
+    /// effect, or the job will be delivered again.</exception>
+    public async Task CompleteAsync(Func<IKvTransactionContext, Task> effects,
+        CancellationToken cancellationToken = default)
     {
-        var fenced = new KvWriteOptions { Fence = Fence };
-        // Another implementation does not reveal the cluster version, so the commit across ranges has to find out.
-        var own = _client as KvClient;
-        if (own is null || !new ClusterVersionCheck(own).IsKnownToPass)
+        ArgumentNullException.ThrowIfNull(effects);
+        _held.ThrowIfReleased();
+        var fence = _held.CommitFence;
+        if (!await RunAsync(fence).ConfigureAwait(false)
+            && (fence is not null || !await RunAsync(_held.ShareFence()).ConfigureAwait(false)))
+            throw Deleted("complete");
+        await _held.ReleaseAsync(JobLockEnd.Deleted).ConfigureAwait(false);
+
+        Task<bool> RunAsync(KvFence? commitFence) => _table.Client.RunAsync(async transaction =>
         {
-            try
-            {
-                return await transaction.CommitAsync(fenced, cancellationToken).ConfigureAwait(false);
-            }
-            catch (KvNotColocatedException)
-            {
-                // The cluster may have been upgraded since the client last fetched the map.
-                if (own is not null && !await new ClusterVersionCheck(own)
-                    .PassesAsync($"complete job {Id}", own.Options.Timeout, cancellationToken).ConfigureAwait(false))
-                    throw;
-            }
-        }
-        return await transaction.AcrossRanges().CommitAsync(fenced, cancellationToken).ConfigureAwait(false);
+            if (await transaction.GetAsync(_before.Key, cancellationToken).ConfigureAwait(false) is not { } job
+                || (commitFence is null
+                    && (job.CreateRevision, job.Version) != (_before.CreateRevision, _before.Version + 1)))
+                return false;
+            await effects(transaction).ConfigureAwait(false);
+            transaction.Delete(_before.Key);
+            return true;
+        }, new KvRunOptions { Fence = commitFence }, cancellationToken);
     }
+
+    /// <summary>
+    /// Reports that the attempt failed. The job is delivered again after the queue's retry delay. After the last
+    /// attempt it becomes a dead letter, which <see cref="KvWorkQueue.ListDeadLettersAsync"/> returns.
+    /// </summary>
+    /// <param name="reason">The cause, of which a dead letter keeps the first 4,000 characters.</param>
+    /// <param name="cancellationToken">Cancels the call. The failure may still be recorded.</param>
+    /// <exception cref="KvFencedException">The caller no longer holds the job. Nothing was changed.</exception>
+    /// <exception cref="KvNotFoundException">The job was deleted from the queue. Nothing was changed.</exception>
+    /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
+    public async Task FailAsync(string reason, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(reason);
+        if (await TryEndAsync(FailureWrites(Attempt, reason), JobLockEnd.Kept, cancellationToken)
+            .ConfigureAwait(false) is null)
+            throw Deleted("fail");
+    }
+
+    /// <summary>
+    /// Returns the job to the queue unless it was completed or failed. After the first attempt, another worker can take
+    /// it immediately. Any later or last attempt counts as failed, as with <see cref="FailAsync"/>, so a job that
+    /// always throws does not keep the workers busy.
+    /// </summary>
+    public ValueTask DisposeAsync() =>
+        new(Attempt == 1 && _table.Options.MaxAttempts > 1 ? ReturnAsync() : TryGiveUpAsync(Attempt, NoResult));
+
+    /// <summary>Releases the job without a retry delay.</summary>
+    internal Task ReturnAsync() => _held.ReleaseAsync(JobLockEnd.Returned);
+
+    /// <summary>Records a failure if the cluster accepts it, and releases the job in any case.</summary>
+    internal async Task TryGiveUpAsync(long attempts, string reason)
+    {
+        try
+        {
+            if (!HasEnded && SafeFor > TimeSpan.Zero && !_table.Environment.IsClosed)
+                await TryEndAsync(FailureWrites(attempts, reason), JobLockEnd.Kept, CancellationToken.None)
+                    .ConfigureAwait(false);
+        }
+        catch (KvException e)
+        {
+            Log.RetryDelayNotStored(_table.Environment.Log, _before.KeyText, e.Message);
+        }
+        finally
+        {
+            await _held.ReleaseAsync(JobLockEnd.Kept).ConfigureAwait(false);
+        }
+    }
+
+    private KvOperation[] FailureWrites(long attempts, string reason) => attempts < _table.Options.MaxAttempts
+        ? [KvOperation.Put(_table.WaitingKey(Id, _table.Options.DelayAfter(attempts), attempts), Payload)]
+        : _table.WriteDeadLetter(Id, Payload, attempts, reason);
+
+    /// <summary>Deletes the job's key together with the writes, and then releases the lock.</summary>
+    /// <returns>Null if the key no longer exists. The caller then still holds the lock.</returns>
+    private async Task<KvTransactionResult?> TryEndAsync(IEnumerable<KvOperation> writes, JobLockEnd end,
+        CancellationToken cancellationToken)
+    {
+        _held.ThrowIfReleased();
+        List<KvOperation> operations = [.. writes, KvOperation.Delete(_before.Key)];
+        var fence = _held.CommitFence;
+        // Only a fenced commit shows whether the key has changed because another worker has taken the job.
+        var result = (fence is not null ? null : await CommitAsync(null,
+                KvCompare.CreateRevision(_before.Key).EqualTo(_before.CreateRevision),
+                KvCompare.Version(_before.Key).EqualTo(_before.Version + 1)).ConfigureAwait(false))
+            ?? await CommitAsync(_held.ShareFence(), KvCompare.Exists(_before.Key)).ConfigureAwait(false);
+        if (result is not null) await _held.ReleaseAsync(end).ConfigureAwait(false);
+        return result;
+
+        async Task<KvTransactionResult?> CommitAsync(KvFence? commitFence, params KvCompare[] conditions) =>
+            await _table.CommitAsync(_table.Client.Transaction().When(conditions).Then(operations), commitFence,
+                $"end job {Id}", cancellationToken).ConfigureAwait(false) is { Succeeded: true } done ? done : null;
+    }
+
+    private KvNotFoundException Deleted(string verb) => new($"{verb} job {Id}: the job was deleted from the queue");
 }

@@ -1,4 +1,7 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
 using KvStore.Client.Internal.Recipes;
+using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Locks;
 using KvStore.Client.Transactions;
 
@@ -17,7 +20,7 @@ namespace KvStore.Client.Recipes;
 /// </para>
 /// <para>
 /// Effects that are passed to <see cref="KvWorkItem.CompleteAsync(IEnumerable{KvOperation}, CancellationToken)"/>
-/// happen exactly once, in the fenced transaction that removes the job. They may use any keys of the keyspace. Below
+/// happen exactly once, in the transaction that removes the job. They may use any keys of the keyspace. Below
 /// cluster version 3, their keys must start with <c>queue/</c>.
 /// </para>
 /// <para>
@@ -36,22 +39,32 @@ namespace KvStore.Client.Recipes;
 /// </example>
 public sealed class KvWorkQueue
 {
-    private readonly IKvClient _client;
-    private readonly RecipeEnvironment _environment;
-    private readonly string _prefix;
-    private readonly string _sequenceKey;
+    private static readonly KvWorkQueueOptions Unlimited = new() { MaxAttempts = int.MaxValue };
 
-    /// <summary>Creates a handle to a queue.</summary>
+    private readonly IKvClient _client;
+    private readonly QueueTable _table;
+
+    /// <summary>Creates a handle to a queue whose workers retry a job without an attempt limit.</summary>
     /// <param name="client">The client whose default keyspace holds the queue.</param>
     /// <param name="name">The queue's name, 1 to 500 bytes without <c>/</c>. The keys and locks of its jobs are named
     /// <c>queue/NAME/jobs/ID</c>.</param>
     /// <exception cref="KvInvalidArgumentException">The name is invalid.</exception>
     public KvWorkQueue(IKvClient client, string name)
+        : this(client, name, Unlimited)
+    {
+    }
+
+    /// <summary>Creates a handle to a queue with a retry delay and an attempt limit.</summary>
+    /// <param name="client">The client whose default keyspace holds the queue.</param>
+    /// <param name="name">The queue's name, 1 to 500 bytes without <c>/</c>.</param>
+    /// <param name="options">The options, which apply to the jobs that this handle takes.</param>
+    /// <exception cref="KvInvalidArgumentException">The name or an option is invalid.</exception>
+    public KvWorkQueue(IKvClient client, string name, KvWorkQueueOptions options)
     {
         ArgumentNullException.ThrowIfNull(client);
-        _environment = new RecipeEnvironment(client);
+        ArgumentNullException.ThrowIfNull(options);
         (_client, Name) = (client, RecipeNames.Part(name, "queue name"));
-        (_prefix, _sequenceKey) = ($"queue/{Name}/jobs/", $"queue/{Name}/sequence");
+        _table = new QueueTable(client, Name, options.Checked());
     }
 
     /// <inheritdoc cref="KvWorkQueue(IKvClient, string)"/>
@@ -70,42 +83,53 @@ public sealed class KvWorkQueue
     /// <returns>The job's id, which has 20 digits.</returns>
     /// <exception cref="KvUnavailableException">No node responded before the timeout. If
     /// <see cref="KvException.OutcomeUnknown"/> is true, the job may have been added.</exception>
-    public async Task<string> EnqueueAsync(KvBytes payload, CancellationToken cancellationToken = default)
+    public Task<string> EnqueueAsync(KvBytes payload, CancellationToken cancellationToken = default) =>
+        EnqueueDelayedAsync(payload, TimeSpan.Zero, cancellationToken);
+
+    /// <summary>Adds a job that no worker receives before a delay has passed on the workers' clocks.</summary>
+    /// <param name="payload">The job's data, which has the size limit of a value.</param>
+    /// <param name="delay">The delay, which must not be negative.</param>
+    /// <param name="cancellationToken">Cancels the call. The job may still be added.</param>
+    /// <inheritdoc cref="EnqueueAsync(KvBytes, CancellationToken)" path="/returns|/exception"/>
+    public async Task<string> EnqueueDelayedAsync(KvBytes payload, TimeSpan delay,
+        CancellationToken cancellationToken = default)
     {
-        var id = RecipeNames.DecimalKey(
-            (await _client.IncrementAsync(_sequenceKey, cancellationToken: cancellationToken)
-                .ConfigureAwait(false)).Value);
-        await _client.PutAsync(_prefix + id, payload, cancellationToken: cancellationToken).ConfigureAwait(false);
+        var (id, key) = await NewJobAsync(delay, cancellationToken).ConfigureAwait(false);
+        await _client.PutAsync(key, payload, cancellationToken: cancellationToken).ConfigureAwait(false);
         return id;
     }
 
-    /// <summary>Counts the jobs that are not completed, including those in progress.</summary>
+    /// <summary>
+    /// Adds a job as part of a transaction, so that it exists only if the transaction commits. The id is drawn outside
+    /// the transaction, so concurrent transactions do not conflict, and an attempt that does not commit skips an id.
+    /// </summary>
+    /// <param name="transaction">A transaction of the client, or of the prefix view, that this queue uses.</param>
+    /// <param name="payload">The job's data, which has the size limit of a value.</param>
+    /// <param name="delay">How long after this call the job becomes available. It must not be negative.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The id that the job has if the transaction commits.</returns>
+    public async Task<string> EnqueueAsync(IKvTransactionContext transaction, KvBytes payload, TimeSpan delay = default,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        var (id, key) = await NewJobAsync(delay, cancellationToken).ConfigureAwait(false);
+        transaction.Put(key, payload);
+        return id;
+    }
+
+    /// <summary>Counts the jobs that are ready, delayed or in progress. Dead letters are not counted.</summary>
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
     public Task<long> CountAsync(CancellationToken cancellationToken = default) =>
-        _client.CountAsync(KvRange.Prefix(_prefix), cancellationToken: cancellationToken);
+        _client.CountAsync(_table.Interval, cancellationToken: cancellationToken);
 
-    /// <summary>Takes the first job that no worker holds, without waiting.</summary>
+    /// <summary>Takes one of the oldest jobs that no worker holds, without waiting.</summary>
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The job, or null if none is available.</returns>
     /// <exception cref="KvUnavailableException">No node responded before the timeout.</exception>
-    public async Task<KvWorkItem?> TryTakeAsync(KvLockOptions? options = null,
-        CancellationToken cancellationToken = default)
-    {
-        await foreach (var entry in _client.ScanAsync(KvRange.Prefix(_prefix), new KvScanOptions { PageSize = 16 },
-            cancellationToken).ConfigureAwait(false))
-        {
-            var name = entry.KeyText;
-            if ((await _client.Locks.DescribeAsync(name, 1, cancellationToken)
-                .ConfigureAwait(false)).Holder is not null)
-                continue;
-            if (await _client.Locks.TryAcquireAsync(name, options, cancellationToken)
-                .ConfigureAwait(false) is not { } held)
-                continue;
-            if (await StartAsync(entry, held, cancellationToken).ConfigureAwait(false) is { } item) return item;
-        }
-        return null;
-    }
+    public Task<KvWorkItem?> TryTakeAsync(KvLockOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        JobFeed<KvWorkItem>.TakeAsync(_table, options, TimeSpan.Zero, cancellationToken);
 
     /// <summary>Waits for a job that no worker holds, and takes it.</summary>
     /// <param name="options">The options of the job's lock, or null for the defaults.</param>
@@ -115,53 +139,55 @@ public sealed class KvWorkQueue
     /// <exception cref="KvUnavailableException">No node responded within
     /// <see cref="KvClientOptions.Timeout"/>.</exception>
     public async Task<KvWorkItem> TakeAsync(KvLockOptions? options = null,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default) =>
+        await JobFeed<KvWorkItem>.TakeAsync(_table, options, options?.Wait, cancellationToken).ConfigureAwait(false)
+            ?? throw new KvTimeoutException($"take a job from queue '{Name}': no job became available within "
+                + Internal.FailureTranslation.Seconds(options?.Wait ?? default));
+
+    /// <summary>Lists the jobs that have used all their attempts, in the order of their ids.</summary>
+    public async IAsyncEnumerable<KvDeadLetter> ListDeadLettersAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        options ??= new();
-        var (time, started) = (_environment.Time, _environment.Time.GetTimestamp());
-        if (await TryTakeAsync(options, cancellationToken).ConfigureAwait(false) is { } there) return there;
-        using var arrivals = new ArrivalBell(_client, _prefix, time, cancellationToken);
-        while (true)
+        KvEntry? previous = null;
+        await foreach (var entry in _client.ScanAsync(KvRange.Prefix(_table.FailedPrefix), null, cancellationToken)
+            .ConfigureAwait(false))
         {
-            var left = options.Wait is { } whole ? whole - time.GetElapsedTime(started) : options.TimeToLive;
-            if (left <= TimeSpan.Zero)
-                throw new KvTimeoutException(
-                    $"take a job from queue '{Name}': no job became available within "
-                    + $"{Internal.FailureTranslation.Seconds(options.Wait ?? default)}");
-            await arrivals.WaitAsync(left < options.TimeToLive ? left : options.TimeToLive).ConfigureAwait(false);
-            if (await TryTakeAsync(options, cancellationToken).ConfigureAwait(false) is { } item) return item;
+            if (entry.KeyText[_table.FailedPrefix.Length..].Split('/') is [var id, "reason", var attempts]
+                && previous is { } payload && payload.KeyText == _table.DeadPayloadKey(id))
+                yield return new KvDeadLetter(id, payload.Value, long.Parse(attempts, CultureInfo.InvariantCulture),
+                    entry.ValueText);
+            previous = entry;
         }
     }
 
-    /// <summary>
-    /// Writes the job once more, which counts the attempt and finds out that it is still there. Null: it is not, and
-    /// the lock is free again.
-    /// </summary>
-    private async Task<KvWorkItem?> StartAsync(KvEntry entry, KvLock held, CancellationToken cancellationToken)
+    /// <summary>Returns a dead letter to the queue. The job keeps its id, and its attempts count from 1.</summary>
+    /// <returns>False if the queue has no dead letter with this id.</returns>
+    public async Task<bool> RetryDeadLetterAsync(string id, CancellationToken cancellationToken = default)
     {
-        KvWorkItem? item = null;
-        try
-        {
-            KvEntry? there = entry;
-            while (item is null && there is { } job)
-            {
-                var counted =
-                    await _client.CompareAndSwapAsync(job.Key, KvExpectation.ModRevision(job.ModRevision), job.Value,
-                        new KvWriteOptions { Fence = held.Fence }, cancellationToken).ConfigureAwait(false);
-                if (counted.Swapped)
-                    item = new KvWorkItem(_client, job.KeyText[_prefix.Length..], job, held, (long)job.Version);
-                else there = counted.Current;
-            }
-            return item;
-        }
-        catch (KvFencedException e)
-        {
-            Internal.Log.RecipeRetry(_environment.Log, held.Name, e.Message);
-            return null;
-        }
-        finally
-        {
-            if (item is null) await held.DisposeAsync().ConfigureAwait(false);
-        }
+        var key = _table.DeadPayloadKey(RecipeNames.Part(id, "job id"));
+        if (await _client.GetAsync(key, null, cancellationToken).ConfigureAwait(false) is not { } letter) return false;
+        var move = _client.Transaction().When(KvCompare.ModRevision(key).EqualTo(letter.ModRevision))
+            .Then(KvOperation.Delete(_table.DeadLetterKeys(id)), KvOperation.Put(_table.ReadyKey(id), letter.Value));
+        return (await _table.CommitAsync(move, null, $"retry job {id}", cancellationToken).ConfigureAwait(false))
+            .Succeeded;
+    }
+
+    /// <summary>Deletes a dead letter.</summary>
+    /// <returns>False if the queue has no dead letter with this id.</returns>
+    public async Task<bool> DeleteDeadLetterAsync(string id, CancellationToken cancellationToken = default)
+    {
+        var delete = KvOperation.Delete(_table.DeadLetterKeys(RecipeNames.Part(id, "job id")));
+        return (await _table.CommitAsync(_client.Transaction().Then(delete), null, $"delete job {id}",
+            cancellationToken).ConfigureAwait(false)).Delete(0).Deleted > 0;
+    }
+
+    private async Task<(string Id, string Key)> NewJobAsync(TimeSpan delay, CancellationToken cancellationToken)
+    {
+        if (delay < TimeSpan.Zero)
+            throw new KvInvalidArgumentException($"The delay is {delay}; it must not be negative.");
+        var id = RecipeNames.DecimalKey(
+            (await _client.IncrementAsync(_table.SequenceKey, cancellationToken: cancellationToken)
+                .ConfigureAwait(false)).Value);
+        return (id, delay == TimeSpan.Zero ? _table.ReadyKey(id) : _table.WaitingKey(id, delay, attempts: 0));
     }
 }

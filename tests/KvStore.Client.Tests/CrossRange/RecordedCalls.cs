@@ -13,6 +13,8 @@ internal sealed class RecordedCalls : Interceptor
     /// <summary>The version that cluster maps report, or null for the real one.</summary>
     public uint? ClusterVersion { get; set; }
 
+    public int Count => _calls.Count;
+
     public IEnumerable<(T Request, object Response)> Of<T>() =>
         _calls.Where(call => call.Request is T).Select(call => ((T)call.Request, call.Response));
 

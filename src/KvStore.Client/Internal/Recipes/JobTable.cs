@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using KvStore.Client.Internal.Recipes.Jobs;
 using KvStore.Client.Recipes;
 using KvStore.Client.Transactions;
 
@@ -9,7 +10,8 @@ namespace KvStore.Client.Internal.Recipes;
 
 /// <summary>
 /// The keys of one scheduler under <c>scheduler/NAME/</c>: <c>jobs/JOB</c> is the job, <c>due/MILLISECONDS/JOB</c> is
-/// an index by the time of the next attempt, and <c>failed/JOB</c> is the job's last failed occurrence.
+/// an index by the time of the next attempt, and <c>failed/JOB</c> is the job's last failed occurrence. An index
+/// value is empty unless an attempt has started. That is only a hint, which releases up to 0.3.0 do not write.
 /// </summary>
 internal sealed partial class JobTable(string name)
 {
@@ -33,38 +35,39 @@ internal sealed partial class JobTable(string name)
     public async Task<ScheduledJob?> ReadAsync(IKvTransactionContext transaction, string job,
         CancellationToken cancellationToken) =>
         await transaction.GetAsync(KeyOf(job), cancellationToken).ConfigureAwait(false) is { } entry
-            ? Parse(entry, Json.Default.ScheduledJob) : null;
+            ? ParseJob(entry) : null;
+
+    public static ScheduledJob ParseJob(KvEntry entry) => Parse(entry, Json.Default.ScheduledJob);
+
+    public static byte[] ValueOf(ScheduledJob job) =>
+        JsonSerializer.SerializeToUtf8Bytes(job, Json.Default.ScheduledJob);
 
     /// <summary>Replaces, creates or deletes a job, together with its index entry.</summary>
-    public void Write(IKvTransactionContext transaction, string job, ScheduledJob? before, ScheduledJob? after)
+    public JobWrites Write(JobWrites writes, string job, ScheduledJob? before, ScheduledJob? after)
     {
-        if (before is not null) transaction.Delete(IndexKey(job, before));
+        if (before is not null) writes.Delete(IndexKey(job, before));
         if (after is null)
         {
-            transaction.Delete(KeyOf(job));
-            return;
+            writes.Delete(KeyOf(job));
+            return writes;
         }
-        transaction.Put(KeyOf(job), JsonSerializer.SerializeToUtf8Bytes(after, Json.Default.ScheduledJob));
-        transaction.Put(IndexKey(job, after), "");
+        writes.Put(KeyOf(job), ValueOf(after));
+        writes.Put(IndexKey(job, after), after.Token == 0 ? [] : "started"u8.ToArray());
+        return writes;
     }
 
     /// <summary>Records the current occurrence as failed, and returns the job without it.</summary>
-    public ScheduledJob? GiveUp(IKvTransactionContext transaction, string job, ScheduledJob state, string reason)
+    public ScheduledJob? GiveUp(JobWrites writes, string job, ScheduledJob state, string reason)
     {
         var failure = new KvJobFailure(job, state.Due, state.Attempts, reason, state.Payload);
-        transaction.Put(FailurePrefix + job, JsonSerializer.SerializeToUtf8Bytes(failure, Json.Default.KvJobFailure));
+        writes.Put(FailurePrefix + job, JsonSerializer.SerializeToUtf8Bytes(failure, Json.Default.KvJobFailure));
         return state.Finish();
     }
 
     public static KvJobFailure ParseFailure(KvEntry entry) => Parse(entry, Json.Default.KvJobFailure);
 
-    private string IndexKey(string job, ScheduledJob state)
-    {
-        var ticks = Math.Max(0, (state.NotBefore - DateTimeOffset.UnixEpoch).Ticks);
-        var milliseconds = Math.Min((ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond,
-            DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
-        return $"{IndexPrefix}{RecipeNames.DecimalKey(milliseconds)}/{job}";
-    }
+    private string IndexKey(string job, ScheduledJob state) =>
+        $"{IndexPrefix}{RecipeNames.TimeKey(state.NotBefore)}/{job}";
 
     private static T Parse<T>(KvEntry entry, JsonTypeInfo<T> type)
     {

@@ -1,0 +1,38 @@
+namespace KvStore.Client.Internal.Recipes.Jobs;
+
+/// <summary>The stored jobs of a queue or a scheduler, as a <see cref="JobFeed{TJob}"/> uses them.</summary>
+internal interface IJobSource<TJob> where TJob : class
+{
+    IKvClient Client { get; }
+
+    /// <summary>A value that is equal for sources of one client that start the same jobs in the same way.</summary>
+    object Identity { get; }
+
+    /// <summary>The clock that decides whether a job is due.</summary>
+    TimeProvider Clock { get; }
+
+    /// <summary>The prefixes that list the jobs. Within each prefix, the keys sort by due time.</summary>
+    IReadOnlyList<string> Lists { get; }
+
+    /// <summary>An interval that covers all <see cref="Lists"/>.</summary>
+    KvRange Interval { get; }
+
+    /// <summary>Whether <see cref="Parse"/> needs the values.</summary>
+    KvScanContent Content { get; }
+
+    /// <summary>Whether a new job can have the lock name of a completed job.</summary>
+    bool ReusesLockNames { get; }
+
+    /// <summary>Returns the job that a key of <see cref="Interval"/> lists, or null for any other key.</summary>
+    JobCandidate? Parse(KvEntry entry);
+
+    /// <summary>Reads what a start depends on. This must precede the acquisition of the locks.</summary>
+    Task<IEnumerable<JobCandidate>> LoadAsync(IReadOnlyList<JobCandidate> candidates);
+
+    /// <summary>
+    /// Counts an attempt at each job in one transaction, unless the job has changed since it was read. That condition
+    /// replaces a fence: a later holder of the lock changes the job before it runs it.
+    /// </summary>
+    /// <returns>For each claim the started job, or null.</returns>
+    Task<TJob?[]> StartAsync(IReadOnlyList<(JobCandidate Candidate, JobLock Lock)> claims);
+}

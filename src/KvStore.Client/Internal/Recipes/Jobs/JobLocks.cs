@@ -1,0 +1,259 @@
+using KvStore.Client.Internal.Locks;
+using KvStore.Client.Leases;
+using KvStore.Client.Locks;
+
+namespace KvStore.Client.Internal.Recipes.Jobs;
+
+/// <summary>
+/// Acquires the locks of jobs under shared leases, so that a lock costs one call instead of three. A lease accepts
+/// locks until the next <see cref="Rotate"/>, and is revoked when its last job has ended. The locks of deleted jobs
+/// linger until then, or at most until the following rotation. Only one acquisition may run at a time.
+/// </summary>
+/// <param name="client">The client. Another implementation than <see cref="KvClient"/> gets a lease per lock.</param>
+/// <param name="options">The options of all locks.</param>
+/// <param name="released">Learns of each release, and returns whether the lock may linger.</param>
+internal sealed class JobLocks(IKvClient client, KvLockOptions options, Func<JobLockEnd, bool> released)
+{
+    private const int LocksPerLeaseMax = 1024;
+
+    private readonly Lock _gate = new();
+    private readonly RecipeEnvironment _environment = new(client);
+    private readonly List<SharedLease> _leases = [];
+
+    /// <summary>The lease that accepts new locks.</summary>
+    private SharedLease? _open;
+
+    public bool HasLeases
+    {
+        get
+        {
+            lock (_gate) return _leases.Count > 0;
+        }
+    }
+
+    /// <summary>Whether a worker of this feed holds the lock under a shared lease.</summary>
+    public bool Holds(string name)
+    {
+        lock (_gate) return _leases.Exists(shared => shared.Held.Contains(name) && !shared.Lease.HasEnded);
+    }
+
+    /// <param name="names">
+    /// Distinct names for which <see cref="Holds"/> is false. A lease that acquires its own lock again would succeed.
+    /// </param>
+    /// <returns>For each name the lock, or null if it is not free.</returns>
+    public async Task<JobLock?[]> TryAcquireAsync(IReadOnlyList<string> names)
+    {
+        if (client is not KvClient own || options.Renewal == KvLockRenewal.None)
+            return await AllOrNoneAsync([.. names.Select(AcquireAloneAsync)]).ConfigureAwait(false);
+        LockCalls.Check(own.KeyPrefix.AddToName(names[0]), options.Value);
+        while (true)
+        {
+            var shared = await ReserveAsync(own, names).ConfigureAwait(false);
+            try
+            {
+                return await AllOrNoneAsync([.. names.Select(name => AcquireAsync(shared, name))])
+                    .ConfigureAwait(false);
+            }
+            catch (KvLeaseNotFoundException e)
+            {
+                shared.Lease.End();
+                Log.RecipeRetry(_environment.Log, names[0], e.Message);
+            }
+        }
+    }
+
+    /// <summary>Renews the leases now, and returns whether one of them turned out to be revoked.</summary>
+    public async Task<bool> FindRevokedAsync()
+    {
+        List<KvLease> leases;
+        lock (_gate) leases = [.. _leases.Where(shared => shared.Held.Count > 0).Select(shared => shared.Lease)];
+        var hasFound = false;
+        foreach (var lease in leases.Where(lease => !lease.HasEnded))
+        {
+            try
+            {
+                await client.Leases.KeepAliveAsync(lease.Id).ConfigureAwait(false);
+            }
+            catch (KvLeaseNotFoundException)
+            {
+                lease.End();
+                hasFound = true;
+            }
+        }
+        return hasFound;
+    }
+
+    /// <summary>Closes the open lease, revokes the unused leases, and releases the older lingering locks.</summary>
+    public void Rotate()
+    {
+        List<SharedLease> leases;
+        List<(SharedLease Shared, string Name)> overdue;
+        lock (_gate)
+        {
+            leases = [.. _leases];
+            overdue = [.. leases.Where(shared => shared != _open && shared.Held.Count > 0 && !shared.IsReleasing)
+                .SelectMany(shared => shared.Lingering.Keys.Select(name => (shared, name)))];
+            foreach (var (shared, _) in overdue) shared.IsReleasing = true;
+            _open = null;
+        }
+        foreach (var shared in leases) RevokeIfUnused(shared);
+        foreach (var locks in overdue.GroupBy(each => each.Shared, each => each.Name))
+            _ = ReleaseOverdueAsync(locks.Key, locks);
+    }
+
+    private static async Task<JobLock?[]> AllOrNoneAsync(Task<JobLock?>[] acquisitions)
+    {
+        try
+        {
+            return await Task.WhenAll(acquisitions).ConfigureAwait(false);
+        }
+        catch
+        {
+            await Task.WhenAll(acquisitions.Where(each => each.IsCompletedSuccessfully).Select(each => each.Result)
+                .OfType<JobLock>().Select(held => held.ReleaseAsync(JobLockEnd.Kept))).ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private async Task<JobLock?> AcquireAloneAsync(string name) =>
+        await client.Locks.TryAcquireAsync(name, options).ConfigureAwait(false) is { } held ? new JobLock(held) : null;
+
+    /// <summary>Adds the names to the open lease, which keeps a rotation from revoking it.</summary>
+    private async Task<SharedLease> ReserveAsync(KvClient own, IReadOnlyList<string> names)
+    {
+        lock (_gate)
+        {
+            if (_open is { Lease.HasEnded: false, Acquisitions: < LocksPerLeaseMax }) return _open.Reserve(names);
+        }
+        var lease = await own.Leases.GrantAsync(options.TimeToLive, LockCalls.Near(own.KeyPrefix.AddToName(names[0])))
+            .ConfigureAwait(false);
+        lock (_gate)
+        {
+            _leases.Add(_open = new SharedLease(own, lease));
+            return _open.Reserve(names);
+        }
+    }
+
+    private async Task<JobLock?> AcquireAsync(SharedLease shared, string name)
+    {
+        var token = 0ul;
+        try
+        {
+            SharedLease? previous;
+            lock (_gate) previous = _leases.Find(each => each.Lingering.ContainsKey(name));
+            if (previous is not null) await ReleaseLingeringAsync(previous, name).ConfigureAwait(false);
+            token = await shared.Calls.AcquireAsync(shared.FullName(name), shared.Lease.Id, options.Value,
+                TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false);
+            return token == 0 ? null
+                : new JobLock(new KvFence(shared.FullName(name), token), shared.Lease,
+                    end => ReleaseAsync(shared, name, token, end));
+        }
+        catch
+        {
+            // The lock may have been granted, and only the revocation of the lease can release it.
+            Close(shared);
+            throw;
+        }
+        finally
+        {
+            if (token == 0) Forget(shared, name);
+        }
+    }
+
+    private async Task ReleaseAsync(SharedLease shared, string name, ulong token, JobLockEnd end)
+    {
+        lock (_gate) shared.Lingering[name] = token;
+        var lingers = end == JobLockEnd.Deleted && released(end);
+        // A release that is still under way could free the same lock after this lease has acquired it again.
+        if (!lingers && !await TryReleaseLingeringAsync(shared, name).ConfigureAwait(false)) Close(shared);
+        Forget(shared, name);
+        if (end != JobLockEnd.Deleted) released(end);
+    }
+
+    private async Task ReleaseOverdueAsync(SharedLease shared, IEnumerable<string> names)
+    {
+        foreach (var name in names)
+            if (!await TryReleaseLingeringAsync(shared, name).ConfigureAwait(false)) break;
+        lock (_gate) shared.IsReleasing = false;
+    }
+
+    private async Task<bool> TryReleaseLingeringAsync(SharedLease shared, string name)
+    {
+        try
+        {
+            await ReleaseLingeringAsync(shared, name).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e) when (e is KvException or ObjectDisposedException)
+        {
+            Log.RecipeRetry(_environment.Log, name, e.Message);
+            return false;
+        }
+    }
+
+    private async Task ReleaseLingeringAsync(SharedLease shared, string name)
+    {
+        ulong token;
+        lock (_gate)
+        {
+            if (!shared.Lingering.TryGetValue(name, out token) || !_leases.Contains(shared)) return;
+        }
+        if (!shared.Lease.HasEnded && !_environment.IsClosed)
+            await shared.Calls.ReleaseAsync(shared.FullName(name), token, CancellationToken.None).ConfigureAwait(false);
+        lock (_gate) shared.Lingering.Remove(name);
+    }
+
+    private void Close(SharedLease shared)
+    {
+        lock (_gate)
+        {
+            if (_open == shared) _open = null;
+        }
+    }
+
+    private void Forget(SharedLease shared, string name)
+    {
+        lock (_gate) shared.Held.Remove(name);
+        RevokeIfUnused(shared);
+    }
+
+    private void RevokeIfUnused(SharedLease shared)
+    {
+        lock (_gate)
+        {
+            if (shared == _open || shared.Held.Count > 0 || !_leases.Remove(shared)) return;
+        }
+        _ = _environment.LetGoAsync(shared.Lease, shared.FirstName);
+    }
+
+    /// <summary>A lease and its locks. The mutable members are guarded by the gate of the owner.</summary>
+    private sealed class SharedLease(KvClient client, KvLease lease)
+    {
+        public KvLease Lease => lease;
+
+        public LockCalls Calls { get; } = new(client);
+
+        /// <summary>The locks that are being acquired, held for a worker, or being released.</summary>
+        public HashSet<string> Held { get; } = [];
+
+        /// <summary>The tokens of the locks that no worker needs, and that the cluster may still hold.</summary>
+        public Dictionary<string, ulong> Lingering { get; } = [];
+
+        public int Acquisitions { get; private set; }
+
+        public bool IsReleasing { get; set; }
+
+        /// <summary>The lock that stands for the lease in log messages.</summary>
+        public string FirstName { get; private set; } = "";
+
+        public string FullName(string name) => client.KeyPrefix.AddToName(name);
+
+        public SharedLease Reserve(IReadOnlyList<string> names)
+        {
+            if (Acquisitions == 0) FirstName = names[0];
+            Acquisitions += names.Count;
+            Held.UnionWith(names);
+            return this;
+        }
+    }
+}

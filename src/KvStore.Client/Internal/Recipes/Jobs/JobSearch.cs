@@ -1,0 +1,169 @@
+namespace KvStore.Client.Internal.Recipes.Jobs;
+
+/// <summary>Chooses the jobs whose locks a feed tries next. Not thread-safe, except for <see cref="Sweep"/>.</summary>
+/// <remarks>
+/// <para>
+/// One listing supplies many candidates, which are tried in order. A candidate whose lock is taken shows that another
+/// client works on the same part of the list. The search then continues at a random place among the oldest jobs, so
+/// each client walks through a run of its own and loses one race per run.
+/// </para>
+/// <para>
+/// A started job is usually still running, so only a sweep tries those. A sweep runs once per TTL, once per second if
+/// there is nothing else to do, and before a caller is told that no job is available.
+/// </para>
+/// </remarks>
+internal sealed class JobSearch<TJob>(IJobSource<TJob> source, JobLocks locks, TimeSpan timeToLive, TimeProvider time)
+    where TJob : class
+{
+    private const int Window = 256, ContendedWindow = 1024, LoadSize = 32;
+
+    /// <summary>One in this many runs starts at the oldest job, which would otherwise be reached too rarely.</summary>
+    private const int RunsPerOldest = 8;
+
+    private static readonly TimeSpan ListingLifetime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IdleSweepInterval = TimeSpan.FromSeconds(1);
+
+    private readonly Queue<string> _lists = new(source.Lists);
+    private readonly List<JobCandidate> _candidates = [];
+
+    /// <summary>The candidates of the current pass, which its later listings omit, so that the pass ends.</summary>
+    private readonly HashSet<(KvBytes Key, ulong Revision)> _tried = [];
+    private long _listedAt;
+    private long? _sweptAt;
+    private volatile bool _isSweepDue, _hasBacklog;
+    private bool _isContended, _isExhaustive, _hasSwept, _hasSkipped, _hasSeenOwnJob;
+
+    /// <summary>Whether the last listing has candidates left.</summary>
+    public bool HasBacklog => _hasBacklog;
+
+    /// <summary>When the first job that the last listing found not yet due becomes due.</summary>
+    public DateTimeOffset NextDue { get; private set; }
+
+    /// <summary>How long an idle feed may wait. No watch reports that a lock has been released.</summary>
+    public TimeSpan NextSweepIn => _isSweepDue || _sweptAt is not { } swept ? TimeSpan.Zero
+        : (_hasSkipped || timeToLive < IdleSweepInterval ? IdleSweepInterval : timeToLive)
+            - time.GetElapsedTime(swept);
+
+    /// <summary>Makes the next listing include the started jobs.</summary>
+    public void Sweep() => _isSweepDue = true;
+
+    /// <summary>Starts a pass over the jobs, in which each is tried at most once.</summary>
+    /// <param name="isExhaustive">Whether the pass has to try the started jobs before it ends without a result.</param>
+    public void BeginPass(bool isExhaustive)
+    {
+        _tried.Clear();
+        (_isExhaustive, _hasSwept, _hasSkipped) = (isExhaustive, false, false);
+        if (time.GetElapsedTime(_listedAt) > ListingLifetime) _candidates.Clear();
+    }
+
+    /// <summary>Returns up to <paramref name="count"/> jobs to try, or none at the end of the pass.</summary>
+    /// <param name="count">The number of waiting callers.</param>
+    /// <param name="listing">Runs before each listing.</param>
+    public async Task<List<JobCandidate>> NextAsync(int count, Action listing)
+    {
+        while (true)
+        {
+            if (_candidates.Count == 0)
+            {
+                listing();
+                await ListAsync().ConfigureAwait(false);
+                // A job that this feed seems to hold is available if an operator has revoked its lease.
+                if (_candidates.Count == 0 && _isExhaustive && _hasSeenOwnJob
+                    && await locks.FindRevokedAsync().ConfigureAwait(false))
+                {
+                    Sweep();
+                    continue;
+                }
+                if (_candidates.Count == 0) return [];
+            }
+            var next = await TakeLoadedAsync(count).ConfigureAwait(false);
+            _hasBacklog = _candidates.Count > 0;
+            _tried.UnionWith(next.Select(IdentityOf));
+            next = [.. next.DistinctBy(job => job.LockName).Where(job => !locks.Holds(job.LockName))];
+            if (next.Count > 0) return next;
+        }
+    }
+
+    /// <summary>Records that another client holds the lock of a job that had not been started.</summary>
+    public void LostRace()
+    {
+        // The winner may release the lock without starting the job.
+        _isContended = _hasSkipped = true;
+        Discard();
+    }
+
+    /// <summary>Drops the candidates that have not been started, because the listing is outdated.</summary>
+    public void Discard() => _candidates.RemoveAll(job => !job.IsStarted);
+
+    private static (KvBytes, ulong) IdentityOf(JobCandidate job) => (job.Entry.Key, job.Entry.ModRevision);
+
+    private async Task<List<JobCandidate>> TakeLoadedAsync(int count)
+    {
+        count = Math.Min(count, _candidates.Count);
+        var first = _candidates.FindIndex(0, count, job => !job.IsLoaded);
+        if (first >= 0)
+        {
+            var unloaded = _candidates.Skip(first).TakeWhile(job => !job.IsLoaded).Take(LoadSize).ToList();
+            foreach (var job in await source.LoadAsync(unloaded).ConfigureAwait(false))
+                _candidates[first++] = job with { IsLoaded = true };
+        }
+        var next = _candidates.Take(count).TakeWhile(job => job.IsLoaded).ToList();
+        _candidates.RemoveRange(0, next.Count);
+        return next;
+    }
+
+    private async Task ListAsync()
+    {
+        List<JobCandidate> fresh = [], started = [];
+        var isSweepDue = _isSweepDue;
+        if (isSweepDue) _isSweepDue = false;
+        (NextDue, _hasSeenOwnJob) = (DateTimeOffset.MaxValue, false);
+        foreach (var prefix in _lists) await ScanAsync(prefix, fresh, started).ConfigureAwait(false);
+        // A slow worker takes only the first job of each listing, so a fixed order could starve the later lists.
+        _lists.Enqueue(_lists.Dequeue());
+        _listedAt = time.GetTimestamp();
+        if (_sweptAt is null && fresh.Count > 0)
+        {
+            // A client that takes only a few jobs must still find an abandoned one, which is usually the oldest.
+            _candidates.AddRange(started.Take(1));
+            _sweptAt = _listedAt;
+        }
+        else if (isSweepDue || NeedsSweep(isIdle: fresh.Count == 0))
+        {
+            _candidates.AddRange(started);
+            (_sweptAt, _hasSwept) = (_listedAt, true);
+        }
+        else
+        {
+            _hasSkipped |= started.Count > 0;
+        }
+        var start = _isContended && Random.Shared.Next(RunsPerOldest) != 0 ? Random.Shared.Next(fresh.Count) : 0;
+        _candidates.AddRange(fresh.Skip(start).Concat(fresh.Take(start)));
+        _isContended = false;
+    }
+
+    private bool NeedsSweep(bool isIdle) => _sweptAt is not { } swept
+        || (isIdle && _isExhaustive && !_hasSwept)
+        || time.GetElapsedTime(swept) >= (isIdle ? IdleSweepInterval : timeToLive);
+
+    private async Task ScanAsync(string prefix, List<JobCandidate> fresh, List<JobCandidate> started)
+    {
+        var (now, left) = (source.Clock.GetUtcNow(), _isContended ? ContendedWindow : Window);
+        // The page also has room for the running jobs at the head of the list.
+        var options = new KvScanOptions { PageSize = left + (left / 2), Content = source.Content };
+        await foreach (var entry in source.Client.ScanAsync(KvRange.Prefix(prefix), options).ConfigureAwait(false))
+        {
+            if (source.Parse(entry) is not { } job) continue;
+            if (job.Due > now)
+            {
+                if (job.Due < NextDue) NextDue = job.Due;
+                return;
+            }
+            var isOwn = locks.Holds(job.LockName);
+            _hasSeenOwnJob |= isOwn;
+            if (isOwn || _tried.Contains(IdentityOf(job))) continue;
+            (job.IsStarted ? started : fresh).Add(job);
+            if (!job.IsStarted && --left == 0) return;
+        }
+    }
+}

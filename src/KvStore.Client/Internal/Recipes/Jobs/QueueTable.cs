@@ -1,0 +1,132 @@
+using System.Globalization;
+using KvStore.Client.Recipes;
+using KvStore.Client.Transactions;
+
+namespace KvStore.Client.Internal.Recipes.Jobs;
+
+/// <summary>The keys of one work queue under <c>queue/NAME/</c>.</summary>
+/// <remarks>
+/// <para>
+/// <c>jobs/ID</c> is a job that can start immediately, and <c>jobs.waiting/MILLISECONDS/ATTEMPTS/ID</c> is a job that
+/// must not start before that Unix time, after that many earlier attempts. Both values are the payload. Each attempt
+/// writes its key once, so the key's version counts the attempts. Either job has the lock <c>jobs/ID</c>. Releases up
+/// to 0.3.0 know only <c>jobs/</c> and use it in the same way.
+/// </para>
+/// <para>
+/// A dead letter consists of <c>jobs.failed/ID/payload</c> and <c>jobs.failed/ID/reason/ATTEMPTS</c>, because a payload
+/// may have the full size of a value.
+/// </para>
+/// </remarks>
+internal sealed class QueueTable(IKvClient client, string name, KvWorkQueueOptions options) : IJobSource<KvWorkItem>
+{
+    private const int ReasonLengthMax = 4000;
+
+    private readonly string _ready = $"queue/{name}/jobs/", _waiting = $"queue/{name}/jobs.waiting/";
+
+    public IKvClient Client => client;
+
+    public KvWorkQueueOptions Options => options;
+
+    public RecipeEnvironment Environment { get; } = new(client);
+
+    public object Identity { get; } = (name, options);
+
+    public TimeProvider Clock => options.Clock ?? Environment.Time;
+
+    public IReadOnlyList<string> Lists => [_waiting, _ready];
+
+    public KvRange Interval => new(_waiting, KvRange.Prefix(_ready).End);
+
+    public KvScanContent Content => KvScanContent.KeysOnly;
+
+    public bool ReusesLockNames => false;
+
+    public string SequenceKey { get; } = $"queue/{name}/sequence";
+
+    public string FailedPrefix { get; } = $"queue/{name}/jobs.failed/";
+
+    public string ReadyKey(string id) => _ready + id;
+
+    public string WaitingKey(string id, TimeSpan delay, long attempts)
+    {
+        var now = Clock.GetUtcNow();
+        var due = delay < DateTimeOffset.MaxValue - now ? now + delay : DateTimeOffset.MaxValue;
+        return string.Create(CultureInfo.InvariantCulture, $"{_waiting}{RecipeNames.TimeKey(due)}/{attempts}/{id}");
+    }
+
+    public string DeadPayloadKey(string id) => $"{FailedPrefix}{id}/payload";
+
+    public KvRange DeadLetterKeys(string id) => KvRange.Prefix($"{FailedPrefix}{id}/");
+
+    public KvOperation[] WriteDeadLetter(string id, KvBytes payload, long attempts, string reason) =>
+    [
+        KvOperation.Put(DeadPayloadKey(id), payload),
+        // The encoder replaces a surrogate that the cut has separated from its pair.
+        KvOperation.Put(string.Create(CultureInfo.InvariantCulture, $"{FailedPrefix}{id}/reason/{attempts}"),
+            System.Text.Encoding.UTF8.GetBytes(reason[..Math.Min(reason.Length, ReasonLengthMax)])),
+    ];
+
+    public JobCandidate? Parse(KvEntry entry) => TryParse(entry.KeyText) is var (id, due, _)
+        ? new JobCandidate(entry, ReadyKey(id), due, IsStarted: entry.Version > 1) { IsLoaded = true } : null;
+
+    public Task<IEnumerable<JobCandidate>> LoadAsync(IReadOnlyList<JobCandidate> candidates) =>
+        Task.FromResult<IEnumerable<JobCandidate>>(candidates);
+
+    public async Task<KvWorkItem?[]> StartAsync(IReadOnlyList<(JobCandidate Candidate, JobLock Lock)> claims)
+    {
+        // Keeping the value spares the log a second copy of the payload.
+        var starts = claims.Select(claim => claim.Candidate.Entry).Select(seen => KvOperation.Nested(
+            [KvCompare.ModRevision(seen.Key).EqualTo(seen.ModRevision)],
+            [KvOperation.Get(seen.Key), KvOperation.SetTimeToLive(seen.Key, null)], []));
+        var result = await CommitAsync(client.Transaction().Then(starts), null, $"take a job from queue '{name}'",
+            CancellationToken.None).ConfigureAwait(false);
+        return await Task.WhenAll(claims.Select((claim, index) => DeliverAsync(result.Nested(index), claim.Lock)))
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Commits across ranges if the cluster supports that, and otherwise within one colocation unit.</summary>
+    public async Task<KvTransactionResult> CommitAsync(KvTransaction transaction, KvFence? fence, string what,
+        CancellationToken cancellationToken)
+    {
+        var fenced = new KvWriteOptions { Fence = fence };
+        // Another implementation does not reveal the cluster version, so the commit across ranges has to find out.
+        var own = client as KvClient;
+        if (own is null || !new ClusterVersionCheck(own).IsKnownToPass)
+        {
+            try
+            {
+                return await transaction.CommitAsync(fenced, cancellationToken).ConfigureAwait(false);
+            }
+            catch (KvNotColocatedException)
+            {
+                // The cluster may have been upgraded since the client last fetched the map.
+                if (own is not null && !await new ClusterVersionCheck(own)
+                    .PassesAsync(what, own.Options.Timeout, cancellationToken).ConfigureAwait(false))
+                    throw;
+            }
+        }
+        return await transaction.AcrossRanges().CommitAsync(fenced, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<KvWorkItem?> DeliverAsync(KvNestedResult start, JobLock held)
+    {
+        if (start.Results is not [KvGetResult { Entry: { } before }, _]) return null;
+        var (id, _, earlierAttempts) = TryParse(before.KeyText)!.Value;
+        var item = new KvWorkItem(this, id, before, held, earlierAttempts + (long)before.Version);
+        if (item.Attempt <= options.MaxAttempts) return item;
+        await item.TryGiveUpAsync(item.Attempt - 1, KvWorkItem.NoResult).ConfigureAwait(false);
+        return null;
+    }
+
+    private (string Id, DateTimeOffset Due, long Attempts)? TryParse(string key)
+    {
+        if (key.StartsWith(_ready, StringComparison.Ordinal)) return (key[_ready.Length..], DateTimeOffset.MinValue, 0);
+        if (!key.StartsWith(_waiting, StringComparison.Ordinal)) return null;
+        return key[_waiting.Length..].Split('/', 3) is [var time, var count, var id]
+            && long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds)
+            && milliseconds <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
+            && long.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out var attempts)
+            ? (id, DateTimeOffset.FromUnixTimeMilliseconds(milliseconds), attempts)
+            : throw new KvPreconditionFailedException($"The key '{key}' was not written by a work queue. Delete it.");
+    }
+}

@@ -1,0 +1,73 @@
+using KvStore.Client.Recipes;
+using KvStore.Client.Transactions;
+
+namespace KvStore.Client.Internal.Recipes.Jobs;
+
+/// <summary>Starts the due occurrences of a scheduler's jobs.</summary>
+internal sealed class SchedulerSource(IKvClient client, JobTable table, TimeProvider clock) : IJobSource<KvJobRun>
+{
+    public IKvClient Client => client;
+
+    public object Identity { get; } = (table.IndexPrefix, clock);
+
+    public TimeProvider Clock => clock;
+
+    public IReadOnlyList<string> Lists { get; } = [table.IndexPrefix];
+
+    public KvRange Interval => KvRange.Prefix(table.IndexPrefix);
+
+    public KvScanContent Content => KvScanContent.KeysAndValues;
+
+    public bool ReusesLockNames => true;
+
+    public JobCandidate Parse(KvEntry entry)
+    {
+        var (time, job) = table.ParseIndex(entry);
+        return new JobCandidate(entry, table.KeyOf(job), time, IsStarted: entry.Value.Length > 0);
+    }
+
+    public async Task<IEnumerable<JobCandidate>> LoadAsync(IReadOnlyList<JobCandidate> candidates)
+    {
+        if (candidates is [var only])
+            return [only with { Record = await client.GetAsync(only.LockName).ConfigureAwait(false) }];
+        var result = await client.Transaction().AcrossRanges()
+            .Then(candidates.Select(job => KvOperation.Get(job.LockName))).CommitAsync().ConfigureAwait(false);
+        return candidates.Select((job, index) => job with { Record = result.Get(index).Entry });
+    }
+
+    public async Task<KvJobRun?[]> StartAsync(IReadOnlyList<(JobCandidate Candidate, JobLock Lock)> claims)
+    {
+        var plans = claims.Select(claim => Plan(claim.Candidate, claim.Lock)).ToList();
+        if (plans.TrueForAll(plan => plan.Change is null)) return new KvJobRun?[claims.Count];
+        var result = await client.Transaction().AcrossRanges()
+            .Then(plans.Select(plan => plan.Change).OfType<KvOperation>()).CommitAsync().ConfigureAwait(false);
+        var next = 0;
+        return [.. plans.Select(plan => plan.Change is not null && result.Nested(next++).Succeeded ? plan.Run : null)];
+    }
+
+    /// <summary>Returns the conditional change of a due job, and the run if that change starts an attempt.</summary>
+    private (KvOperation? Change, KvJobRun? Run) Plan(JobCandidate candidate, JobLock held)
+    {
+        if (candidate.Record is not { } record) return default;
+        var (job, now, writes) = (table.ParseIndex(candidate.Entry).Job, clock.GetUtcNow(), new JobWrites());
+        try
+        {
+            var before = JobTable.ParseJob(record);
+            if (before.NotBefore > now) return default;
+            var pending = before.Attempts < before.MaxAttempts ? before
+                : table.GiveUp(writes, job, before, KvWorkItem.NoResult);
+            pending = pending?.WithoutMissedRuns(now);
+            var started = pending?.NotBefore <= now ? pending.Start(held.Token, now) : null;
+            table.Write(writes, job, before, started ?? pending);
+            var unchanged = KvCompare.ModRevision(record.Key).EqualTo(record.ModRevision);
+            return (KvOperation.Nested([unchanged], writes.ToOperations(), []),
+                started is null ? null : new KvJobRun(client, table, clock, job, started, held));
+        }
+        // A job that this worker cannot read, or whose time zone it lacks, must not hold up the jobs behind it.
+        catch (KvException e) when (e is KvInvalidArgumentException or KvPreconditionFailedException)
+        {
+            Log.RecipeRetry(new RecipeEnvironment(client).Log, candidate.LockName, e.Message);
+            return default;
+        }
+    }
+}
