@@ -1,39 +1,80 @@
 using KvStore.Backup.Files;
-using KvStore.Client;
+using KvStore.Shared.Transfers;
 
 namespace KvStore.Backup.Restores;
 
-/// <summary>Collects restored entries and writes them concurrently, in batches of bounded size.</summary>
-/// <param name="put">Writes one entry.</param>
-internal sealed class EntryBatcher(Func<BackupEntry, CancellationToken, Task> put)
+/// <summary>
+/// Writes restored entries in batches, and keeps as many batches in flight as the path to the cluster carries. The
+/// batches may be applied in any order, so a key must be added only once.
+/// </summary>
+/// <param name="put">Writes one entry, given the path of its file.</param>
+/// <param name="time">Measures the latency of a batch.</param>
+internal sealed class EntryBatcher(Func<BackupEntry, string, CancellationToken, Task> put, TimeProvider time)
 {
-    private const int BatchEntriesMax = 4096;
-    private const long BatchBytesMax = 4 << 20;
+    private const int BatchBytes = 512 << 10;
+    private const int BatchesMin = 4;
 
-    private readonly List<BackupEntry> _batch = [];
+    /// <summary>A smaller entry counts as this size, which bounds the number of puts in flight.</summary>
+    private const int EntryBytesMin = 512;
+
+    private readonly FlightWindow _window = new(BatchesMin);
+    private readonly Queue<(Flight Flight, List<Task> Puts, Task<TimeSpan> Latency)> _inFlight = new();
+    private readonly List<(BackupEntry Entry, string Path)> _batch = [];
     private long _batchBytes;
 
     /// <summary>The number of entries that the cluster has acknowledged.</summary>
     public long Written { get; private set; }
 
-    /// <exception cref="KvException">An entry could not be written.</exception>
-    public async ValueTask AddAsync(BackupEntry entry, CancellationToken cancellationToken)
+    /// <exception cref="KvBackupException">An entry could not be written.</exception>
+    public async ValueTask AddAsync(BackupEntry entry, string path, CancellationToken cancellationToken)
     {
-        _batch.Add(entry);
-        _batchBytes += entry.Key.Length + entry.Value.Length;
-        if (_batch.Count >= BatchEntriesMax || _batchBytes >= BatchBytesMax)
-            await FlushAsync(cancellationToken).ConfigureAwait(false);
+        _batch.Add((entry, path));
+        _batchBytes += Math.Max(EntryBytesMin, entry.Key.Length + entry.Value.Length);
+        if (_batchBytes >= BatchBytes) await SendAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <exception cref="KvException">An entry could not be written.</exception>
-    public async Task FlushAsync(CancellationToken cancellationToken)
+    /// <summary>Sends the added entries, and waits only for room in the window.</summary>
+    /// <exception cref="KvBackupException">An entry could not be written.</exception>
+    public async Task SendAsync(CancellationToken cancellationToken)
     {
-        var puts = _batch.ConvertAll(entry => put(entry, cancellationToken));
+        if (_batch.Count == 0) return;
+        while (_inFlight.TryPeek(out var oldest) && (oldest.Latency.IsCompleted || !_window.HasRoom))
+            await TakeOldestAsync().ConfigureAwait(false);
+        var sentAt = time.GetTimestamp();
+        var puts = _batch.ConvertAll(each => put(each.Entry, each.Path, cancellationToken));
+        _inFlight.Enqueue((_window.Send(_batchBytes), puts, MeasureAsync(puts, sentAt)));
         _batch.Clear();
         _batchBytes = 0;
+    }
+
+    /// <summary>Waits until every sent entry is written.</summary>
+    /// <exception cref="KvBackupException">An entry could not be written.</exception>
+    public async Task DrainAsync()
+    {
+        while (_inFlight.Count > 0) await TakeOldestAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// After a failure, waits until no put is in flight. Further failures are ignored, because the caller reports the
+    /// first one.
+    /// </summary>
+    public async Task AbandonAsync()
+    {
+        while (_inFlight.Count > 0) await TakeOldestAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task<TimeSpan> MeasureAsync(List<Task> puts, long sentAt)
+    {
+        await Task.WhenAll(puts).ConfigureAwait(false);
+        return time.GetElapsedTime(sentAt);
+    }
+
+    private async Task TakeOldestAsync()
+    {
+        var (flight, puts, latency) = _inFlight.Dequeue();
         try
         {
-            await Task.WhenAll(puts).ConfigureAwait(false);
+            _window.Acknowledge(flight, await latency.ConfigureAwait(false), distance: TimeSpan.MaxValue);
         }
         finally
         {

@@ -45,7 +45,7 @@ internal sealed class Restorer
     {
         (_cluster, _target, _time, _notices) = (cluster, target, time, notices);
         _marker = new RestoreMarker(cluster, target, notices);
-        _batcher = new EntryBatcher(PutAsync);
+        _batcher = new EntryBatcher(PutAsync, time);
     }
 
     /// <summary>Restores the definitions of the keyspaces. Without it, the keyspaces must exist.</summary>
@@ -69,6 +69,7 @@ internal sealed class Restorer
         }
         catch
         {
+            await _batcher.AbandonAsync().ConfigureAwait(false);
             _notices.Inform($"the restore stopped after {_batcher.Written} keys. Run it again to resume it.");
             throw;
         }
@@ -112,6 +113,7 @@ internal sealed class Restorer
             await WriteAsync(entries, source.Folder.PathOf(file.Name), cancellationToken).ConfigureAwait(false);
             await meter.AddAsync(file.Bytes, cancellationToken).ConfigureAwait(false);
         }
+        await _batcher.DrainAsync().ConfigureAwait(false);
     }
 
     /// <summary>A key names its lease by the id alone, even if the lease belongs to the key's keyspace.</summary>
@@ -138,15 +140,18 @@ internal sealed class Restorer
                 if (restored.Lease is { } lease && !_granted.ContainsKey(lease))
                     _granted[lease] = await GrantAsync(restored, isOrdinary: lease == entry.Lease, cancellationToken)
                         .ConfigureAwait(false);
-                await _batcher.AddAsync(restored, cancellationToken).ConfigureAwait(false);
+                await _batcher.AddAsync(restored, path, cancellationToken).ConfigureAwait(false);
             }
-            await _batcher.FlushAsync(cancellationToken).ConfigureAwait(false);
+            await _batcher.SendAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (KvException e)
         {
-            throw new KvBackupException(KvBackupError.Failed, $"{path}: {e.Message}", e);
+            throw Failed(path, e);
         }
     }
+
+    private static KvBackupException Failed(string path, KvException cause) =>
+        new(KvBackupError.Failed, $"{path}: {cause.Message}", cause);
 
     /// <summary>The lease of an etcd keyspace becomes an ordinary lease if its keys go to another kind.</summary>
     private async Task<KvLeaseId> GrantAsync(BackupEntry entry, bool isOrdinary, CancellationToken cancellationToken)
@@ -167,7 +172,7 @@ internal sealed class Restorer
         return remaining > KvLeases.TimeToLiveMin ? remaining : KvLeases.TimeToLiveMin;
     }
 
-    private async Task PutAsync(BackupEntry entry, CancellationToken cancellationToken)
+    private async Task PutAsync(BackupEntry entry, string path, CancellationToken cancellationToken)
     {
         var lease = entry.Lease is null ? KvLeaseId.None : _granted[entry.Lease];
         // A put cannot set a higher version, but the source cluster may have stored one.
@@ -182,6 +187,10 @@ internal sealed class Restorer
         catch (KvLeaseNotFoundException)
         {
             // The lease has expired during the restore, so the key would have been deleted by now.
+        }
+        catch (KvException e)
+        {
+            throw Failed(path, e);
         }
     }
 }

@@ -30,13 +30,17 @@ internal sealed class HistoryCalls(KvClient client) : IKvHistory
     {
         ArgumentNullException.ThrowIfNull(range);
         var request = new ReadChangesRequest { After = after, Through = through };
+        var size = new PageSize();
         for (var more = after < through; more;)
         {
+            var (attempts, sentAt) = (0, client.Dispatcher.Now);
             var page = await CallAsync("read", $"read changes of range {range.Id}", range.Group, (node, options) =>
             {
-                request.Route = RouteOf(range);
+                if (attempts++ > 0) size.Failed();
+                (request.Route, request.PageBytes) = (RouteOf(range), size.Bytes);
                 return node.ReadChangesAsync(request, options);
             }, cancellationToken).ConfigureAwait(false);
+            size.Received(client.Dispatcher.Elapsed(sentAt));
             foreach (var change in page.Changes)
             {
                 var kv = change.Kv;

@@ -106,8 +106,10 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                         new CallOptions(telemetry?.Headers,
                             DateTime.UtcNow.AddMilliseconds(dispatcher.MillisecondsUntil(deadline, dispatcher.Now)),
                             cancellationToken);
+                    var sentAt = dispatcher.Now;
                     var page =
                         await connection.Kv.ScanAsync(Request(cursor, limit, countOnly), call).ConfigureAwait(false);
+                    cursor.PageSize.Received(dispatcher.Elapsed(sentAt));
                     // A resumed request has no route, so a range that this client does not know yet may answer it.
                     if (cursor.Resume.IsEmpty || page.Header is not { RangeId: > 0 } header
                         || header.RangeId == cursor.Route!.RangeId)
@@ -120,6 +122,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
                     cancellationToken.ThrowIfCancellationRequested();
                     failure = FailureReader.Read(e, connection.Address);
                     telemetry?.Failed(failure);
+                    cursor.PageSize.Failed();
                     // The page before came from a replica that is further than this one.
                     var isBehind = failure.Code == ErrorCode.FutureRevision && cursor.Snapshot is not null;
                     if (!failure.IsTransient && !isBehind)
@@ -197,6 +200,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         MaxStalenessMs = options.Consistency == KvConsistency.Bounded
             ? (uint)options.MaxStaleness.TotalMilliseconds : 0,
         Resume = cursor.Resume,
+        PageBytes = cursor.PageSize.Bytes,
         Revision = cursor.Resume.IsEmpty && cursor.Snapshot is var (_, taken) ? taken : revision,
         Route = new Route { RangeId = cursor.Route!.RangeId, Epoch = cursor.Route.Epoch },
     };
@@ -241,6 +245,7 @@ internal sealed class ScanPager(Dispatcher dispatcher, string keyspace, KvScanOp
         /// <summary>The keyspace of the pages so far, or null before the first one.</summary>
         public ulong? KeyspaceId;
         public ulong Node;
+        public readonly PageSize PageSize = new();
     }
 
     private enum CountOnly

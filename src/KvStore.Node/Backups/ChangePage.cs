@@ -9,7 +9,7 @@ namespace KvStore.Node.Backups;
 /// <param name="More">Whether there may be more of what was asked for.</param>
 internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, bool More)
 {
-    private const int BytesMax = 1 << 20;
+    public const int BytesByDefault = 1 << 20;
     private const int OverheadBytes = 64;
 
     /// <summary>Few, since each may be as large as a page.</summary>
@@ -23,7 +23,7 @@ internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, 
 
     /// <summary>The first writes after one revision and up to another, but for the first so many.</summary>
     /// <exception cref="NodeException">They are not held, or not dated yet.</exception>
-    public static ChangePage Read(OwnedRange owned, Revision after, ulong skip, Revision through)
+    public static ChangePage Read(OwnedRange owned, Revision after, ulong skip, Revision through, int bytesMax)
     {
         if (owned.Held.Floor is not { } floor || after < floor)
             throw new NodeException(
@@ -40,7 +40,7 @@ internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, 
         foreach (var write in Writes(cursor, skip, through))
         {
             bytes += OverheadBytes + write.Key.Length + write.Value.Length;
-            if (bytes > BytesMax && changes.Count > 0)
+            if (bytes > bytesMax && changes.Count > 0)
                 return Dated(changes, owned.Held, through) with { More = true };
             changes.Add((write, owned.Held.SecondOf(write.Modified)));
         }

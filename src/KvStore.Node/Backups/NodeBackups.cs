@@ -70,11 +70,11 @@ internal sealed class NodeBackups(KvNode node)
 
     /// <inheritdoc cref="ChangePage.Read"/>
     public ValueTask<ChangePage> ReadChangesAsync(RangeRoute route, Revision after, ulong skip, Revision through,
-        CancellationToken cancellationToken) =>
-        node.Reads.ReadRangeAsync(route, ReadConsistency.FollowerQuorum, TimeSpan.Zero, (after, skip, through),
-            static (owned, asked) =>
-                ValueTask.FromResult(ChangePage.Read(owned, asked.after, asked.skip, asked.through)), AwaitedKeys.None,
-            cancellationToken);
+        CancellationToken cancellationToken, int bytesMax = ChangePage.BytesByDefault) =>
+        node.Reads.ReadRangeAsync(route, ReadConsistency.FollowerQuorum, TimeSpan.Zero,
+            (after, skip, through, bytesMax), static (owned, asked) =>
+                ValueTask.FromResult(ChangePage.Read(owned, asked.after, asked.skip, asked.through, asked.bytesMax)),
+            AwaitedKeys.None, cancellationToken);
 
     public async Task StartAboveAsync(ulong number, ulong leaseNumber, MonotonicTime deadline)
     {

@@ -22,5 +22,5 @@ internal sealed class HandOffCounts
     public void CountEnd(HandOffPhase outcome) =>
         Interlocked.Increment(ref outcome == HandOffPhase.Committed ? ref _committed : ref _aborted);
 
-    public void CountCopy(int bytes) => Interlocked.Add(ref _bytesCopied, bytes);
+    public void CountCopy(long bytes) => Interlocked.Add(ref _bytesCopied, bytes);
 }

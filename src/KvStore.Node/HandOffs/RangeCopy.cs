@@ -19,6 +19,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
     private const int RoundsMax = 16;
 
     private readonly ChunkReader _reader = new(source);
+    private readonly ChunkPipeline _chunks = new(source.HandOff, steps, services.Worker, services.Calls.RoundTrips);
     private readonly CopyGuard _guard = new(source, steps, services);
     private readonly HandOffWorker _worker = services.Worker;
     private readonly CopyPace _pace = services.Pace;
@@ -59,7 +60,7 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
             // The target's slowest replica catches up here, so that it does not prolong the write pause.
             await _guard.AwaitCopiesAsync(_targetIndex, Patience);
             // The first round and the first registration of leases may take long, however few bytes they had.
-            if (bytes <= HandOffSteps.ChunkBytes && (round > 0 || !hadLeases)) return;
+            if (bytes <= _chunks.Capacity && (round > 0 || !hadLeases)) return;
             if (bytes > previous / 4 * 3) SlowWriters();
             previous = bytes;
         }
@@ -71,19 +72,11 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
         var (through, before) = (source.Store.Revision.Value, _bytesCopied);
         while (_target.Position.Revision <= through)
         {
-            while (speed == CopySpeed.Limited && !_pace.Allows(_worker.Now))
+            var next = _chunks.End ?? _target.Position;
+            if (next.Revision > through || !_chunks.HasRoom) await TakeAnswerAsync();
+            else if (speed == CopySpeed.Limited && !_pace.Allows(_worker.Now))
                 await _worker.DelayAsync(_pace.Next - _worker.Now);
-            // Each chunk takes a consensus round, so small ones are only for a copy that no writer waits for.
-            var chunk = await ReadChunkAsync(speed == CopySpeed.Limited && _slowdown == 0
-                ? _pace.ChunkBytes(HandOffSteps.ChunkBytes, _worker.Now) : HandOffSteps.ChunkBytes);
-            var bytes = chunk.Records.Sum(record => record.Length);
-            _pace.Sent(bytes, _worker.Now);
-            await SendAsync(HandOffSteps.Stage(HandOff, chunk));
-            services.Counts.CountCopy(bytes);
-            Volatile.Write(ref _bytesCopied, _bytesCopied + bytes);
-            if (_slowdown == 0) continue;
-            replica.Throttle?.Allow(bytes / _slowdown);
-            services.Waits.Wake();
+            else await SendChunkAsync(next, speed);
         }
         return _bytesCopied - before;
     }
@@ -117,11 +110,32 @@ internal sealed class RangeCopy(GroupReplica replica, OutgoingHandOff source, St
         _reader.Dispose();
     }
 
-    private async Task<StageRecords> ReadChunkAsync(int bytesMax)
+    private async Task SendChunkAsync(RecordPosition from, CopySpeed speed)
+    {
+        // Each chunk takes a consensus round, so small ones are only for a copy that no writer waits for.
+        var chunk = await ReadChunkAsync(from, speed == CopySpeed.Limited && _slowdown == 0
+            ? _pace.ChunkBytes(HandOffSteps.ChunkBytes, _worker.Now) : HandOffSteps.ChunkBytes);
+        var bytes = chunk.Records.Sum(record => record.Length);
+        _pace.Sent(bytes, _worker.Now);
+        _chunks.Send(chunk, bytes, Patience);
+    }
+
+    private async Task TakeAnswerAsync()
+    {
+        var (bytes, report) = await _chunks.TakeAsync();
+        if (report is not null) (_target, _targetIndex) = report.Value;
+        services.Counts.CountCopy(bytes);
+        Volatile.Write(ref _bytesCopied, _bytesCopied + bytes);
+        if (_slowdown == 0) return;
+        replica.Throttle?.Allow(bytes / _slowdown);
+        services.Waits.Wake();
+    }
+
+    private async Task<StageRecords> ReadChunkAsync(RecordPosition from, int bytesMax)
     {
         try
         {
-            return _reader.Read(_target.Position, SourceTime, bytesMax);
+            return _reader.Read(from, SourceTime, bytesMax);
         }
         catch (RecordDamagedException damage)
         {

@@ -11,7 +11,7 @@ namespace KvStore.Node.HandOffs;
 
 /// <summary>
 /// Sends the steps of hand-offs for as long as a replica leads its group. Only the <see cref="HandOffWorker"/> uses it.
-/// Every method throws <see cref="StepFailedException"/>.
+/// Every method that repeats its step throws <see cref="StepFailedException"/>.
 /// </summary>
 internal sealed class StepCalls(GroupReplica leader, HandOffWorker worker, GroupCalls calls)
 {
@@ -21,6 +21,8 @@ internal sealed class StepCalls(GroupReplica leader, HandOffWorker worker, Group
 
     /// <summary>The index of the last answered step, in the log of the group that has applied it.</summary>
     public LogIndex LastIndex { get; private set; }
+
+    private bool IsLeading => leader.View.IsLeader && leader.StoppedReason is null;
 
     /// <summary>Repeats a step until the group has accepted it, or until the patience has run out.</summary>
     public async Task<CommandResult> RunAsync(GroupId group, GroupCommand step, TimeSpan patience)
@@ -49,6 +51,18 @@ internal sealed class StepCalls(GroupReplica leader, HandOffWorker worker, Group
                 throw new StepFailedException(StepFailure.Refused, Encoding.UTF8.GetString(result.Response ?? [])),
             _ => result,
         };
+    }
+
+    /// <summary>Sends a step without repeating it. Returns null unless the group accepts it in time.</summary>
+    public Task<(CommandResult Result, LogIndex Index)?> TryOnceAsync(GroupId group, GroupCommand step,
+        TimeSpan timeout)
+    {
+        var answer = new TaskCompletionSource<(CommandResult, LogIndex)?>();
+        if (!IsLeading) answer.SetResult(null);
+        else
+            calls.Call(group, step, worker.Now + timeout, CallRetry.WhenRefused, (index, result, error) => worker.Post(
+                () => answer.SetResult(error is null && result.Status == CommandStatus.Ok ? (result, index) : null)));
+        return answer.Task;
     }
 
     /// <summary>Reads the ranges that each group owns, linearizably for each group.</summary>
@@ -83,8 +97,7 @@ internal sealed class StepCalls(GroupReplica leader, HandOffWorker worker, Group
     {
         while (true)
         {
-            if (!leader.View.IsLeader || leader.StoppedReason is not null)
-                throw new StepFailedException(StepFailure.Outdated, "this node no longer leads the group");
+            if (!IsLeading) throw new StepFailedException(StepFailure.Outdated, "this node no longer leads the group");
             var answer = new TaskCompletionSource<(CommandResult, LogIndex, NodeError?)>();
             var deadline = worker.Now + CallTimeout;
             send(deadline, (index, result, error) => worker.Post(() => answer.SetResult((result, index, error))));

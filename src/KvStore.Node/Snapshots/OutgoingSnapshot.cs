@@ -3,6 +3,7 @@ using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Node.Transport;
 using KvStore.Raft;
+using KvStore.Shared.Transfers;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
 
@@ -10,14 +11,14 @@ namespace KvStore.Node.Snapshots;
 
 /// <summary>
 /// One RaftSnapshot on its way to a follower: the records of pinned range snapshots and the state of one applied index,
-/// in chunks. A few chunks are under way at a time; the follower names the next one that it wants, and what was lost is
-/// sent again. When that has taken long, what was written meanwhile follows in another part, and so on: the log need
-/// not hold it.
+/// in chunks. A <see cref="FlightWindow"/> limits the chunks in flight. The follower names the next chunk that it
+/// wants, and lost chunks are sent again. If a part has taken long, the writes since then follow in another part, so
+/// that the log need not hold them.
 /// </summary>
 internal sealed class OutgoingSnapshot : IDisposable
 {
     private const int ChunkBytes = 256 << 10;
-    private const int ChunksUnderWayMax = 4;
+    private const int ChunksUnderWayMin = 4;
     /// <summary>The log bridges what was written in a shorter time.</summary>
     private static readonly TimeSpan PartMin = TimeSpan.FromMilliseconds(250);
     /// <summary>Writes that are faster than the stream cannot be caught up with.</summary>
@@ -26,7 +27,10 @@ internal sealed class OutgoingSnapshot : IDisposable
     private readonly GroupReplica _replica;
     private IReadOnlyList<RangeSnapshot> _ranges;
     private IEnumerator<(RecordId Id, byte[] Record)> _records;
-    private readonly Queue<SnapshotChunk> _underWay = new();
+    private readonly FlightWindow _window = new(ChunksUnderWayMin);
+    private readonly Queue<(SnapshotChunk Chunk, Flight Flight, MonotonicTime At)> _underWay = new();
+    /// <summary>The unacknowledged chunks that follow those in <see cref="_underWay"/>.</summary>
+    private Queue<SnapshotChunk> _presumedLost = new();
     private readonly long _bytes;
     private GroupState? _state;
     private ulong _next;
@@ -63,17 +67,25 @@ internal sealed class OutgoingSnapshot : IDisposable
     public IReadOnlyList<RangeSnapshot> Ranges => _ranges;
 
     /// <summary>Another chunk could be under way.</summary>
-    public bool HasMoreToSend => !_done && !WantsMore && _underWay.Count < ChunksUnderWayMax;
+    public bool HasMoreToSend => _window.HasRoom && (_presumedLost.Count > 0 || (!_done && !WantsMore));
 
     /// <summary>The follower has everything and has switched to it.</summary>
-    public bool IsAcknowledged => _done && _underWay.Count == 0;
+    public bool IsAcknowledged => _done && _underWay.Count + _presumedLost.Count == 0;
 
     /// <summary>The follower has taken all chunks before <paramref name="wanted"/>.</summary>
-    public void Acknowledge(ulong wanted, MonotonicTime now)
+    /// <param name="wanted">The number of the follower's next chunk.</param>
+    /// <param name="distance">See <see cref="RoundTrips.LongDistance"/>.</param>
+    /// <param name="now">The time.</param>
+    public void Acknowledge(ulong wanted, TimeSpan distance, MonotonicTime now)
     {
-        while (_underWay.TryPeek(out var chunk) && chunk.Number < wanted)
+        while (_underWay.TryPeek(out var sent) && sent.Chunk.Number < wanted)
         {
-            _underWay.Dequeue();
+            _window.Acknowledge(_underWay.Dequeue().Flight, now - sent.At, distance);
+            LastProgress = now;
+        }
+        while (_presumedLost.TryPeek(out var chunk) && chunk.Number < wanted)
+        {
+            _presumedLost.Dequeue();
             LastProgress = now;
         }
     }
@@ -81,27 +93,33 @@ internal sealed class OutgoingSnapshot : IDisposable
     /// <exception cref="SnapshotEndedException">The pin on the ranges' history has ended.</exception>
     public void SendMore(ITransport transport, CopyPace pace, MonotonicTime now)
     {
-        while (HasMoreToSend && pace.Allows(now))
+        while (HasMoreToSend)
         {
-            var chunk = ReadChunk(pace.ChunkBytes(ChunkBytes, now), now);
-            _underWay.Enqueue(chunk);
-            pace.Sent(chunk.Records.Sum(record => record.Record.Length), now);
-            Send(chunk, transport, now);
+            var isRepeated = _presumedLost.Count > 0;
+            if (!_presumedLost.TryDequeue(out var chunk))
+            {
+                if (!pace.Allows(now)) return;
+                chunk = ReadChunk(pace.ChunkBytes(ChunkBytes, now), now);
+                pace.Sent(BytesOf(chunk), now);
+            }
+            _underWay.Enqueue((chunk, _window.Send(BytesOf(chunk)) with { IsRepeated = isRepeated }, now));
+            transport.Send(Node, new PeerFrame { Chunks = { chunk } });
+            LastSent = now;
         }
     }
 
-    public void SendAgain(ITransport transport, MonotonicTime now)
+    /// <summary>
+    /// Makes <see cref="SendMore"/> start again at the first unacknowledged chunk. The window starts small again, so a
+    /// follower that has only stalled is not flooded with copies.
+    /// </summary>
+    public void PresumeLoss()
     {
-        foreach (var chunk in _underWay) Send(chunk, transport, now);
+        _presumedLost = new Queue<SnapshotChunk>(_underWay.Select(sent => sent.Chunk).Concat(_presumedLost));
+        _underWay.Clear();
+        _window.Restart();
     }
 
-    private void Send(SnapshotChunk chunk, ITransport transport, MonotonicTime now)
-    {
-        var frame = new PeerFrame();
-        frame.Chunks.Add(chunk);
-        transport.Send(Node, frame);
-        LastSent = now;
-    }
+    private static int BytesOf(SnapshotChunk chunk) => chunk.Records.Sum(record => record.Record.Length);
 
     /// <param name="state">As of now.</param>
     /// <param name="ranges">The same moment's ranges, and the records of each that the follower has not been

@@ -33,6 +33,7 @@ internal sealed class SnapshotSender
     private readonly ITransport _transport;
     private readonly ITimeSource _time;
     private readonly CopyPace _pace;
+    private readonly RoundTrips _roundTrips;
     private readonly SeededRandom _random;
     private readonly ILogger _logger;
     private readonly SortedDictionary<(GroupId, ReplicaId),
@@ -48,9 +49,10 @@ internal sealed class SnapshotSender
     }
 
     public SnapshotSender(BackgroundWorker background, ITransport transport, ITimeSource time, CopyPace pace,
-        SeededRandom random, ILogger logger)
+        RoundTrips roundTrips, SeededRandom random, ILogger logger)
     {
         (_background, _transport, _time, _pace, _random, _logger) = (background, transport, time, pace, random, logger);
+        _roundTrips = roundTrips;
         background.AddTimer(Look);
     }
 
@@ -127,7 +129,7 @@ internal sealed class SnapshotSender
             return;
         }
         found.Stream.FollowerTakesMore = acknowledgement.TakesMore;
-        found.Stream.Acknowledge(acknowledgement.Number, _time.Now);
+        found.Stream.Acknowledge(acknowledgement.Number, _roundTrips.LongDistance, _time.Now);
         if (found.Stream.IsAcknowledged) End(key, SnapshotOutcome.Sent, "installed");
         else if (!_pace.IsLimited) SendMore(key, found.Stream);
     }
@@ -198,13 +200,13 @@ internal sealed class SnapshotSender
 
     private MonotonicTime? Look(MonotonicTime now)
     {
+        var patience = _roundTrips.Stretch(SendAgainAfter);
         foreach (var (key, (stream, applier)) in _streams.ToArray())
         {
             if (applier.Replica.StoppedReason is not null) End(key, SnapshotOutcome.Failed, "this replica has stopped");
             else if (now - stream.LastProgress >= FailAfter)
                 End(key, SnapshotOutcome.Failed, $"the follower has not answered for {FailAfter.TotalMinutes} minutes");
-            else if (now - stream.LastProgress >= SendAgainAfter && now - stream.LastSent >= SendAgainAfter)
-                stream.SendAgain(_transport, now);
+            else if (now - stream.LastProgress >= patience && now - stream.LastSent >= patience) stream.PresumeLoss();
         }
         BeginWaiting(now);
         if (SendInTurns()) return _pace.Next;

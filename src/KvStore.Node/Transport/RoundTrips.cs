@@ -32,6 +32,9 @@ internal sealed class RoundTrips
 
     public bool HasLongLinks => Distance >= Spacing;
 
+    /// <summary>The distance that bulk transfers have to bridge, or zero on short links.</summary>
+    public TimeSpan LongDistance => HasLongLinks ? Distance : TimeSpan.Zero;
+
     /// <summary>How many spaced requests may be in flight: those of two round trips, or none on short links.</summary>
     public int Overlap => HasLongLinks ? (int)Math.Min(2 * Distance.Ticks / Spacing.Ticks, OverlapMax) : 0;
 

@@ -109,7 +109,8 @@ internal sealed class BackupService(KvNode node, RangeResolver ranges, Router ro
                 .ResponseAsync.ConfigureAwait(false);
         var page =
             await _backups.ReadChangesAsync(new RangeRoute(range.Id, range.Epoch), new Revision(request.After),
-                request.Skip, new Revision(request.Through), context.CancellationToken).ConfigureAwait(false);
+                request.Skip, new Revision(request.Through), context.CancellationToken,
+                PageBytes.For(request.PageBytes)).ConfigureAwait(false);
         var response = new ReadChangesResponse { More = page.More };
         var clock = new TtlClock(node, range.Group);
         foreach (var ((write, second), earliest) in page.Changes.Zip(page.EarliestSeconds))

@@ -41,9 +41,9 @@ internal sealed class WebHostFactory(
         kestrel.AddServerHeader = false;
         kestrel.UseGrpcLimits();
         // The server stops reading a session whose caller reads no responses. The unread requests must leave room in
-        // the connection's window for its other streams.
+        // the connection's window for its other streams. A stream's window bounds the bytes written per round trip.
         kestrel.Limits.Http2.InitialConnectionWindowSize = 16 << 20;
-        kestrel.Limits.Http2.InitialStreamWindowSize = 1 << 20;
+        kestrel.Limits.Http2.InitialStreamWindowSize = 4 << 20;
         var versions = new HttpVersionSwitch(kestrel);
         var limit = limits.ForClientPort(PlainConnections.Clients, options.ClientListenSetting);
         foreach (var endPoint in options.EtcdEndPoints.Prepend(options.ClientEndPoint))

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Protocol.V1;
+using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
@@ -17,7 +18,6 @@ namespace KvStore.Server.Keys;
 /// </summary>
 internal sealed class ScanService(KvNode node, RangeResolver ranges)
 {
-    private const int PageBytesMax = 1 << 20;
     private const int PageKeysMax = 100_000;
 
     /// <summary>Returns the request's route, which applies only to the first page.</summary>
@@ -54,7 +54,8 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         var revision = request.Revision == 0 ? position.Revision : request.Revision;
         var at = revision == 0 ? (Revision?)null : new Revision(revision);
         var answer = await node.Scans.ScanAsync(new ScanQuery(new RangeRoute(range.Id, range.Epoch), start, end,
-            request.Limit == 0 ? PageKeysMax : (int)Math.Min(request.Limit, PageKeysMax), PageBytesMax,
+            request.Limit == 0 ? PageKeysMax : (int)Math.Min(request.Limit, PageKeysMax),
+            PageBytes.For(request.PageBytes),
             request.KeysOnly ? ScanContent.KeysOnly : ScanContent.KeysAndValues,
             request.Descending ? ScanOrder.Descending : ScanOrder.Ascending,
             request.CountOnly ? ScanResultKind.Count : ScanResultKind.Records,

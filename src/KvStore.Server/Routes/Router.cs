@@ -30,6 +30,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     private const string Header = "kvstore-forwarded";
     /// <summary>Matches the SDK's limit. A watch event can carry two values.</summary>
     private const int ResponseBytesMax = 256 << 20;
+    /// <summary>Smaller than the SDK's, because a node buffers a window for each relayed reader that stalls.</summary>
+    private const int StreamWindowBytes = 1 << 20;
     private readonly ConcurrentDictionary<(NodeId Node, string Address, bool HasTls), GrpcChannel> _channels = [];
     private readonly FirstGuesses _guesses = new();
     private readonly ConcurrentDictionary<GroupId, int> _turns = [];
@@ -153,7 +155,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
 
     private GrpcChannel Open(NodeId id, string address, bool hasTls) =>
         NodeChannel.Open($"{(hasTls ? "https" : "http")}://{address}", ResponseBytesMax,
-            hasTls ? tls!.ClientTo(id) : null, clusterId: () => _clusterId, source: Source);
+            hasTls ? tls!.ClientTo(id) : null, clusterId: () => _clusterId, source: Source,
+            streamWindow: StreamWindowBytes);
 }
 
 /// <summary>How a request is routed.</summary>

@@ -12,14 +12,14 @@ internal sealed class DistantCluster : MovingCluster
 {
     public static readonly TimeSpan ToQuorum = TimeSpan.FromMilliseconds(60), ToFar = TimeSpan.FromMilliseconds(80);
 
-    public DistantCluster(Func<NodeOptions, NodeOptions>? configure = null)
+    public DistantCluster(Func<NodeOptions, NodeOptions>? configure = null, long bytesPerSecond = 0)
         : base(new VirtualCluster(seed: 1)
         {
             // On one machine, the first node leads every group, and the leaders are not balanced.
             Configure = options => VirtualCluster.OnOneMachine(configure?.Invoke(options) ?? options),
         })
     {
-        var layout = new RegionLayout(["eu", "us", "ap"], ToFar);
+        var layout = new RegionLayout(["eu", "us", "ap"], ToFar) { BytesPerSecond = bytesPerSecond };
         layout.SetRoundTrip("eu", "us", ToQuorum);
         World.Network.Regions = layout;
         foreach (var node in World.Nodes) node.Start();

@@ -1,0 +1,80 @@
+using KvStore.Node.Transport;
+using KvStore.Raft;
+using KvStore.Shared.Transfers;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.HandOffs;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.HandOffs;
+
+/// <summary>
+/// The unanswered chunks of a range copy. Only the <see cref="HandOffWorker"/> uses it.
+/// </summary>
+/// <remarks>
+/// A chunk that finds the pipeline empty is repeated until it is answered. A chunk that follows others is sent only
+/// once, so a stalled target receives no repeated windows. The target of every release stores a chunk only at its exact
+/// position and always reports that position, so a lost, repeated or overtaken chunk only restarts the pipeline there.
+/// </remarks>
+internal sealed class ChunkPipeline(HandOff handOff, StepCalls steps, HandOffWorker worker, RoundTrips roundTrips)
+{
+    /// <summary>A chunk travels to the target's leader, and from there to a quorum.</summary>
+    private const int RoundTripsPerChunk = 2;
+
+    private static readonly TimeSpan FollowingChunkTimeout = TimeSpan.FromMilliseconds(500);
+
+    private readonly FlightWindow _window = new(piecesMin: 1);
+    private readonly Queue<(Flight Flight, RecordPosition End, Task<Answer?> Answer)> _chunks = new();
+
+    private sealed record Answer(HandOffProgress Progress, LogIndex Index, TimeSpan Latency);
+
+    /// <summary>The position after the newest chunk, or null if the pipeline is empty.</summary>
+    public RecordPosition? End { get; private set; }
+
+    /// <summary>False if the window is full, or if an answer is waiting to be taken.</summary>
+    public bool HasRoom => _window.HasRoom && !(_chunks.TryPeek(out var oldest) && oldest.Answer.IsCompleted);
+
+    /// <summary>The bytes that can be sent without waiting for an answer.</summary>
+    public long Capacity => Math.Max(HandOffSteps.ChunkBytes, _window.Limit);
+
+    public void Send(StageRecords chunk, int bytes, TimeSpan patience)
+    {
+        _chunks.Enqueue((_window.Send(bytes), chunk.To, CallAsync(HandOffSteps.Stage(handOff, chunk), patience)));
+        End = chunk.To;
+    }
+
+    /// <summary>
+    /// Waits for the oldest chunk. If the target is not at its end, this also waits for all others, which empties the
+    /// pipeline.
+    /// </summary>
+    /// <returns>The bytes that have left the pipeline, and the target's last report if there was one.</returns>
+    /// <exception cref="StepFailedException">The target has refused a repeated chunk or does not respond.</exception>
+    public async Task<(long Bytes, (HandOffProgress Progress, LogIndex Index)? Report)> TakeAsync()
+    {
+        var (flight, end, pending) = _chunks.Dequeue();
+        var (bytes, answer) = (flight.Bytes, await pending);
+        if (answer is not null && answer.Progress.Position.Equals(end))
+        {
+            _window.Acknowledge(flight, answer.Latency, RoundTripsPerChunk * roundTrips.LongDistance);
+        }
+        else
+        {
+            while (_chunks.TryDequeue(out var later))
+                (bytes, answer) = (bytes + later.Flight.Bytes, await later.Answer ?? answer);
+            _window.Restart();
+        }
+        if (_chunks.Count == 0) End = null;
+        return (bytes, answer is null ? null : (answer.Progress, answer.Index));
+    }
+
+    private async Task<Answer?> CallAsync(GroupCommand step, TimeSpan patience)
+    {
+        var sentAt = worker.Now;
+        (CommandResult Result, LogIndex Index)? answered = _chunks.Count == 0
+            ? (await steps.RunAsync(handOff.TargetGroup, step, patience), steps.LastIndex)
+            : await steps.TryOnceAsync(handOff.TargetGroup, step,
+                roundTrips.Stretch(FollowingChunkTimeout, RoundTripsPerChunk));
+        return answered is var (result, index)
+            ? new Answer(HandOffSteps.ProgressOf(result), index, worker.Now - sentAt) : null;
+    }
+}

@@ -1,0 +1,60 @@
+using KvStore.Backup.Files;
+using KvStore.Backup.Restores;
+
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+/// <summary>A restore writes over a link that exists only in virtual time, which this class provides.</summary>
+public sealed class RestoreWindowTests : TimeProvider
+{
+    private const int Entries = 2000, ValueBytes = 64 << 10;
+    private const double LinkRate = 64 << 20;
+
+    private readonly Queue<(TaskCompletionSource Put, TimeSpan Answered)> _puts = new();
+    private TimeSpan _now, _linkFreeAt;
+    private int _inFlightMax;
+
+    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+    public override long GetTimestamp() => _now.Ticks;
+
+    [Theory]
+    [InlineData(1, 2)]
+    [InlineData(120, 17)]
+    public Task A_restore_fills_the_link_with_bounded_bytes_in_flight(int latencyMs, int mebibytesMax) => Task.Run(() =>
+    {
+        var batcher = new EntryBatcher((_, _, _) => PutAsync(TimeSpan.FromMilliseconds(latencyMs)), this);
+
+        var restore = RestoreAsync(batcher);
+        while (_puts.TryDequeue(out var next))
+        {
+            _now = next.Answered;
+            next.Put.SetResult();
+        }
+
+        BackupScene.Done(restore);
+        Assert.Equal(Entries, batcher.Written);
+        Assert.InRange(Entries * (double)ValueBytes / _now.TotalSeconds / LinkRate, 0.75, 1);
+        Assert.InRange(_inFlightMax * ValueBytes, 0, mebibytesMax << 20);
+    });
+
+    /// <summary>Each file has only two batches, so the restore must not wait at the end of a file.</summary>
+    private static async Task RestoreAsync(EntryBatcher batcher)
+    {
+        var entry = new BackupEntry("default", "key", new byte[ValueBytes], Lease: null, Version: 1);
+        for (var i = 1; i <= Entries; i++)
+        {
+            await batcher.AddAsync(entry, "file", default);
+            if (i % 16 == 0) await batcher.SendAsync(default);
+        }
+        await batcher.DrainAsync();
+    }
+
+    private Task PutAsync(TimeSpan latency)
+    {
+        var put = new TaskCompletionSource();
+        _linkFreeAt = (_linkFreeAt > _now ? _linkFreeAt : _now) + TimeSpan.FromSeconds(ValueBytes / LinkRate);
+        _puts.Enqueue((put, _linkFreeAt + latency));
+        _inFlightMax = Math.Max(_inFlightMax, _puts.Count);
+        return put.Task;
+    }
+}
