@@ -11,7 +11,7 @@ public enum KvConsistency
     /// <summary>The read is linearizable and always uses a quorum round, so it does not depend on clocks.</summary>
     Quorum = 1,
     /// <summary>
-    /// The read is linearizable, but any replica can serve the value, which reduces the leader's load.
+    /// The read is linearizable, but the nearest replica serves the value, which reduces the leader's load.
     /// </summary>
     Follower = 2,
     /// <summary>Any replica that lags by at most <see cref="KvReadOptions.MaxStaleness"/> can serve the read.</summary>

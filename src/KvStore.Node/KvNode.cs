@@ -242,6 +242,10 @@ public sealed class KvNode : IDisposable
     /// </summary>
     public bool Hears(GroupId group) => _replicas.View.Find(group) is { StoppedReason: null };
 
+    /// <summary>The groups whose replica on this node is a good choice for reads and watches.</summary>
+    internal IEnumerable<GroupId> CurrentGroups(MonotonicTime now) => _replicas.View.Replicas
+        .Where(replica => !_runtime.IsStopping && Readiness.IsCurrent(replica, now)).Select(replica => replica.Group);
+
     /// <summary>
     /// How long a request waits for its group to have a leader: two elections. Then it is refused, and nothing was
     /// proposed.

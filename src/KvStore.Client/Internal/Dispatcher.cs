@@ -37,7 +37,6 @@ internal sealed class Dispatcher
     private readonly RetryQueue _retries = new();
     private readonly SessionOpener _opener;
     private readonly Pulse _pulse;
-    private readonly int _replicaChoice = Random.Shared.Next(1024);
     private readonly long _askAgainTicks;
     private readonly List<Operation> _swept = [];
     private volatile bool _disposed;
@@ -50,6 +49,7 @@ internal sealed class Dispatcher
         Connections = connections;
         Topology = topology;
         Paths = new NodePaths(connections, topology);
+        Nearest = new NearestReplicas(connections, topology, _time);
         Completions = new CompletionQueue(log);
         Log = log;
         _askAgainTicks = backoff.ToTicks(AskAgain);
@@ -66,6 +66,8 @@ internal sealed class Dispatcher
     public TopologySource Topology { get; }
 
     public NodePaths Paths { get; }
+
+    public NearestReplicas Nearest { get; }
 
     public ILogger Log { get; }
 
@@ -198,11 +200,10 @@ internal sealed class Dispatcher
     }
 
     /// <summary>
-    /// Where to send a request for a range: its leader, or any replica for reads that allow it. 0: not known.
+    /// Where to send a request for a range: its leader, or the nearest replica for reads that allow it. 0: not known.
     /// </summary>
     public ulong NodeFor(RangeRoute route, ReplicaChoice choice, int attempt) =>
-        choice == ReplicaChoice.Any && route.Group.Replicas is { Length: > 0 } replicas
-            ? replicas[(_replicaChoice + attempt) % replicas.Length] : route.Group.Leader;
+        choice == ReplicaChoice.Any ? Nearest.NodeFor(route.Group, attempt) : route.Group.Leader;
 
     public void Close()
     {
@@ -276,7 +277,9 @@ internal sealed class Dispatcher
     private Place? Locate(Operation operation, int attempt)
     {
         if (Topology.Current.Find(operation.Keyspace, operation.Key.Span) is not { } route) return null;
-        var node = NodeFor(route, operation.FromAnyReplica ? ReplicaChoice.Any : ReplicaChoice.Leader, attempt);
+        // Waiting for a map counts as an attempt, but it is no reason to pass over the nearest replica.
+        var node = operation.FromAnyReplica
+            ? Nearest.NodeFor(route.Group, Math.Max(0, attempt - operation.MapsAwaited)) : route.Group.Leader;
         if (Paths.To(route.Group, node, attempt) is not { } path) return null;
         if (operation.LastFailure is { } last && RedirectsToSameAddress(operation, last))
             path = path with { IsForwarded = true };
@@ -326,6 +329,7 @@ internal sealed class Dispatcher
 
     private void OnRefreshed(Failure? failure)
     {
+        Nearest.Invalidate();
         foreach (var operation in _retries.TakeWaitingForMap())
         {
             if (failure is null) operation.MapsAwaited++;

@@ -6,6 +6,17 @@ namespace KvStore.Node.Replicas;
 /// <summary>Whether a node serves, in words.</summary>
 internal static class Readiness
 {
+    /// <summary>A replica proves its freshness once per <see cref="NodeOptions.RecoveryPointInterval"/>.</summary>
+    private static readonly TimeSpan LagMax = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// Whether a replica serves reads and has recently applied everything that was committed. After a restart this is
+    /// false until the replica has caught up.
+    /// </summary>
+    public static bool IsCurrent(GroupReplica replica, MonotonicTime now) =>
+        replica is { StoppedReason: null, Corruption: null, Receiving: null, HasCaughtUp: true }
+        && replica.Machine is { Reconciliation.BlocksRequests: false } && now - replica.FreshSince <= LagMax;
+
     /// <summary>
     /// Null when the node has the map, all its replicas run, know a leader, have caught up since the start, and hold
     /// the ranges that the map gives to their groups: whoever restarts one node after the other and waits for each

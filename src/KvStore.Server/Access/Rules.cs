@@ -18,7 +18,7 @@ internal static class Rules
             ("Lock", "Acquire") or ("Election", "Campaign") => new(Scope.Keys) { Waits = true },
             ("Lock", "Release" or "Withdraw" or "Describe" or "List") => new(Scope.Keys),
             ("Election", "Proclaim" or "Resign" or "Leader" or "Observe") => new(Scope.Keys),
-            ("Cluster", "GetMap") => new(Scope.User, WhenCutOff.ByLastUsers),
+            ("Cluster", "GetMap" or "Probe") => new(Scope.User, WhenCutOff.ByLastUsers),
             ("Cluster", "Status") or ("Monitoring", "Metrics") => new(Scope.Metrics, WhenCutOff.ByLastUsers),
             ("Cluster", "TransferLeadership") or ("Members", _) => new(Scope.Cluster),
             ("Backup", "StartAbove" or "PrepareRestore") => new(Scope.Cluster),

@@ -92,6 +92,13 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
         return answer;
     }
 
+    public override Task<ProbeResponse> Probe(ProbeRequest request, ServerCallContext context) =>
+        Task.FromResult(new ProbeResponse
+        {
+            NodeId = node.Id.Value, MapRevision = node.Map?.Revision ?? 0,
+            CurrentGroups = { node.CurrentGroups(time.Now).Select(group => group.Value) },
+        });
+
     public override Task<StatusResponse> Status(StatusRequest request, ServerCallContext context)
     {
         var status = node.Status();

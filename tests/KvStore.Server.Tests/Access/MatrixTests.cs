@@ -22,7 +22,7 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
 
     private static readonly string[] ForAllUsers =
     [
-        "Cluster/GetMap", "Users/WhoAmI", "grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
+        "Cluster/GetMap", "Cluster/Probe", "Users/WhoAmI", "grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
         "grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
     ];
 

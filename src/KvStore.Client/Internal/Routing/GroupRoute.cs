@@ -9,6 +9,7 @@ internal sealed class GroupRoute(ulong groupId)
     private ulong _leader;
     private ulong _term;
     private ulong[] _replicas = [];
+    private ulong[] _learners = [];
 
     public ulong GroupId => groupId;
 
@@ -26,7 +27,16 @@ internal sealed class GroupRoute(ulong groupId)
     /// <summary>Nodes with a voting replica.</summary>
     public ReadOnlySpan<ulong> Replicas => Volatile.Read(ref _replicas);
 
-    public void Locate(ulong[] replicas) => Volatile.Write(ref _replicas, replicas);
+    /// <summary>Nodes with a replica that does not vote.</summary>
+    public ReadOnlySpan<ulong> Learners => Volatile.Read(ref _learners);
+
+    public bool HasSeveralReplicas => Replicas.Length > 1 || (Replicas.Length == 1 && !Learners.IsEmpty);
+
+    public void Locate(ulong[] voters, ulong[] learners)
+    {
+        Volatile.Write(ref _replicas, voters);
+        Volatile.Write(ref _learners, learners);
+    }
 
     /// <summary>
     /// What a node's map says. An older term than the newest one heard of is ignored; in the same term a map does not

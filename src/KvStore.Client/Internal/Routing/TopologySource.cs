@@ -133,7 +133,8 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
             foreach (var group in map.Groups)
             {
                 var route = GroupOf(group.GroupId);
-                route.Locate([.. group.Replicas.Where(r => !r.Learner).Select(r => r.NodeId)]);
+                route.Locate([.. group.Replicas.Where(r => !r.Learner).Select(r => r.NodeId)],
+                    [.. group.Replicas.Where(r => r.Learner).Select(r => r.NodeId)]);
                 leaderChanged |= route.Learn(group.LeaderNode, group.Term);
             }
             if (known.ClusterId.Length > 0

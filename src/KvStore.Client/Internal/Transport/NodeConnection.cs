@@ -29,6 +29,7 @@ internal sealed class NodeConnection
         Sender = transport == KvTransport.Unary
             ? ForwardingSender : new SessionSender(this, dispatcher, isBulk: transport == KvTransport.Bulk);
         Watches = new WatchLines(this, dispatcher);
+        Probe = new NodeProbe(this, dispatcher);
     }
 
     public string Address { get; }
@@ -47,6 +48,8 @@ internal sealed class NodeConnection
     public Reachability Reachability { get; }
 
     public WatchLines Watches { get; }
+
+    public NodeProbe Probe { get; }
 
     /// <summary>Why nothing should be sent there now: it failed a moment ago. Null: it may be tried.</summary>
     public Failure? Resting
@@ -68,6 +71,7 @@ internal sealed class NodeConnection
             _lastFailure = failure;
             Volatile.Write(ref _restsUntil, now + _backoff.Ticks(_failures++));
         }
+        Probe.ConnectionLost();
     }
 
     /// <summary>The node answered.</summary>

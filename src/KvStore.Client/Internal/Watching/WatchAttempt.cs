@@ -9,6 +9,7 @@ namespace KvStore.Client.Internal.Watching;
 internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWatchListener
 {
     private const int EventOverheadBytes = 200;
+    private static readonly TimeSpan RecentlyHeard = TimeSpan.FromMilliseconds(500);
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource<WatchOutcome> _outcome =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -17,6 +18,7 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWat
     private long _heardAt = dispatcher.Now;
     private uint _bookmarkMilliseconds;
     private bool _isOver;
+    private bool _isLeaving;
 
     public Task<WatchOutcome> Outcome => _outcome.Task;
 
@@ -33,6 +35,16 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWat
     public void Stop()
     {
         lock (_gate) _isOver = true;
+    }
+
+    /// <summary>
+    /// Ends the attempt so that the watch resumes at a better replica. A quiet watch first waits for its next update,
+    /// because its last revision may be compacted by now.
+    /// </summary>
+    public void Leave()
+    {
+        lock (_gate) _isLeaving = true;
+        if (dispatcher.Elapsed(HeardAt) < RecentlyHeard) End(WatchOutcome.Interrupted);
     }
 
     public void Lost(Failure failure) => End(new WatchOutcome(failure));
@@ -63,6 +75,9 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWat
                             ? Failure.From(error) : new Failure(ErrorCode.Unavailable, "the node closed the watch")));
                     break;
             }
+            if (!_isLeaving || _events.Count > 0) return;
+            _isOver = true;
+            _outcome.TrySetResult(WatchOutcome.Interrupted);
         }
     }
 
@@ -87,7 +102,7 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWat
         _bytes = 0;
         if (part.Happened(update.Header, events, bytes)) return;
         _isOver = true;
-        _outcome.TrySetResult(WatchOutcome.BufferFull);
+        _outcome.TrySetResult(WatchOutcome.Interrupted);
     }
 
     private static KvEntry Entry(KvEntryMessage kv) =>
@@ -95,8 +110,10 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWat
             new KvLeaseId(kv.Lease));
 }
 
-/// <summary>Why a watch at a node is over; without a failure, because its consumer has fallen behind.</summary>
+/// <summary>
+/// Why a watch at a node is over. It has no failure if the consumer has fallen behind, or another replica is better.
+/// </summary>
 internal sealed record WatchOutcome(Failure? Failure)
 {
-    public static readonly WatchOutcome BufferFull = new((Failure?)null);
+    public static readonly WatchOutcome Interrupted = new((Failure?)null);
 }

@@ -14,6 +14,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
 {
     /// <summary>A node that has not begun the watch by then is left for another one.</summary>
     private static readonly TimeSpan EstablishTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ProbeAgeMax = TimeSpan.FromSeconds(10);
     private const int SilentIntervalsMax = 3;
     private const uint SilenceMillisecondsMin = 2000;
 
@@ -21,6 +22,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
     /// <summary>All events up to here were handed on; null: not begun yet, from now on.</summary>
     private ulong? _revision = revision;
     private bool _wasEstablished;
+    private bool _followsFailure;
 
     /// <summary>Until the watch is cancelled, or ends with a failure that no other node would change.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -91,6 +93,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
                 var attempt = new WatchAttempt(this, dispatcher);
                 var outcome = await TryAsync(place, attempt, cancellationToken).ConfigureAwait(false);
                 if (attempt.IsEstablished) attempts = 0;
+                _followsFailure = outcome.Failure is not null;
                 if (outcome.Failure is null)
                 {
                     await session.Buffer.RoomAsync(cancellationToken).ConfigureAwait(false);
@@ -119,8 +122,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         KvOutcome.NotApplied, last.Cause) { Reason = last.Reason };
 
     /// <summary>
-    /// Where to watch: the leader first, then the other replicas in turn. What lies behind the border of the range
-    /// becomes a part of its own.
+    /// Chooses the replica for an attempt. The keys beyond the end of the range become a part of their own.
     /// </summary>
     private Place? Aim(int attempts)
     {
@@ -132,10 +134,9 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
             session.Begin(rest, _revision);
             _interval = _interval with { End = new KvBytes(route.End) };
         }
-        var leader = route.Group.Leader;
-        var node = attempts == 0 && leader != 0 ? leader : dispatcher.NodeFor(route, ReplicaChoice.Any, attempts);
+        var node = dispatcher.Nearest.NodeForWatch(route.Group, attempts);
         return dispatcher.Paths.To(route.Group, node, attempts) is { } path
-            ? new Place(route, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
+            ? new Place(route, node, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
     }
 
     private async Task<WatchOutcome> TryAsync(Place place, WatchAttempt attempt, CancellationToken cancellationToken)
@@ -154,8 +155,10 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         }
         try
         {
-            while (true)
+            // The better replica may be the one that has just failed, so the watch does not return there at once.
+            for (var mayMove = !_followsFailure; ; mayMove = true)
             {
+                if (mayMove) _ = LeaveForBetterReplicaAsync(place, attempt);
                 var limit = attempt.BookmarkMilliseconds == 0
                     ? EstablishTimeout
                     : TimeSpan.FromMilliseconds(
@@ -186,6 +189,13 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         }
     }
 
+    private async Task LeaveForBetterReplicaAsync(Place place, WatchAttempt attempt)
+    {
+        if (place.RelayedGroup is null && await dispatcher.Nearest
+            .ShouldLeaveAsync(place.Route.Group, place.Node, ProbeAgeMax).ConfigureAwait(false))
+            attempt.Leave();
+    }
+
     private WatchCreate Request(RangeRoute route) => new()
     {
         Start = UnsafeByteOperations.UnsafeWrap(_interval.Start.Memory),
@@ -207,5 +217,5 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         await dispatcher.PauseAsync(attempts, failure, deadline, cancellationToken).ConfigureAwait(false);
     }
 
-    private sealed record Place(RangeRoute Route, NodeConnection Connection, ulong? RelayedGroup);
+    private sealed record Place(RangeRoute Route, ulong Node, NodeConnection Connection, ulong? RelayedGroup);
 }

@@ -1,0 +1,79 @@
+using System.Collections.Concurrent;
+using KvStore.Client.Internal.Transport;
+
+namespace KvStore.Client.Internal.Routing;
+
+/// <summary>
+/// Ranks the replicas of each group for the calls that any replica can serve. Only such calls cause probes, and they
+/// never wait for one, so a client that uses only leaders or is idle sends none. Thread-safe.
+/// </summary>
+internal sealed class NearestReplicas(ConnectionTable connections, TopologySource topology, TimeProvider time)
+{
+    private static readonly TimeSpan ProbeAgeMax = TimeSpan.FromSeconds(2);
+
+    /// <summary>A ranking in use is rebuilt this often, which also starts the probes that are due.</summary>
+    private static readonly TimeSpan RankingAgeMax = TimeSpan.FromMilliseconds(500);
+
+    private readonly int _offset = Random.Shared.Next(1024);
+    private readonly ConcurrentDictionary<ulong, Cached> _rankings = new();
+    private int _version;
+
+    private sealed record Cached(ReplicaRanking Ranking, int Version, long RankedAt);
+
+    /// <summary>Call it after a probe result or a map has changed.</summary>
+    public void Invalidate() => Interlocked.Increment(ref _version);
+
+    /// <summary>Returns the node for one attempt of a read, or the leader if the replicas are not known.</summary>
+    public ulong NodeFor(GroupRoute group, int attempt)
+    {
+        if (group.Replicas.IsEmpty) return group.Leader;
+        if (!group.HasSeveralReplicas) return group.Replicas[0];
+        var version = Volatile.Read(ref _version);
+        if (!_rankings.TryGetValue(group.GroupId, out var cached) || cached.Version != version
+            || time.GetElapsedTime(cached.RankedAt) >= RankingAgeMax)
+        {
+            _rankings[group.GroupId] = cached = new Cached(Rank(group), version, time.GetTimestamp());
+            _ = ProbeAsync(group, ProbeAgeMax);
+        }
+        return cached.Ranking.NodeFor(attempt);
+    }
+
+    /// <summary>A watch starts at the leader, which has each event first, unless another replica is better.</summary>
+    public ulong NodeForWatch(GroupRoute group, int attempt) =>
+        attempt == 0 && group.Leader is var leader and not 0
+        && !(group.HasSeveralReplicas && Rank(group).PrefersOtherTo(leader)) ? leader : NodeFor(group, attempt);
+
+    /// <summary>Waits for probes of the given age, and returns whether a watch should move from the node.</summary>
+    public async Task<bool> ShouldLeaveAsync(GroupRoute group, ulong node, TimeSpan probeAgeMax)
+    {
+        if (!group.HasSeveralReplicas) return false;
+        await ProbeAsync(group, probeAgeMax).ConfigureAwait(false);
+        return Rank(group).ShouldLeave(node);
+    }
+
+    /// <summary>Completes when every replica's node has answered a recent probe or has failed to.</summary>
+    public Task ProbeAsync(GroupRoute group, TimeSpan ageMax) => Task.WhenAll(
+        ((ulong[])[.. group.Replicas, .. group.Learners]).Select(ConnectionTo).OfType<NodeConnection>()
+            .Select(connection => connection.Probe.RefreshAsync(ageMax)));
+
+    /// <summary>A learner may still be empty, so it is left out until its node has reported on it.</summary>
+    private ReplicaRanking Rank(GroupRoute group)
+    {
+        var candidates = new List<ReplicaRanking.Candidate>();
+        foreach (var voter in group.Replicas) candidates.Add(Describe(group, voter, KvReplicaKind.Voter));
+        foreach (var learner in group.Learners)
+            if (Describe(group, learner, KvReplicaKind.Learner) is { Health: not ReplicaHealth.Unresponsive } reported)
+                candidates.Add(reported);
+        return new ReplicaRanking(candidates, _offset);
+    }
+
+    private ReplicaRanking.Candidate Describe(GroupRoute group, ulong node, KvReplicaKind kind)
+    {
+        var (health, roundTrip) = ConnectionTo(node)?.Probe.Describe(node, group.GroupId, kind)
+            ?? (ReplicaHealth.Unresponsive, TimeSpan.Zero);
+        return new ReplicaRanking.Candidate(node, health, roundTrip);
+    }
+
+    private NodeConnection? ConnectionTo(ulong node) =>
+        topology.AddressOf(node) is { } address ? connections.To(address) : null;
+}

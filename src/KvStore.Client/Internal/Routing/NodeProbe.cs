@@ -1,0 +1,103 @@
+using Grpc.Core;
+using KvStore.Client.Internal.Transport;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Internal.Routing;
+
+/// <summary>Measures the round trip of one connection, and asks which replicas are current. Thread-safe.</summary>
+internal sealed class NodeProbe(NodeConnection connection, Dispatcher dispatcher)
+{
+    /// <summary>The first sample includes the dial and the handshake, so it is not used alone.</summary>
+    private const int SamplesMin = 3, SamplesMax = 8;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+    private static readonly Report NoAnswer = new(Answer: null, TimeSpan.Zero);
+
+    private readonly Lock _gate = new();
+    /// <summary>Only the running probe uses it.</summary>
+    private readonly Queue<TimeSpan> _samples = new();
+    private Task? _newest;
+    private long _beganAt;
+    private volatile Report? _report;
+
+    private sealed record Report(ProbeResponse? Answer, TimeSpan RoundTrip);
+
+    /// <summary>The round trip is the least recent sample, which load does not raise, or zero if unknown.</summary>
+    public (ReplicaHealth Health, TimeSpan RoundTrip) Describe(ulong node, ulong group, KvReplicaKind kind) =>
+        _report switch
+        {
+            null when kind == KvReplicaKind.Voter =>
+                (connection.Reachability.HasAnswered ? ReplicaHealth.Connected : ReplicaHealth.Unknown, default),
+            // Earlier releases do not report their replicas, and have only learners that are being filled.
+            { Answer.NodeId: 0 } report when kind == KvReplicaKind.Voter => (ReplicaHealth.Current, report.RoundTrip),
+            // The address of a load balancer may lead to another node.
+            { Answer: { } answer } report when answer.NodeId == node =>
+                (answer.CurrentGroups.Contains(group) ? ReplicaHealth.Current : ReplicaHealth.Lagging,
+                    report.RoundTrip),
+            _ => (ReplicaHealth.Unresponsive, default),
+        };
+
+    /// <summary>Starts a probe unless one is running or recent enough. The task never fails.</summary>
+    public Task RefreshAsync(TimeSpan ageMax)
+    {
+        lock (_gate)
+        {
+            if (_newest is not null && (!_newest.IsCompleted || dispatcher.Elapsed(_beganAt) < ageMax)) return _newest;
+            _beganAt = dispatcher.Now;
+            return _newest = Task.Run(RunAsync);
+        }
+    }
+
+    /// <summary>The node may be restarting, so its replicas are avoided until it answers a probe.</summary>
+    public void ConnectionLost() => Publish(NoAnswer);
+
+    private async Task RunAsync()
+    {
+        // A dial to this address would delay other calls that wait for their own, shorter dial to fail.
+        if (connection.Reachability.IsUnreachable)
+        {
+            dispatcher.Topology.Probe(connection);
+            Publish(NoAnswer);
+            return;
+        }
+        try
+        {
+            var answer = await SampleAsync().ConfigureAwait(false);
+            while (_samples.Count < SamplesMin) answer = await SampleAsync().ConfigureAwait(false);
+            Publish(new Report(answer, _samples.Min()));
+            // No call fails when a group gains a replica, so nothing else would make this client fetch the map.
+            if (answer.MapRevision > dispatcher.Topology.Current.Revision) _ = dispatcher.Topology.RefreshAsync();
+        }
+        catch (Exception e) when (e is RpcException or ObjectDisposedException or InvalidOperationException
+            or IOException or OperationCanceledException)
+        {
+            _samples.Clear();
+            Publish(NoAnswer);
+        }
+    }
+
+    /// <summary>Returns an empty response for a node of an earlier release, whose refusal is a sample too.</summary>
+    private async Task<ProbeResponse> SampleAsync()
+    {
+        var sentAt = dispatcher.Now;
+        ProbeResponse answer;
+        try
+        {
+            answer = await connection.Cluster.ProbeAsync(new ProbeRequest(), deadline: DateTime.UtcNow + Timeout)
+                .ResponseAsync.ConfigureAwait(false);
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            answer = new ProbeResponse();
+        }
+        if (_samples.Count == SamplesMax) _samples.Dequeue();
+        _samples.Enqueue(dispatcher.Elapsed(sentAt));
+        return answer;
+    }
+
+    private void Publish(Report report)
+    {
+        _report = report;
+        dispatcher.Nearest.Invalidate();
+    }
+}

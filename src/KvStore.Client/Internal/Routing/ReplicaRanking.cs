@@ -1,0 +1,47 @@
+namespace KvStore.Client.Internal.Routing;
+
+/// <summary>
+/// The replicas of one group in the order in which a client tries them: by health, and then by round trip. The
+/// healthiest replicas that are about equally near start at an offset that differs between clients, which spreads the
+/// load and keeps each client at one replica. Immutable.
+/// </summary>
+internal sealed class ReplicaRanking
+{
+    private static readonly TimeSpan NearMargin = TimeSpan.FromMilliseconds(1);
+
+    /// <summary>Wider than <see cref="NearMargin"/>, so that noise does not move watches back and forth.</summary>
+    private static readonly TimeSpan FarMargin = TimeSpan.FromMilliseconds(5);
+
+    private readonly Candidate[] _order;
+    private readonly Candidate _best;
+
+    /// <param name="candidates">At least one, in the order of the cluster map.</param>
+    /// <param name="offset">The client's random number.</param>
+    public ReplicaRanking(IReadOnlyList<Candidate> candidates, int offset)
+    {
+        _best = candidates.MinBy(each => (each.Health, each.RoundTrip));
+        var near = candidates.Where(IsNear).ToArray();
+        var first = offset % near.Length;
+        _order =
+        [
+            .. near[first..], .. near[..first],
+            .. candidates.Except(near).OrderBy(each => (each.Health, each.RoundTrip)),
+        ];
+    }
+
+    public readonly record struct Candidate(ulong Node, ReplicaHealth Health, TimeSpan RoundTrip);
+
+    /// <summary>Later attempts go to the other replicas in turn.</summary>
+    public ulong NodeFor(int attempt) => _order[attempt % _order.Length].Node;
+
+    /// <summary>Whether another replica is known to be healthier or nearer.</summary>
+    public bool PrefersOtherTo(ulong node) =>
+        _best.Health == ReplicaHealth.Current && !_order.Any(each => each.Node == node && IsNear(each));
+
+    /// <summary>Whether another replica is so much better that an established watch should move.</summary>
+    public bool ShouldLeave(ulong node) => _best.Health == ReplicaHealth.Current && _order.Any(each => each.Node == node
+        && (each.Health >= ReplicaHealth.Lagging || each.RoundTrip > _best.RoundTrip * 1.5 + FarMargin));
+
+    private bool IsNear(Candidate candidate) =>
+        candidate.Health == _best.Health && candidate.RoundTrip <= _best.RoundTrip * 1.25 + NearMargin;
+}

@@ -1,0 +1,60 @@
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Tests.RealServer;
+
+/// <summary>Changes how a real node's probes look to a client, and counts the client's calls to that node.</summary>
+internal sealed class DistantNode : Interceptor
+{
+    private static readonly AsyncLocal<TimeSpan> Travelled = new();
+    private int _gets, _probes, _watchStreams;
+
+    /// <summary>The client's clock. It jumps ahead by the round trip, but only for the caller of a probe.</summary>
+    public static TimeProvider Clock { get; } = new TravelClock();
+
+    public TimeSpan RoundTrip { get; set; }
+
+    public bool IsLagging { get; set; }
+
+    public bool RunsEarlierRelease { get; set; }
+
+    public int Gets => Volatile.Read(ref _gets);
+
+    public int Probes => Volatile.Read(ref _probes);
+
+    public int WatchStreams => Volatile.Read(ref _watchStreams);
+
+    public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(TRequest request,
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+    {
+        var call = continuation(request, context);
+        if (request is GetRequest) Interlocked.Increment(ref _gets);
+        if (request is not ProbeRequest) return call;
+        Interlocked.Increment(ref _probes);
+        Travelled.Value += RoundTrip;
+        return new(ChangeAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+
+        async Task<TResponse> ChangeAsync()
+        {
+            var response = await call.ResponseAsync;
+            if (IsLagging) (response as ProbeResponse)!.CurrentGroups.Clear();
+            return RunsEarlierRelease ? throw new RpcException(new Status(StatusCode.Unimplemented, "")) : response;
+        }
+    }
+
+    public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncDuplexStreamingCallContinuation<TRequest, TResponse> continuation)
+    {
+        if (typeof(TRequest) == typeof(WatchRequest)) Interlocked.Increment(ref _watchStreams);
+        return continuation(context);
+    }
+
+    private sealed class TravelClock : TimeProvider
+    {
+        public override long GetTimestamp() =>
+            System.GetTimestamp() + (long)(Travelled.Value.TotalSeconds * TimestampFrequency);
+    }
+}

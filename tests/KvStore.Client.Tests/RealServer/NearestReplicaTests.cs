@@ -1,0 +1,93 @@
+using KvStore.Client.Internal.Routing;
+using KvStore.Server.Tests.EndToEnd;
+
+namespace KvStore.Client.Tests.RealServer;
+
+/// <summary>Three real nodes, of which the client finds some further away than others.</summary>
+public sealed class NearestReplicaTests : IAsyncLifetime
+{
+    private const string Key = "key";
+
+    /// <summary>So long that no real delay changes their order.</summary>
+    private static readonly TimeSpan Middle = TimeSpan.FromMinutes(1), Far = TimeSpan.FromMinutes(3);
+
+    private readonly DistantNode[] _links = [new(), new(), new()];
+    private SomeNodes _nodes = null!;
+    private KvClient _client = null!;
+
+    private GroupRoute Group => _client.Dispatcher.Topology.Current.Find("default", "key"u8)!.Group;
+
+    public async Task InitializeAsync()
+    {
+        _nodes = await SomeNodes.StartAsync(3, replicas: 3);
+        _client = new KvClient(_nodes.Endpoints,
+            new KvClientOptions
+            {
+                Timeout = Patiently.Limit, Transport = KvTransport.Unary, TimeProvider = DistantNode.Clock,
+            },
+            url => new InterceptedChannel(url, _links[_nodes.Endpoints.ToList().IndexOf(url)]));
+        await _client.PutAsync(Key, "0");
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _client.DisposeAsync();
+        await _nodes.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Reads_go_to_the_nearest_healthy_replica()
+    {
+        await _client.GetAsync(Key);
+        Assert.Equal(0, _links.Sum(link => link.Probes));
+
+        (_links[0].RoundTrip, _links[1].RoundTrip) = (Far, Middle);
+        foreach (var consistency in new[] { KvConsistency.Follower, KvConsistency.Bounded, KvConsistency.Stale })
+            await UntilReadsGoToAsync(2, consistency);
+
+        _links[2].IsLagging = true;
+        await UntilReadsGoToAsync(1);
+
+        _links[2].RunsEarlierRelease = true;
+        await UntilReadsGoToAsync(2);
+
+        await _nodes.EndAsync(3);
+        await UntilReadsGoToAsync(1);
+    }
+
+    [Fact]
+    public async Task A_watch_moves_from_a_distant_leader_and_delivers_each_event_once()
+    {
+        var near = _links[Group.Leader % 3];
+        foreach (var link in _links.Where(link => link != near)) link.RoundTrip = Far;
+        await using var watch = _client.WatchAsync(KvRange.Single(Key),
+            new KvWatchOptions { Bookmarks = KvWatchBookmarks.Deliver }).GetAsyncEnumerator();
+        Assert.True(await watch.MoveNextAsync());
+
+        var writes = 0;
+        await Patiently.UntilAsync(async () =>
+        {
+            await _client.PutAsync(Key, $"{++writes}");
+            return near.WatchStreams > 0;
+        }, "the watch has moved");
+        await _client.PutAsync(Key, $"{++writes}");
+
+        var versions = new List<ulong>();
+        while (versions.Count < writes && await watch.MoveNextAsync())
+            versions.AddRange(watch.Current.Events.Select(happened => happened.Entry.Version));
+        Assert.Equal(Enumerable.Range(2, writes).Select(version => (ulong)version), versions);
+    }
+
+    private Task UntilReadsGoToAsync(int link, KvConsistency consistency = KvConsistency.Stale) =>
+        Patiently.UntilAsync(async () =>
+        {
+            await _client.Dispatcher.Nearest.ProbeAsync(Group, TimeSpan.Zero);
+            var (there, anywhere) = (_links[link].Gets, _links.Sum(each => each.Gets));
+            await _client.GetAsync(Key, new KvReadOptions
+            {
+                Consistency = consistency,
+                MaxStaleness = consistency == KvConsistency.Bounded ? TimeSpan.FromSeconds(5) : default,
+            });
+            return _links[link].Gets == there + 1 && _links.Sum(each => each.Gets) == anywhere + 1;
+        }, $"a read goes straight to node {link + 1}");
+}
