@@ -19,7 +19,7 @@ public sealed class NearestReplicaTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _nodes = await SomeNodes.StartAsync(3, replicas: 3);
+        _nodes = await SomeNodes.StartAsync(3, replicas: 3, node => node with { Region = $"r{node.NodeId}" });
         _client = new KvClient(_nodes.Endpoints,
             new KvClientOptions
             {
@@ -76,6 +76,34 @@ public sealed class NearestReplicaTests : IAsyncLifetime
         while (versions.Count < writes && await watch.MoveNextAsync())
             versions.AddRange(watch.Current.Events.Select(happened => happened.Entry.Version));
         Assert.Equal(Enumerable.Range(2, writes).Select(version => (ulong)version), versions);
+    }
+
+    [Fact]
+    public async Task A_read_replica_serves_reads_and_watches()
+    {
+        (_links[0].RoundTrip, _links[1].RoundTrip) = (Far, Far);
+        await Patiently.UntilAsync(async () => (await _client.Cluster.MapAsync()).Nodes.All(node => node.Region != ""),
+            "every node has published its region");
+        await _client.Keyspaces.PlaceAsync("default",
+            new KvPlacement { LeaderRegions = ["r1"], Replicas = 1, ReadRegions = ["r3"] });
+        // Only the probes make the client fetch the map that has the read replica.
+        await Patiently.UntilAsync(async () =>
+        {
+            await _client.Dispatcher.Nearest.ProbeAsync(Group, TimeSpan.Zero);
+            return Group is { Replicas: [1], Learners: [3] };
+        }, "the client knows the read replica");
+        await UntilReadsGoToAsync(2, KvConsistency.Follower);
+
+        await using var watch = _client.WatchAsync(KvRange.Single(Key),
+            new KvWatchOptions { Bookmarks = KvWatchBookmarks.Deliver }).GetAsyncEnumerator();
+        Assert.True(await watch.MoveNextAsync());
+        await _client.PutAsync(Key, "1");
+        while (watch.Current.Events.Count == 0) Assert.True(await watch.MoveNextAsync());
+        Assert.Equal([0, 0, 1], _links.Select(link => link.WatchStreams));
+
+        await _nodes.EndAsync(1);
+        var stale = await _client.GetAsync(Key, new KvReadOptions { Consistency = KvConsistency.Stale });
+        Assert.Equal(watch.Current.Events[0].Entry, stale);
     }
 
     private Task UntilReadsGoToAsync(int link, KvConsistency consistency = KvConsistency.Stale) =>
