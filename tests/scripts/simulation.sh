@@ -32,6 +32,7 @@ simulate 2 --move-ranges --seconds 15 --workload keyspaces --clients 4
 simulate 2 --seconds 15 --workload watch-progress --clients 4
 simulate 2 --regions --move-ranges --from 81 --seconds 15
 simulate 3 --policies --from 91 --seconds 15 --clients 4
+simulate 1 --regions --move-ranges --from 1 --seconds 8 --workload cross
 tools/simulate metamorphic --runs $metamorphic >>"$log" 2>&1 || failed=1
 cat "$log"
 require 2 '^[0-9.]+ simulated hours' 'simulated hours'

@@ -46,6 +46,12 @@ internal sealed class SimulatedClient
     public SimulationRun Run => _run;
     public ClientMap Map { get; }
 
+    /// <summary>
+    /// How long both the client and the node wait for one attempt of a write. Null gives short, random times, which
+    /// provoke retries.
+    /// </summary>
+    public TimeSpan? WriteTimeout { get; init; }
+
     /// <summary>Without one, a write of unknown outcome is not repeated.</summary>
     public bool UsesSessions { get; }
 
@@ -183,7 +189,8 @@ internal sealed class SimulatedClient
     {
         var commands = ClientBatch.CommandsOf(range, session, command);
         var sequence = command.Sequence;
-        var reply = await _run.ClientNetwork.CallAsync<CommandResult>(Target(range.Group), AttemptTime(), Send);
+        var reply = await _run.ClientNetwork.CallAsync<CommandResult>(
+            Target(range.Group), WriteTimeout ?? AttemptTime(), Send);
         if (reply.IsAnswered && reply.Answer.Status is CommandStatus.Ok or CommandStatus.Mismatch)
             _run.Freshness.Acknowledged(range.Id, reply.Answer.Revision, key);
         return reply;
@@ -197,7 +204,7 @@ internal sealed class SimulatedClient
             });
             node.Node.Writes.Propose(new ClientBatch(answers, what => _run.Findings.Report("answers", what))
             {
-                Commands = commands, Deadline = ClientBatch.DeadlineOf(node, TimeSpan.FromSeconds(1)),
+                Commands = commands, Deadline = ClientBatch.DeadlineOf(node, WriteTimeout ?? TimeSpan.FromSeconds(1)),
             });
         }
     }

@@ -20,6 +20,12 @@ internal sealed class ContentionCheck(SimulationRun run)
     /// </summary>
     private TimeSpan TimeMax => TimeSpan.FromSeconds(run.Options.HasRegions ? 28 : 8);
 
+    /// <summary>
+    /// Between regions, a transaction waits for seconds behind those of the other clients. A client that gave up sooner
+    /// would never see a result and would only lengthen the queue, so these clients have the SDK's timeout.
+    /// </summary>
+    private TimeSpan? WriteTimeout => run.Options.HasRegions ? TimeSpan.FromSeconds(10) : null;
+
     public async Task RunAsync()
     {
         var writers = Task.WhenAll(Enumerable.Range(0, Clients).Select(WriteAsync));
@@ -32,7 +38,8 @@ internal sealed class ContentionCheck(SimulationRun run)
 
     private async Task WriteAsync(int number)
     {
-        var caller = new CrossGroupCaller(new SimulatedClient(run, run.NewHistoryNumber()));
+        var caller = new CrossGroupCaller(
+            new SimulatedClient(run, run.NewHistoryNumber()) { WriteTimeout = WriteTimeout });
         var letters = Steps.RangeLetters;
         for (var done = 0; done < TransactionsEach && !run.IsHalted;)
         {
