@@ -57,7 +57,7 @@ internal sealed class Arguments
             ? TimeSpan.FromSeconds(value * seconds)
             : throw new UsageException(
                 $"--{name} {text}: expected a time such as 500ms, 60s, 5m or 2h, from {min.TotalSeconds:0.###} s to "
-                + $"{max.TotalHours:0.#} h");
+                + (max.TotalHours >= 1 ? $"{max.TotalHours:0.#} h" : $"{max.TotalSeconds:0.###} s"));
     }
 
     /// <summary>The server that the nodes run.</summary>

@@ -22,6 +22,8 @@ internal sealed class Battlefield(ProcessCluster cluster, Leaders leaders, Clust
     public PacketNetwork Packets =>
         cluster.Packets ?? throw new InvalidOperationException("the nodes have no network of their own");
 
+    public RegionLayout Regions => cluster.Regions ?? throw new InvalidOperationException("the nodes have no regions");
+
     public Leaders Leaders => leaders;
 
     /// <summary>For calls that are part of a fault, such as a transfer of leadership.</summary>

@@ -28,6 +28,9 @@ internal interface INemesis
     /// <summary>It needs nodes beside those that hold a group's replicas.</summary>
     bool MovesReplicas => false;
 
+    /// <summary>Whether the cluster gets the usual regions if the command line names none.</summary>
+    bool NeedsRegions => false;
+
     /// <summary>Whether it has a sequence of faults to complete, for which the run is prolonged.</summary>
     bool IsUnfinished => false;
 

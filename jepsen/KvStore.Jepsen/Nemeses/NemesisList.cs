@@ -18,6 +18,7 @@ internal static class NemesisList
         new MembershipNemesis(),
         new MoveNemesis(),
         new RecoveryNemesis(),
+        new RegionNemesis(),
     ];
 
     /// <param name="names">Separated by commas; "none": no faults.</param>

@@ -8,6 +8,9 @@ internal sealed class Link
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private LinkCondition _condition;
 
+    /// <summary>Null within a region. Faults come on top of it, and healing does not remove it.</summary>
+    public LongPath? Path { get; init; }
+
     public LinkCondition Condition
     {
         get

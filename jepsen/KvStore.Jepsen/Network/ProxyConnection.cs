@@ -73,12 +73,14 @@ internal sealed class ProxyConnection(Socket dialled, Socket target, Link forth,
         }
 
         var buffer = new byte[PieceBytes];
+        var transit = link.Path is { } path ? new BytesInTransit(from, path, end) : null;
         while (true)
         {
-            int read;
+            ReadOnlyMemory<byte> piece;
             try
             {
-                read = await from.ReceiveAsync(buffer, end).ConfigureAwait(false);
+                piece = transit is null ? buffer.AsMemory(0, await from.ReceiveAsync(buffer, end).ConfigureAwait(false))
+                    : await transit.NextAsync(end).ConfigureAwait(false);
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
@@ -86,14 +88,14 @@ internal sealed class ProxyConnection(Socket dialled, Socket target, Link forth,
                 throw;
             }
 
-            await link.PassAsync(read, end).ConfigureAwait(false);
-            if (read == 0)
+            await link.PassAsync(piece.Length, end).ConfigureAwait(false);
+            if (piece.IsEmpty)
             {
                 to.Shutdown(SocketShutdown.Send);
                 return;
             }
 
-            await SendAllAsync(to, buffer.AsMemory(0, read), end).ConfigureAwait(false);
+            await SendAllAsync(to, piece, end).ConfigureAwait(false);
         }
     }
 

@@ -14,12 +14,13 @@ internal sealed class ProxyNetwork : IAsyncDisposable
     private readonly Link[] _fromNode;
     private readonly List<Proxy> _proxies = [];
 
-    public ProxyNetwork(IReadOnlyList<NodePorts> ports)
+    public ProxyNetwork(IReadOnlyList<NodePorts> ports, RegionLayout? regions = null)
     {
         _links = new Link[ports.Count, ports.Count];
-        foreach (var (from, to) in Pairs(ports.Count)) _links[from, to] = new Link();
-        _toNode = [.. ports.Select(_ => new Link())];
-        _fromNode = [.. ports.Select(_ => new Link())];
+        foreach (var (from, to) in Pairs(ports.Count))
+            _links[from, to] = new Link { Path = regions?.PathBetween(from, to) };
+        _toNode = [.. ports.Select((_, n) => new Link { Path = regions?.PathBetween(0, n) })];
+        _fromNode = [.. ports.Select((_, n) => new Link { Path = regions?.PathBetween(n, 0) })];
         for (var n = 0; n < ports.Count; n++)
         {
             var node = n;

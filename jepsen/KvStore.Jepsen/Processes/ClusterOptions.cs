@@ -1,4 +1,5 @@
 using KvStore.Jepsen.Disks;
+using KvStore.Jepsen.Network;
 
 namespace KvStore.Jepsen.Processes;
 
@@ -26,6 +27,9 @@ internal sealed record ClusterOptions
 
     /// <summary>What is between the nodes, and between clients and nodes.</summary>
     public Wiring Wiring { get; init; }
+
+    /// <summary>Null if the nodes have no regions. The delay between regions requires proxies.</summary>
+    public RegionLayout? Regions { get; init; }
 
     /// <summary>
     /// Clock settings of each node at its first start, by its number from 0; null: the machine's clock.

@@ -7,6 +7,7 @@ namespace KvStore.Jepsen.Processes;
 internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> ports, ClusterOptions options,
     ClusterCertificates? certificates)
 {
+    private const int RoundTripsPerElectionTimeout = 6, UsualElectionTimeoutMilliseconds = 500;
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
 
     /// <summary>Writes the file of the n-th node, from 0.</summary>
@@ -45,6 +46,17 @@ internal sealed class NodeConfiguration(string token, IReadOnlyList<NodePorts> p
             ["TestClockStrobeMilliseconds"] = clock.StrobeMilliseconds,
             ["Founders"] = founders,
         };
+        if (options.Regions is { } regions)
+        {
+            foreach (var (i, founder) in founders.Index())
+                (founder!["Region"], founder["Zone"]) = (regions.RegionOf(i), $"zone-{i + 1}");
+            // A replaced node joins again, and then ignores the founders.
+            (settings["Region"], settings["Zone"]) = (regions.RegionOf(n), $"zone-{n + 1}");
+            var election = (int)(RoundTripsPerElectionTimeout * (regions.RoundTrip + regions.Jitter)).TotalMilliseconds;
+            settings["ElectionTimeoutMinMilliseconds"] = Math.Max(election, UsualElectionTimeoutMilliseconds);
+            settings["ElectionTimeoutMaxMilliseconds"] = 2 * Math.Max(election, UsualElectionTimeoutMilliseconds);
+        }
+
         if (tls != NodeTls.Off)
         {
             settings["Tls"] = tls.ToString();

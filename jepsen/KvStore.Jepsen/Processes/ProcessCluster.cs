@@ -32,7 +32,8 @@ internal sealed class ProcessCluster : IAsyncDisposable
         _configuration =
             new NodeConfiguration(Guid.NewGuid().ToString("N"), all, options, Certificates);
         _guard = new ProcessGuard();
-        Network = options.Wiring == Wiring.Proxies ? new ProxyNetwork(all) { Processes = ProcessIds } : null;
+        Network = options.Wiring == Wiring.Proxies
+            ? new ProxyNetwork(all, options.Regions) { Processes = ProcessIds } : null;
         Nodes = [
             .. all.Select(
                 (ports, n) =>
@@ -49,6 +50,9 @@ internal sealed class ProcessCluster : IAsyncDisposable
 
     /// <summary>What each node's data lies on, in the order of <see cref="Nodes"/>.</summary>
     public IReadOnlyList<INodeDisk> Disks { get; }
+
+    /// <inheritdoc cref="ClusterOptions.Regions"/>
+    public RegionLayout? Regions => _options.Regions;
 
     /// <summary>Null without proxies.</summary>
     public ProxyNetwork? Network { get; }

@@ -50,7 +50,7 @@ internal sealed class JepsenRun
         CancellationToken cancellationToken)
     {
         output.WriteLine(
-            $"{options.Workload.Name} under {options.NemesisNames}, {options.Nodes} nodes, {options.Clients} clients, {options.Time.TotalSeconds:0.#} s, seed {options.Seed}{(options.Plant is { } plant ? $", planted bug {plant}" : "")} → {options.Directory}");
+            $"{options.Workload.Name} under {options.NemesisNames}, {options.Nodes} nodes{(options.Regions is { } regions ? $" in {regions}" : "")}, {options.Clients} clients, {options.Time.TotalSeconds:0.#} s, seed {options.Seed}{(options.Plant is { } plant ? $", planted bug {plant}" : "")} → {options.Directory}");
         var run = new JepsenRun(options, output);
         foreach (var (name, reason) in run._skipped) output.WriteLine($"skipped {name}: {reason}");
         Directory.CreateDirectory(options.Directory);
@@ -160,6 +160,7 @@ internal sealed class JepsenRun
         ReplicasPerGroup = _nemeses.Exists(n => n.MovesReplicas) ? 3 : 5,
         Balances = _nemeses.Exists(n => n is MoveNemesis),
         Wiring = _nemeses.Any(n => n.Wiring == Wiring.Packets) ? Wiring.Packets : Wiring.Proxies,
+        Regions = _options.Regions,
         Disk = _nemeses.Select(n => n.Disk).DefaultIfEmpty(DiskKind.Directory).Max(),
         Clock = _nemeses.Select(n => n.Clocks(new Random(_options.Seed))).FirstOrDefault(c => c is not null),
         Environment = _options.Plant is { } plant ? new Dictionary<string, string> { ["KVSTORE_PLANT"] = plant } : [],

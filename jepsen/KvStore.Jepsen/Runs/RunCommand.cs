@@ -1,4 +1,5 @@
 using KvStore.Jepsen.Nemeses;
+using KvStore.Jepsen.Network;
 using KvStore.Jepsen.Processes;
 using KvStore.Jepsen.Workloads;
 
@@ -9,7 +10,8 @@ internal static class RunCommand
 {
     public const string Usage =
         "run [--workload cas] --nemesis NAME[,NAME…] [--time 60s] [--nodes 3|5] [--clients N] [--seed N] [--out DIR] "
-        + "[--plant NAME] [--secure] [--upgrade-from SERVER]";
+        + "[--plant NAME] [--secure] [--upgrade-from SERVER] [--regions eu,us,ap] [--round-trip 60ms] "
+        + "[--jitter 20ms] [--bandwidth MIB]";
     private static readonly TimeSpan TimeMax = TimeSpan.FromHours(24);
 
     /// <returns>The exit code: 0 linearizable, 1 anything else.</returns>
@@ -19,7 +21,7 @@ internal static class RunCommand
     {
         var arguments =
             new Arguments(rest, "workload", "nemesis", "time", "nodes", "clients", "seed", "out", "plant", "server",
-                "secure", "kvctl", "upgrade-from");
+                "secure", "kvctl", "upgrade-from", "regions", "round-trip", "jitter", "bandwidth");
         var workload = WorkloadList.Find(arguments.Text("workload") ?? "cas");
         var nemeses =
             NemesisList.Find(
@@ -44,12 +46,19 @@ internal static class RunCommand
                     $"{DateTime.UtcNow:yyyyMMdd-HHmmss}-{workload.Name}-{string.Join('-', nemeses.Select(n => n.Name).DefaultIfEmpty("none"))}"));
         if (Directory.Exists(directory) || File.Exists(directory))
             throw new UsageException($"--out {directory}: already exists");
+        var nodes = arguments.OneOf("nodes", nemeses.Any(n => n.MovesReplicas) ? 5 : 3, 3, 5);
+        var regions = RegionLayout.From(arguments, nodes);
+        if ((regions is not null || nemeses.Any(n => n.NeedsRegions))
+            && nemeses.FirstOrDefault(n => n is UpgradeNemesis or PacketNemesis) is { } unfit)
+            throw new UsageException($"regions cannot be combined with {unfit.Name}, because they need proxies "
+                + "between the nodes and the current server");
         var options = new RunOptions
         {
             Workload = workload,
             Nemeses = nemeses,
             Time = arguments.Duration("time", TimeSpan.FromSeconds(60), TimeSpan.FromSeconds(1), TimeMax),
-            Nodes = arguments.OneOf("nodes", nemeses.Any(n => n.MovesReplicas) ? 5 : 3, 3, 5),
+            Nodes = nodes,
+            Regions = regions,
             Clients = arguments.Integer("clients", 9, 3, 100),
             Seed = arguments.Integer("seed", Environment.TickCount & int.MaxValue, 0, int.MaxValue),
             Directory = Path.GetFullPath(directory),

@@ -1,4 +1,5 @@
 using KvStore.Jepsen.Nemeses;
+using KvStore.Jepsen.Network;
 using KvStore.Jepsen.Workloads;
 
 namespace KvStore.Jepsen.Runs;
@@ -19,6 +20,13 @@ internal sealed record RunOptions
     public string? Kvctl { get; init; }
     /// <summary>A planted bug that the nodes are to have; null: none.</summary>
     public string? Plant { get; init; }
+
+    /// <summary>Null if the nodes have no regions. A nemesis that needs regions gets the usual ones.</summary>
+    public RegionLayout? Regions
+    {
+        get => field ?? (Nemeses.Any(n => n.NeedsRegions) ? RegionLayout.Usual : null);
+        init;
+    }
 
     public string NemesisNames => Nemeses.Count == 0 ? "none" : string.Join(",", Nemeses.Select(n => n.Name));
 }

@@ -18,7 +18,7 @@ public sealed class CommandLineTests : IDisposable
         "--workload nothing: there is no such workload; expected one of {every workload}")]
     [InlineData("--workload cas --nemesis kill,rain",
         "--nemesis rain: there is no such nemesis; expected one of kill, pause, partition, packets, power, disk, "
-        + "clock, transfer, clone, rollback, membership, move, recovery, none")]
+        + "clock, transfer, clone, rollback, membership, move, recovery, region, none")]
     [InlineData("--workload cas --nemesis kill --time 0s",
         "--time 0s: expected a time such as 500ms, 60s, 5m or 2h, from 1 s to 24 h")]
     [InlineData("--workload cas --nemesis kill --time soon",
@@ -27,7 +27,12 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("--workload cas --nemesis kill --out /", "--out /: already exists")]
     [InlineData("--workload cas --nemesis kill --color red",
         "--color: unknown option; expected one of --workload, --nemesis, --time, --nodes, --clients, --seed, --out, "
-        + "--plant, --server, --secure, --kvctl, --upgrade-from")]
+        + "--plant, --server, --secure, --kvctl, --upgrade-from, --regions, --round-trip, --jitter, --bandwidth")]
+    [InlineData("--nemesis region --regions eu", "--regions eu: expected 2 to 3 regions, such as eu,us,ap")]
+    [InlineData("--nemesis region --jitter 1s",
+        "--jitter 1s: expected a time such as 500ms, 60s, 5m or 2h, from 0 s to 0.4 s")]
+    [InlineData("--nemesis packets --round-trip 60ms",
+        "regions cannot be combined with packets, because they need proxies between the nodes and the current server")]
     [InlineData("--workload cas --secure yes", "'yes': expected --option value")]
     [InlineData("--workload etcd --nemesis kill --secure", "--secure: the clients of the workload etcd do not use TLS")]
     [InlineData("--workload cas --nemesis", "--nemesis: expected a value after it")]
