@@ -38,6 +38,15 @@ internal sealed class Arguments
             : throw new UsageException($"--{name} is '{value}'; expected a number from {min} to {max}");
     }
 
+    /// <summary>Returns the listed values in the enum's order, or all values if the option is missing.</summary>
+    /// <exception cref="UsageException">The list is empty or has an unknown value.</exception>
+    public T[] TakeSubset<T>(string name) where T : struct, Enum
+    {
+        var values = Take(name)?.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries)
+            .Select(value => Named<T>(name, value)).Distinct().Order().ToArray() ?? Enum.GetValues<T>();
+        return values.Length > 0 ? values : throw new UsageException($"--{name} is empty; see {_help}");
+    }
+
     public static T Named<T>(string name, string value) where T : struct, Enum =>
         Enum.TryParse<T>(value, ignoreCase: true, out var parsed) && !char.IsAsciiDigit(value[0])
             ? parsed : throw new UsageException(

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using KvStore.Bench.Suite.Cliffs;
 using KvStore.Bench.Suite.EtcdApi;
 using KvStore.Bench.Suite.Production;
+using KvStore.Bench.Suite.Regions;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Bench.Suite.Ycsb;
 
@@ -48,6 +49,9 @@ internal static class BenchSuite
             case SuiteKind.Scale: ScaleBench.Run(workspace, options.Scale!, output); break;
             case SuiteKind.Cliffs:
                 new CliffBench(workspace, options.Cliffs!).RunAsync(output).GetAwaiter().GetResult();
+                break;
+            case SuiteKind.Regions:
+                new RegionBench(workspace, options.Regions!).RunAsync(output).GetAwaiter().GetResult();
                 break;
             case SuiteKind.EtcdApi:
                 new EtcdApiComparison(workspace).RunAsync(output).GetAwaiter().GetResult();

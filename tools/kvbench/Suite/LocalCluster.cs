@@ -17,7 +17,7 @@ internal sealed class LocalCluster : IDisposable
     private LocalCluster(Workspace workspace, Checkout checkout, int port, bool secure,
         Dictionary<string, object> settings)
     {
-        (_checkout, _settings) = (checkout, settings);
+        (_checkout, _settings, BasePort) = (checkout, settings, port);
         _directory = workspace.PathOf($"kvstore-{port}");
         string[] endpoints = ["--endpoints", Workspace.Endpoints(port)];
         _access = secure ? ["--profile", $"{_directory}/profile.json"] : endpoints;
@@ -31,6 +31,8 @@ internal sealed class LocalCluster : IDisposable
             KeyFile = Certificates.ClientKey,
         };
     }
+
+    public int BasePort { get; }
 
     public string[] Endpoints { get; }
 
@@ -61,12 +63,17 @@ internal sealed class LocalCluster : IDisposable
     }
 
     /// <summary>Starts a cluster of only one node, which serves clients on <paramref name="port"/>.</summary>
-    public static LocalCluster StartSingle(Workspace workspace, int port, Dictionary<string, object> settings)
+    public static LocalCluster StartSingle(Workspace workspace, int port, Dictionary<string, object> settings) =>
+        StartWith(workspace, port, settings, "--nodes", 1);
+
+    /// <summary>Starts a cluster with further options of <c>kvctl local up</c>, and leaves its leaders alone.</summary>
+    public static LocalCluster StartWith(Workspace workspace, int port, Dictionary<string, object> settings,
+        params object[] options)
     {
         var cluster = new LocalCluster(workspace, workspace.Checkout, port, secure: false, settings);
         try
         {
-            cluster.Local("up", "--base-port", port, "--nodes", 1);
+            cluster.Local(["up", "--base-port", port, .. options]);
             return cluster;
         }
         catch

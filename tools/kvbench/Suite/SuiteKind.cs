@@ -9,6 +9,7 @@ internal enum SuiteKind
     Transactions,
     Scale,
     Cliffs,
+    Regions,
     EtcdApi,
     EtcdCompaction,
     Ycsb,

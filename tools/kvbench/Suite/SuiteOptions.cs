@@ -1,6 +1,7 @@
 using System.Globalization;
 using KvStore.Bench.Suite.Cliffs;
 using KvStore.Bench.Suite.EtcdApi;
+using KvStore.Bench.Suite.Regions;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Bench.Suite.Ycsb;
 
@@ -26,6 +27,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         tools/bench --restart                        measures a node's restart time and memory use
         tools/bench --scale                          measures moves, growth and balancing, in about 20 minutes
         tools/bench --cliffs [--quick]               measures hot keys, queues, many ranges, deleted keys and pauses
+        tools/bench --regions [--quick]              measures clusters in three regions that are 60 ms apart
         tools/bench --api etcd [--ours-only]         compares the etcd API with etcd under Kubernetes' load
         tools/bench --api etcd --compaction          measures the pauses of one large node during a compaction
 
@@ -51,13 +53,15 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
         {CliffOptions.Usage}
 
+        {RegionOptions.Usage}
+
         {EtcdApiOptions.Usage}
         """;
 
     private static readonly string[] Switches =
     [
         "--secure", "--restart", "--transactions", "--scale", "--compaction", "--ours-only", "--sweep", "--production",
-        "--cliffs", "--quick",
+        "--cliffs", "--regions", "--quick",
     ];
 
     private static readonly string[] Benchmarks =
@@ -68,6 +72,9 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
     /// <summary>Null unless the kind is <see cref="SuiteKind.Cliffs"/>.</summary>
     public CliffOptions? Cliffs { get; init; }
+
+    /// <summary>Null unless the kind is <see cref="SuiteKind.Regions"/>.</summary>
+    public RegionOptions? Regions { get; init; }
 
     /// <summary>The etcd program, or null to search the <c>PATH</c>.</summary>
     public string? EtcdProgram { get; init; }
@@ -108,8 +115,11 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             [.. args.Where(argument => !Switches.Contains(argument))],
             "tools/bench --help");
         var other = arguments.Take("against");
-        var cliffs = TakeCliffs(arguments, args);
-        var kind = cliffs is not null ? SuiteKind.Cliffs
+        var cliffs = Selects(args, "--cliffs", "--regions") ? CliffOptions.Take(arguments, args) : null;
+        var regions = Selects(args, "--regions", "--against") ? RegionOptions.Take(arguments, args) : null;
+        if (cliffs is null && regions is null && args.Contains("--quick"))
+            throw new UsageException("--quick needs --cliffs or --regions");
+        var kind = cliffs is not null ? SuiteKind.Cliffs : regions is not null ? SuiteKind.Regions
             : (ProductionKind(args) ?? EtcdApiOptions.TakeKind(arguments, args)) is { } named ? named
             : args.Contains("--secure") ? SuiteKind.Tls : args.Contains("--restart") ? SuiteKind.Restart
             : args.Contains("--transactions") ? SuiteKind.Transactions : args.Contains("--scale") ? SuiteKind.Scale
@@ -143,7 +153,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             OtherCheckout: other is null ? null : Path.GetFullPath(other))
         {
             Scale = kind == SuiteKind.Scale ? ScaleOptions.Take(arguments) : null,
-            Cliffs = cliffs, EtcdProgram = arguments.Take("etcd"),
+            Cliffs = cliffs, Regions = regions, EtcdProgram = arguments.Take("etcd"),
             EtcdApi = kind is SuiteKind.EtcdApi or SuiteKind.EtcdCompaction ? EtcdApiOptions.Take(arguments) : null,
             Ycsb = kind is SuiteKind.Ycsb or SuiteKind.Sweep ? YcsbOptions.Take(arguments, kind) : null,
             BulkMebibytes = kind is SuiteKind.Production or SuiteKind.Etcd
@@ -154,13 +164,14 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         return options;
     }
 
-    private static CliffOptions? TakeCliffs(Arguments arguments, string[] args)
+    /// <exception cref="UsageException">The benchmark is combined with another one, or with that option.</exception>
+    private static bool Selects(string[] args, string benchmark, string excluded)
     {
-        if (!args.Contains("--cliffs"))
-            return args.Contains("--quick") ? throw new UsageException("--quick needs --cliffs") : null;
-        return args.Intersect([.. Benchmarks, "--sweep", "--workload", "--compaction"]).FirstOrDefault() is { } other
-            ? throw new UsageException($"--cliffs cannot be combined with {other}")
-            : CliffOptions.Take(arguments, args);
+        if (!args.Contains(benchmark)) return false;
+        string[] others = [.. Benchmarks, "--sweep", "--workload", "--compaction", excluded];
+        if (args.Intersect(others).FirstOrDefault() is { } other)
+            throw new UsageException($"{benchmark} cannot be combined with {other}");
+        return true;
     }
 
     private static bool IsProductionSetup(SuiteKind kind) =>

@@ -1,7 +1,4 @@
-using System.Diagnostics;
-using Grpc.Core;
 using KvStore.Bench.Suite.Scale;
-using KvStore.Client;
 
 namespace KvStore.Bench.Suite.Cliffs;
 
@@ -16,52 +13,17 @@ internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
 
     private bool WithEtcd => _etcdVersion is not null;
 
-    /// <summary>A row that fails does not stop the others, and an interrupted run prints the rows it has.</summary>
     /// <exception cref="BenchException">A row failed or missed its target.</exception>
-    public async Task RunAsync(TextWriter output)
+    public Task RunAsync(TextWriter output)
     {
-        List<CliffResult> results = [];
-        try
-        {
-            foreach (var row in cliffs.Rows)
-            {
-                var (name, clock) = (row.ToString().ToLowerInvariant(), Stopwatch.StartNew());
-                Console.Error.WriteLine($"row {name}");
-                try
-                {
-                    results.AddRange(await MeasureAsync(row));
-                }
-                catch (Exception e) when (e is BenchException or KvException or RpcException or HttpRequestException
-                    or OperationCanceledException)
-                {
-                    workspace.Interrupted.ThrowIfCancellationRequested();
-                    results.Add(new(name, $"failed: {e.Message.ReplaceLineEndings(" ")}", null, "", false));
-                }
-                Console.Error.WriteLine($"row {name} took {clock.Elapsed.TotalSeconds:N0} s");
-            }
-        }
-        finally
-        {
-            WriteTable(output, results);
-        }
-        if (results.Count(result => result.IsMet == false) is > 0 and var missed)
-            throw new BenchException($"{missed} of {results.Count} targets were missed.");
-    }
-
-    private void WriteTable(TextWriter output, List<CliffResult> results)
-    {
-        output.WriteLine($"\nPerformance cliffs: three nodes, {Environment.ProcessorCount} cores, "
+        var heading = $"Performance cliffs: three nodes, {Environment.ProcessorCount} cores, "
             + $"{_etcdVersion ?? "no etcd"}; medians of {cliffs.Rounds} rounds of {cliffs.Seconds} s; nodes that lead "
-            + $"groups: {(int)_options.Leaders}.");
-        if (cliffs.Reductions().ToList() is { Count: > 0 } reductions)
-            output.WriteLine($"This run is reduced: {string.Join(", ", reductions)}.");
-        output.WriteLine("\n| load | measured | etcd | target | target met |");
-        output.WriteLine("|---|---|---|---|---|");
-        foreach (var result in results) output.WriteLine(result);
-        output.WriteLine();
+            + $"groups: {(int)_options.Leaders}.";
+        return new TargetTable(heading, cliffs.Reductions()) { HasEtcdColumn = true }
+            .MeasureAsync(cliffs.Rows, MeasureAsync, output, workspace.Interrupted);
     }
 
-    private async Task<List<CliffResult>> MeasureAsync(CliffRow row) => row switch
+    private async Task<List<TargetResult>> MeasureAsync(CliffRow row) => row switch
     {
         CliffRow.Ranges => [await MeasureManyRangesAsync()],
         CliffRow.Puts => MeasurePuts(),
@@ -71,7 +33,7 @@ internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
         _ => await new HotKeyBench(workspace).RunAsync(HotKeyScenario.Of(row), WithEtcd),
     };
 
-    private async Task<CliffResult> MeasureManyRangesAsync()
+    private async Task<TargetResult> MeasureManyRangesAsync()
     {
         var few = (await ManyGroupsBench.MeasureAsync(workspace, ManyGroupsBench.FewGroups, null)).PutsPerSecond;
         var many = (await ManyGroupsBench.MeasureAsync(workspace, cliffs.Groups, cliffs.Ranges)).PutsPerSecond;
@@ -80,7 +42,7 @@ internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
             $"{100 * ManyRangesRatioMin}%", many / few >= ManyRangesRatioMin);
     }
 
-    private List<CliffResult> MeasurePuts()
+    private List<TargetResult> MeasurePuts()
     {
         using var spread = workspace.With(_options with { Leaders = LeaderPlacement.Spread });
         var measurements = new Measurements(spread);
@@ -102,7 +64,7 @@ internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
             (double?)measurements.Measure(target, "put", callers)?["ops_per_second"]
             ?? throw new BenchException($"The puts with {string.Join(' ', target)} failed, as logged above.");
 
-        CliffResult Result(int callers, int ratioMin)
+        TargetResult Result(int callers, int ratioMin)
         {
             var rounds = rates.FindAll(rate => rate.Callers == callers);
             double? ratio = WithEtcd ? BenchTable.Median(rounds.Select(rate => rate.Ours / rate.Etcd!.Value)) : null;
@@ -114,7 +76,7 @@ internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
         }
     }
 
-    private List<CliffResult> MeasureCpuTime()
+    private List<TargetResult> MeasureCpuTime()
     {
         const string target = "at most that of the baseline";
         if (_options.OtherCheckout is not { } other)
@@ -122,10 +84,10 @@ internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
         using var pairs = workspace.With(_options with { Rounds = cliffs.Pairs });
         return
         [
-            .. new CheckoutComparison(pairs, new Checkout(other)).Compare(Console.Error).Select(load => new CliffResult(
-                $"CPU time per {load.Name.Replace("session", "SDK", StringComparison.Ordinal)}",
-                $"{load.Ratio:N2} times that of {Path.GetFileName(other.TrimEnd('/'))}", null, target,
-                load.Ratio <= 1)),
+            .. new CheckoutComparison(pairs, new Checkout(other)).Compare(Console.Error).Select(load =>
+                new TargetResult($"CPU time per {load.Name.Replace("session", "SDK", StringComparison.Ordinal)}",
+                    $"{load.Ratio:N2} times that of {Path.GetFileName(other.TrimEnd('/'))}", null, target,
+                    load.Ratio <= 1)),
         ];
     }
 }

@@ -24,15 +24,12 @@ internal sealed record CliffOptions(int Rounds, double Seconds, int Groups, int 
     private static readonly CliffOptions Quick =
         Full with { Rounds = 1, Seconds = 1, Pairs = 3, Gigabytes = 0.25, PauseSeconds = 20 };
 
-    public CliffRow[] Rows { get; init; } = Enum.GetValues<CliffRow>();
+    public CliffRow[] Rows { get; init; } = [];
 
     /// <exception cref="UsageException">An argument is out of range.</exception>
     public static CliffOptions Take(Arguments arguments, string[] args)
     {
         var defaults = args.Contains("--quick") ? Quick : Full;
-        var rows = arguments.Take("rows")?.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries)
-            .Select(row => Arguments.Named<CliffRow>("rows", row)).Distinct().Order().ToArray() ?? defaults.Rows;
-        if (rows.Length == 0) throw new UsageException("--rows is empty; see tools/bench --help");
         return new(
             Rounds: (int)arguments.Take("rounds", defaults.Rounds, 1, 1000),
             Seconds: arguments.Take("seconds", defaults.Seconds, 0.1, 60),
@@ -43,7 +40,7 @@ internal sealed record CliffOptions(int Rounds, double Seconds, int Groups, int 
             Gigabytes: arguments.Take("gigabytes", defaults.Gigabytes, 0.001, 1000),
             PauseSeconds: arguments.Take("pause-seconds", defaults.PauseSeconds, 0.1, 86_400))
         {
-            Rows = rows,
+            Rows = arguments.TakeSubset<CliffRow>("rows"),
         };
     }
 

@@ -20,7 +20,7 @@ internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
         public override string ToString() => $"{Microseconds:N0} µs, {Ratio:N2} times the CPU time without them";
     }
 
-    public async Task<List<CliffResult>> RunAsync(bool withEtcd)
+    public async Task<List<TargetResult>> RunAsync(bool withEtcd)
     {
         var etcd = !withEtcd ? null
             : await EtcdStore.DescribeAsync(workspace, async store => $"{await MeasureIntervalAsync(store)}");
@@ -35,7 +35,7 @@ internal sealed class DeletedKeysBench(Workspace workspace, int deletedKeys)
         ];
     }
 
-    private CliffResult Result(string how, Cost ours, string? etcd) =>
+    private TargetResult Result(string how, Cost ours, string? etcd) =>
         new($"the first key of a prefix, after {deletedKeys:N0} keys before it were deleted {how}", $"{ours}",
             etcd, $"at most {RatioMax} times", ours.Ratio <= RatioMax);
 

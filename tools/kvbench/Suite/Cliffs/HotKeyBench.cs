@@ -22,7 +22,7 @@ internal sealed class HotKeyBench(Workspace workspace)
     /// <summary>The samples of one caller and of many callers in one round.</summary>
     private sealed record Round(Sample One, Sample Many);
 
-    public async Task<List<CliffResult>> RunAsync(HotKeyScenario[] scenarios, bool withEtcd)
+    public async Task<List<TargetResult>> RunAsync(HotKeyScenario[] scenarios, bool withEtcd)
     {
         using var cluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort,
             settings: new() { ["BalanceNewCluster"] = false });
@@ -31,7 +31,7 @@ internal sealed class HotKeyBench(Workspace workspace)
         {
             while (clients.Count < scenarios.Max(scenario => scenario.Callers))
                 clients.Add(await cluster.ConnectAsync());
-            List<CliffResult> results = [];
+            List<TargetResult> results = [];
             foreach (var scenario in scenarios)
             {
                 var etcd = !withEtcd || scenario.OnEtcd is not { } create ? null : await EtcdStore.DescribeAsync(
@@ -46,7 +46,8 @@ internal sealed class HotKeyBench(Workspace workspace)
         }
     }
 
-    private async Task<IEnumerable<CliffResult>> CompareAsync(HotKeyScenario scenario, KvClient[] clients, string? etcd)
+    private async Task<IEnumerable<TargetResult>> CompareAsync(HotKeyScenario scenario, KvClient[] clients,
+        string? etcd)
     {
         Variant shared = new("one client", clients[..1]), separate = new("separate clients", clients);
         Variant[] variants = scenario.CanShareCommits
@@ -107,7 +108,7 @@ internal sealed class HotKeyBench(Workspace workspace)
 
     private string NextName() => $"hot-{++_measurements}";
 
-    private static CliffResult Result(HotKeyScenario scenario, string variant, List<Round> rounds, string? etcd)
+    private static TargetResult Result(HotKeyScenario scenario, string variant, List<Round> rounds, string? etcd)
     {
         var (measured, target) = (Describe(rounds), $"{scenario.SpeedupMin} times one caller");
         var isMet = Fault(rounds) is null && Speedup(rounds) >= scenario.SpeedupMin;

@@ -22,7 +22,7 @@ internal sealed class PauseBench(Workspace workspace, CliffOptions cliffs)
 
     private readonly byte[] _value = RandomNumberGenerator.GetBytes(ValueBytes);
 
-    public async Task<CliffResult> RunAsync(bool withEtcd)
+    public async Task<TargetResult> RunAsync(bool withEtcd)
     {
         if (new DriveInfo(workspace.Checkout.Root).AvailableFreeSpace < DiskFactor * _bytes)
             throw new BenchException(

@@ -1,0 +1,61 @@
+using System.Diagnostics;
+using Grpc.Core;
+using KvStore.Client;
+
+namespace KvStore.Bench.Suite;
+
+/// <summary>Measures the rows of a benchmark in turn, and prints each result with its target and verdict.</summary>
+/// <param name="heading">The sentence above the table, which describes the setup.</param>
+/// <param name="reductions">The sizes that are below those which the targets assume.</param>
+internal sealed class TargetTable(string heading, IEnumerable<string> reductions)
+{
+    public bool HasEtcdColumn { get; init; }
+
+    /// <summary>A row that fails does not stop the others, and an interrupted run prints the rows it has.</summary>
+    /// <exception cref="BenchException">A row failed or missed its target.</exception>
+    public async Task MeasureAsync<TRow>(TRow[] rows, Func<TRow, Task<List<TargetResult>>> measure, TextWriter output,
+        CancellationToken interrupted) where TRow : struct, Enum
+    {
+        List<TargetResult> results = [];
+        try
+        {
+            foreach (var row in rows)
+            {
+                var (name, clock) = (row.ToString().ToLowerInvariant(), Stopwatch.StartNew());
+                Console.Error.WriteLine($"row {name}");
+                try
+                {
+                    results.AddRange(await measure(row));
+                }
+                catch (Exception e) when (e is BenchException or KvException or RpcException or HttpRequestException
+                    or OperationCanceledException)
+                {
+                    interrupted.ThrowIfCancellationRequested();
+                    results.Add(new(name, $"failed: {e.Message.ReplaceLineEndings(" ")}", null, "", false));
+                }
+                Console.Error.WriteLine($"row {name} took {clock.Elapsed.TotalSeconds:N0} s");
+            }
+        }
+        finally
+        {
+            Write(output, results);
+        }
+        if (results.Count(result => result.IsMet == false) is > 0 and var missed)
+            throw new BenchException($"{missed} of {results.Count} targets were missed.");
+    }
+
+    private void Write(TextWriter output, List<TargetResult> results)
+    {
+        output.WriteLine($"\n{heading}");
+        if (string.Join(", ", reductions) is { Length: > 0 } reduced)
+            output.WriteLine($"This run is reduced: {reduced}.");
+        output.WriteLine($"\n| load | measured |{(HasEtcdColumn ? " etcd |" : "")} target | target met |");
+        output.WriteLine($"|---|---|{(HasEtcdColumn ? "---|" : "")}---|---|");
+        foreach (var (load, measured, etcd, target, isMet) in results)
+        {
+            output.WriteLine($"| {load} | {measured} |{(HasEtcdColumn ? $" {etcd ?? "n/a"} |" : "")} {target} "
+                + $"| {isMet switch { true => "yes", false => "no", null => "unknown" }} |");
+        }
+        output.WriteLine();
+    }
+}
