@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Moves ranges on five real nodes in three distant regions, while whole regions are killed and isolated.
+# Moves ranges and changes placement policies on five real nodes in three distant regions, while whole regions fail.
 set -euo pipefail
 jepsen=$(dirname "$0")/../../tools/jepsen
 out=$(mktemp -d)
-nemeses=region,move
+nemeses=region,move,placement
 if ! "$jepsen" run --workload append --nemesis $nemeses --nodes 5 --regions eu,us,ap --round-trip 60ms --jitter 20ms \
   --bandwidth 8 --time 12s --out "$out/run" >"$out/log" 2>&1; then
   cat "$out/log"

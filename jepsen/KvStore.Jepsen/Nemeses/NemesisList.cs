@@ -19,6 +19,7 @@ internal static class NemesisList
         new MoveNemesis(),
         new RecoveryNemesis(),
         new RegionNemesis(),
+        new PlacementNemesis(),
     ];
 
     /// <param name="names">Separated by commas; "none": no faults.</param>

@@ -1,0 +1,63 @@
+using KvStore.Client;
+using KvStore.Jepsen.Processes;
+
+namespace KvStore.Jepsen.Nemeses;
+
+/// <summary>
+/// Replaces placement policies at random, often before the cluster has met the previous one. That adds and removes
+/// voters and read replicas, and moves leaders and ranges.
+/// </summary>
+internal sealed class PlacementNemesis : INemesis
+{
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
+
+    public string Name => "placement";
+
+    public string Summary => "change the placement policies of keyspaces";
+
+    public Wiring Wiring => Wiring.Proxies;
+
+    public bool MovesReplicas => true;
+
+    public bool NeedsRegions => true;
+
+    public TimeSpan CalmMax => TimeSpan.FromSeconds(1);
+
+    public async Task StrikeAsync(Battlefield field)
+    {
+        var keyspace = field.Random.Next(4) == 0 ? "system" : "default";
+        var policy = field.Random.Next(6) == 0 ? null : Pick(field);
+        using var limit = new CancellationTokenSource(WaitMax);
+        try
+        {
+            await field.Client.Keyspaces.PlaceAsync(keyspace, policy, limit.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is KvException { IsTransient: true } or KvPreconditionFailedException
+            || e is OperationCanceledException && limit.IsCancellationRequested)
+        {
+            // Another fault is in the way, or the active nodes cannot meet the policy.
+            return;
+        }
+        // Only an accepted policy counts as a fault, so a run does not pass if the cluster refuses all of them.
+        field.Log.End(field.Log.Begin(Name, $"place {keyspace} {Describe(policy)}"));
+    }
+
+    private static KvPlacement Pick(Battlefield field)
+    {
+        var random = field.Random;
+        string[] regions = [.. field.Regions.Names.Distinct().OrderBy(_ => random.Next())];
+        // Only a policy with few voters leaves regions that need a read replica.
+        return random.Next(2) == 0
+            ? new() { LeaderRegions = regions[..1], Replicas = random.Next(1, 4), ReadRegions = regions[1..] }
+            : new()
+            {
+                LeaderRegions = regions[..random.Next(1, 3)], Survive = KvSurvivalGoal.Region,
+                Replicas = random.Next(2) == 0 ? 3 : field.Nodes,
+            };
+    }
+
+    private static string Describe(KvPlacement? policy) => policy is null ? "--clear"
+        : $"--leader-region {string.Join(',', policy.LeaderRegions)} --replicas {policy.Replicas} "
+            + (policy.Survive == KvSurvivalGoal.Region ? "--survive region"
+                : $"--read-regions {string.Join(',', policy.ReadRegions)}");
+}
