@@ -26,4 +26,12 @@ public abstract class WriteBatch
 
     public abstract void Applied(ReadOnlySpan<CommandResult> results);
     public abstract void Failed(NodeError error);
+
+    /// <summary>Replaces <see cref="Applied"/> when the results of other batches may follow at once.</summary>
+    /// <returns>The buffer that holds the results until the node flushes it, or null if they were delivered.</returns>
+    internal virtual IResponseBuffer? BufferResults(ReadOnlySpan<CommandResult> results)
+    {
+        Applied(results);
+        return null;
+    }
 }

@@ -40,6 +40,7 @@ public sealed class GroupStateMachine
     private readonly FenceTable _fences;
     private readonly LockCommands _lockCommands;
     private readonly Reconciler _reconciler;
+    private readonly EntryPrefetcher _prefetcher;
     private readonly RangeCommandsApplier _rangeCommands;
     private readonly GroupCommandApplier _groupCommands;
     private readonly HandOffCommands _handOffs;
@@ -81,6 +82,7 @@ public sealed class GroupStateMachine
         var shares = new ShareRunner(_ranges, Parts, records, attachments, _entry);
         var transactions = new TransactionExecutor(records, attachments, Parts,
             new GroupTransactionExecutor(_ranges, Parts, shares), _entry);
+        _prefetcher = new EntryPrefetcher(_ranges);
         _rangeCommands =
             new RangeCommandsApplier(_ranges, _sessions,
                 new CommandExecutor(records, attachments, fenceGuard, Parts, transactions, _entry), _hash);
@@ -232,7 +234,7 @@ public sealed class GroupStateMachine
         _groupCommands.EtcdRevisions.RaiseAboveCompaction();
         if (payload.RangeCommandsCount > 0)
         {
-            _rangeCommands.Touch(payload);
+            _prefetcher.Fetch(payload);
             foreach (var commands in payload.RangeCommands) _rangeCommands.Apply(commands, _groupTime, results);
             _rangeCommands.Publish();
         }

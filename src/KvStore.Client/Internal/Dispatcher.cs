@@ -221,10 +221,10 @@ internal sealed class Dispatcher
     {
         if (operation.Sequence != 0 || !operation.IsWrite || _disposed)
         {
-            Send(operation);
+            Send(operation, RouteOf(operation));
             return;
         }
-        if (Topology.Current.Find(operation.Keyspace, operation.Key.Span) is not { } route)
+        if (RouteOf(operation) is not { } route)
         {
             WaitForMap(operation);
             return;
@@ -236,7 +236,7 @@ internal sealed class Dispatcher
         }
         switch (_sessions.Assign(operation, route.Group.GroupId))
         {
-            case SessionLookup.Assigned: Send(operation); break;
+            case SessionLookup.Assigned: Send(operation, route); break;
             case SessionLookup.WaitsForCaller: _opener.Open(route, operation.Keyspace, operation.Key); break;
         }
     }
@@ -251,14 +251,14 @@ internal sealed class Dispatcher
                 + $"{Topology.ClusterVersion}. Upgrade all nodes, then run kvctl cluster upgrade"));
     }
 
-    private void Send(Operation operation)
+    private void Send(Operation operation, RangeRoute? route)
     {
         if (_disposed)
         {
             Fail(operation, Disposed);
             return;
         }
-        if (Locate(operation, operation.Attempts) is not { } place)
+        if (Locate(operation, route, operation.Attempts) is not { } place)
         {
             WaitForMap(operation);
             return;
@@ -274,9 +274,13 @@ internal sealed class Dispatcher
         place.Path.Sender.Enqueue(operation);
     }
 
-    private Place? Locate(Operation operation, int attempt)
+    private RangeRoute? RouteOf(Operation operation) => Topology.Current.Find(operation.Keyspace, operation.Key.Span);
+
+    private Place? Locate(Operation operation, int attempt) => Locate(operation, RouteOf(operation), attempt);
+
+    private Place? Locate(Operation operation, RangeRoute? route, int attempt)
     {
-        if (Topology.Current.Find(operation.Keyspace, operation.Key.Span) is not { } route) return null;
+        if (route is null) return null;
         // Waiting for a map counts as an attempt, but it is no reason to pass over the nearest replica.
         var node = operation.FromAnyReplica
             ? Nearest.NodeFor(route.Group, Math.Max(0, attempt - operation.MapsAwaited)) : route.Group.Leader;

@@ -25,6 +25,8 @@ internal readonly struct ApplyJob
     /// </summary>
     public int Load { get; }
 
+    public bool IsBrief => Load <= BriefEntry.BytesMax;
+
     /// <summary>
     /// Committed entries and, in the same order, the callers that wait for them. Not every entry has callers, so the
     /// two lists are matched by log index.
@@ -40,7 +42,7 @@ internal readonly struct ApplyJob
     /// Whether the entries may take so long that other groups should not wait for them (<see cref="LongEntry"/>).
     /// Entries that contain only small puts and deletes are not parsed again.
     /// </summary>
-    public bool IsLong => Load > BriefEntry.BytesMax && Kind == ApplyJobKind.Apply && Entries.Entries.Any(LongEntry.Is);
+    public bool IsLong => !IsBrief && Kind == ApplyJobKind.Apply && Entries.Entries.Any(LongEntry.Is);
 
     /// <summary>Completes a read once its index has been applied.</summary>
     public static ApplyJob Read(ReplicaApplier applier, ReadWaiter waiter) =>

@@ -26,6 +26,9 @@ internal sealed class ApplyWorker : NodeWorker
     /// <summary>True if only small entries that need no disk read are queued.</summary>
     public override bool IsBrief => Volatile.Read(ref _load) <= BriefEntry.BytesMax;
 
+    /// <summary>The results of brief entries. They are sent after the last job, or before a slow one.</summary>
+    public PendingResponses Responses { get; } = new();
+
     public void Post(ApplyJob job)
     {
         Interlocked.Add(ref _load, job.Load);
@@ -45,6 +48,7 @@ internal sealed class ApplyWorker : NodeWorker
             applier.Touched = true;
             _touched.Add(applier);
         }
+        Responses.Flush();
         foreach (var applier in _touched)
         {
             applier.Touched = false;
@@ -56,6 +60,7 @@ internal sealed class ApplyWorker : NodeWorker
 
     protected override void Abandon(NodeError error)
     {
+        Responses.Flush();
         foreach (var job in _inbox.Drain())
             if (job.Kind != ApplyJobKind.Inspect) job.Applier.Refuse(job, error);
         foreach (var applier in _appliers.Values) applier.Abandon(error);

@@ -23,8 +23,8 @@ internal static class BriefEntry
         if (payload.GroupCommandsCount > 0) return false;
         foreach (var bytes in payload.RangeCommands)
         {
-            foreach (var command in RangeCommandsView.Read(bytes).Commands)
-                if (command.Kind is not (CommandKind.Put or CommandKind.Delete)) return false;
+            foreach (var command in RangeCommandsView.CommandBytesOf(bytes))
+                if (CommandView.KindOf(command) is not (CommandKind.Put or CommandKind.Delete)) return false;
         }
         return true;
     }

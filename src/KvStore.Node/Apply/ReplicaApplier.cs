@@ -24,6 +24,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private const int CutStepGrowth = 8;
 
     private readonly List<CommandResult> _results = [];
+    /// <summary>The results of an entry that is not brief. They are sent before the next entry is applied.</summary>
+    private readonly PendingResponses _entryResponses = new();
     private readonly PriorityQueue<ReadWaiter, LogIndex> _readers = new();
     private readonly HashComparison _hashes = new(replica, services.Logger);
     private readonly Queue<ApplyJob> _held = new();
@@ -95,9 +97,11 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
 
     private void Run(ApplyJob job)
     {
+        var responses = Replica.ApplyWorker.Responses;
+        if (!job.IsBrief) responses.Flush();
         switch (job.Kind)
         {
-            case ApplyJobKind.Apply: Apply(job.Entries); break;
+            case ApplyJobKind.Apply: Apply(job.Entries, job.IsBrief ? responses : _entryResponses); break;
             case ApplyJobKind.Read: Add(job.Reader); break;
             case ApplyJobKind.ReadTogether:
                 foreach (var reader in job.Readers) Add(reader);
@@ -116,7 +120,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     {
         try
         {
-            Apply(entries);
+            Apply(entries, _entryResponses);
         }
         catch (RecordDamagedException damage)
         {
@@ -216,7 +220,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         _store.CompactionBacklog.FreeStep();
     }
 
-    private void Apply(ApplyJob.Committed job)
+    private void Apply(ApplyJob.Committed job, PendingResponses responses)
     {
         var next = 0;
         // A snapshot installed in the meantime may cover these entries, and may have a newer configuration.
@@ -230,7 +234,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
                 // A snapshot that was installed in the meantime may already include the entry.
                 if (entry.Index <= _machine.Applied)
                     waiting?.Fail(Replica.NotLeaderError() with { OutcomeUnknown = true });
-                else Apply(entry, waiting);
+                else Apply(entry, waiting, responses);
                 if (waiting is not null) next++;
             }
         }
@@ -250,7 +254,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         if (_bytesSinceCheckpoint >= services.Budgets.CheckpointBytes) WantCheckpoint();
     }
 
-    private void Apply(Entry entry, AppendedProposals? waiting)
+    private void Apply(Entry entry, AppendedProposals? waiting, PendingResponses responses)
     {
         Invariant.That(entry.Index == _machine.Applied.Next, "entries are applied in order");
         _results.Clear();
@@ -258,13 +262,13 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         Replica.Applied = entry.Index;
         services.Observer?.Applied(Replica, entry, _machine.Hash);
         _bytesSinceCheckpoint += entry.Size;
-        if (waiting is not null) Answer(waiting);
+        if (waiting is not null) Answer(waiting, responses);
         if (_machine.Locks.Events is { Count: > 0 } events)
             services.LockWaits.Happened(Replica.Group, entry.Index, events);
         if (HashComparison.IsAgreed(entry.Index) || _machine.Compared?.Index == entry.Index) PublishHash(entry.Index);
     }
 
-    private void Answer(AppendedProposals waiting)
+    private void Answer(AppendedProposals waiting, PendingResponses responses)
     {
         if (services.Measures is { } measures)
         {
@@ -280,9 +284,10 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             Replica.Load.CountWrites(batch.Commands);
             var own = results.Slice(next, batch.Commands.Count);
             if (MeetsKeyLock(own) && batch is not RepeatedBatch) services.Park(Replica, batch, own.ToArray());
-            else if (!MeetsHandOff(own) || !services.TryRepeat(batch)) batch.Applied(own);
+            else if (!MeetsHandOff(own) || !services.TryRepeat(batch)) responses.Add(batch.BufferResults(own));
             next += batch.Commands.Count;
         }
+        _entryResponses.Flush();
         foreach (var command in waiting.GroupCommands) command.Completed(waiting.Index, results[next++], null);
         Invariant.That(next == results.Length, "every command has a result");
     }

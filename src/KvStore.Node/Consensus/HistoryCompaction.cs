@@ -23,7 +23,7 @@ internal sealed class HistoryCompaction(NodeOptions options)
     /// <summary>How many revisions one entry of a requested compaction discards. Writes wait for each entry.</summary>
     private const ulong RequestedStepRevisions = 20_000;
 
-    private readonly SortedDictionary<RangeId, Samples> _ranges = [];
+    private readonly Dictionary<RangeId, Samples> _ranges = [];
 
     /// <summary>The most revisions that one range may retain within its group's budget.</summary>
     private ulong _revisionsKept = options.HistoryRevisionsKept;

@@ -22,6 +22,8 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
 
     private readonly HistoryCompaction _history = new(services.Options);
     private readonly SortedDictionary<RangeId, MonotonicTime> _creating = [];
+    /// <summary>The map and the ranges with which the group last had nothing to create.</summary>
+    private (ClusterMap? Map, OwnedRanges? Owned) _complete;
     private MonotonicTime _next;
     private MonotonicTime _mapPatience;
     /// <summary>
@@ -41,14 +43,21 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
             if (machine.CommandToReach(map.Floors) is { } raise) Propose(proposals, raise, now);
             CreateRanges(map, machine.Owned, proposals, now);
         }
-        var ranges = machine.Owned.All.ToList();
+        var ranges = machine.Owned.All;
         _history.DivideBudget(ranges);
         // Apply does not compact the source of a hand-off.
         var moving = machine.HandOffs.Outgoing?.HandOff.Sources ?? [];
-        foreach (var owned in ranges.Where(owned => moving.All(source => source.Id != owned.Descriptor.Id)))
+        foreach (var owned in ranges.Where(owned => !IsAmong(moving, owned)))
             if ((_history.Next(owned, now, replica.GroupTimeAt(now)) ?? FreeHiddenKeys(owned) ?? StartEtcd(owned))
                 is { } compaction)
                 Propose(proposals, new GroupCommand { CompactRange = compaction }, now);
+    }
+
+    private static bool IsAmong(IEnumerable<RangeDescriptor> ranges, OwnedRange owned)
+    {
+        foreach (var range in ranges)
+            if (range.Id == owned.Descriptor.Id) return true;
+        return false;
     }
 
     /// <summary>After an upgrade, any entry gives an empty etcd keyspace revision 1. An idle group needs one.</summary>
@@ -83,6 +92,8 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
 
     private void CreateRanges(ClusterMap map, OwnedRanges owned, ProposalQueue proposals, MonotonicTime now)
     {
+        if (_complete == (map, owned)) return;
+        _complete = (map, owned);
         foreach (var range in map.Ranges)
         {
             if (range.Group != replica.Group || range.Epoch != FirstEpoch) continue;
@@ -94,6 +105,7 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
                 _creating.Remove(range.Id);
                 continue;
             }
+            _complete = default;
             if (_creating.TryGetValue(range.Id, out var until) && now < until) continue;
             _creating[range.Id] = now + Patience;
             Propose(proposals, KeyspaceProposals.CreateRange(map, range), now);

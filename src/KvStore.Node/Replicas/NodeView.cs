@@ -21,7 +21,7 @@ internal sealed class NodeView
 
     /// <summary>In order of their groups.</summary>
     public IEnumerable<GroupReplica> Replicas =>
-        _replicas.Values.Select(pair => pair.Replica).OrderBy(replica => replica.Group);
+        field ??= [.. _replicas.Values.Select(pair => pair.Replica).OrderBy(replica => replica.Group)];
 
     public GroupReplica? Find(GroupId group) => _replicas.TryGetValue(group, out var found) ? found.Replica : null;
 

@@ -16,14 +16,14 @@ internal struct BatchHeader
     public ulong[] Ids;
     public OperationKind[] Kinds;
     public int Count;
-    public bool HasWrites, HasReads, MayDelete;
-
-    public readonly bool HasTransactions => Array.IndexOf(Kinds, OperationKind.Transaction, 0, Count) >= 0;
+    public bool HasWrites, HasReads, MayDelete, HasTransactions;
 
     /// <exception cref="InvalidDataException">Malformed protobuf.</exception>
     public static BatchHeader Read(ReadOnlySpan<byte> batch)
     {
-        var header = new BatchHeader { Ids = new ulong[16], Kinds = new OperationKind[16] };
+        var count = 0;
+        foreach (var _ in new PartEnumerator(batch, OperationsTag)) count++;
+        var header = new BatchHeader { Ids = new ulong[count], Kinds = new OperationKind[count] };
         var reader = new WireReader(batch);
         while (reader.TryReadTag(out var tag))
         {
@@ -57,12 +57,6 @@ internal struct BatchHeader
 
     private void AddOperation(ReadOnlySpan<byte> operation)
     {
-        if (Count == Ids.Length)
-        {
-            Array.Resize(ref Ids, Count * 4);
-            Array.Resize(ref Kinds, Count * 4);
-        }
-
         var (id, kind) = (0UL, OperationKind.None);
         var reader = new WireReader(operation);
         while (reader.TryReadTag(out var tag))
@@ -83,6 +77,7 @@ internal struct BatchHeader
             HasWrites = true;
         else HasReads = true;
         MayDelete |= kind is OperationKind.Delete or OperationKind.CompareAndSwap or OperationKind.Transaction;
+        HasTransactions |= kind == OperationKind.Transaction;
         Ids[Count] = id;
         Kinds[Count++] = kind;
     }

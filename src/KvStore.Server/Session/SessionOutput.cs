@@ -1,5 +1,7 @@
 using Grpc.Core;
 using KvStore.Node;
+using KvStore.Protocol.Wire;
+using KvStore.StateMachine.Commands;
 
 namespace KvStore.Server.Session;
 
@@ -10,7 +12,10 @@ namespace KvStore.Server.Session;
 /// <param name="writer">The session's stream.</param>
 /// <param name="answered">Told the bytes of answers; not of refusals, which would use up a share for ever.</param>
 internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Action<int>? answered = null)
+    : IResponseBuffer
 {
+    /// <summary>The initial size of a piece with the results of writes, which is enough for about 256 puts.</summary>
+    private const int WriteResultsBytes = 4 << 10;
     private const int PiecesPerMessageMax = 256;
     private const int MessageBytesMax = 1 << 20;
     /// <summary>
@@ -22,9 +27,11 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     public const int PieceBytesMax = 64 << 10;
     /// <summary>Held answers are written at this size, so that the client reads while more are produced.</summary>
     private const int HeldBytesMax = 16 << 10;
-    private readonly object _lock = new();
+    private readonly Lock _lock = new();
     // Guarded by _lock.
     private readonly Queue<ResultBuffer> _queue = [];
+    /// <summary>The piece in <see cref="_queue"/> to which the results of writes are added, if there is one.</summary>
+    private ResultBuffer? _writeResults;
     private bool _pumping;
     private bool _isHolding;
     private int _open;
@@ -86,19 +93,52 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         lock (_lock) _open++;
     }
 
-    /// <summary>The answer of one <see cref="Opened"/>. Never blocks: the writing happens on the thread pool.</summary>
-    public void Post(ResultBuffer piece) => Answer(piece, PumpOn.ThreadPool);
+    /// <summary>
+    /// Adds the answer of one <see cref="Opened"/> to the results of other batches of writes. Call <see cref="Flush"/>
+    /// afterwards, because this starts no write.
+    /// </summary>
+    public void Buffer(ReadOnlySpan<ulong> ids, ReadOnlySpan<OperationKind> kinds, ReadOnlySpan<CommandResult> results)
+    {
+        var bytes = 0;
+        lock (_lock)
+        {
+            _open--;
+            if (_failed) return;
+            for (var i = 0; i < results.Length; i++)
+            {
+                // What a transaction has read may be as large as a client's limit of a message, so it goes alone.
+                if (_writeResults is null || _writeResults.Length + (results[i].Response?.Length ?? 0) >= PieceBytesMax)
+                    _queue.Enqueue(_writeResults = new ResultBuffer(WriteResultsBytes));
+                var before = _writeResults.Length;
+                _writeResults.Command(ids[i], kinds[i], results[i]);
+                bytes += _writeResults.Length - before;
+            }
+            _queuedBytes += bytes;
+        }
+        answered?.Invoke(bytes);
+    }
+
+    /// <summary>Never blocks, because the writing happens on the thread pool.</summary>
+    public void Flush()
+    {
+        lock (_lock)
+        {
+            if (_pumping || _queue.Count == 0) return;
+            _pumping = true;
+        }
+        PumpOnThreadPool();
+    }
 
     /// <summary>
-    /// A part of the answer of one <see cref="Opened"/>, whose last part comes by <see cref="Post"/>.
+    /// A part of the answer of one <see cref="Opened"/>, whose last part comes by <see cref="PostAndWrite"/>.
     /// </summary>
     public void PostPart(ResultBuffer piece)
     {
         Opened();
-        Post(piece);
+        Answer(piece, PumpOn.ThreadPool);
     }
 
-    /// <summary>The same from a thread that may write to the socket itself.</summary>
+    /// <summary>The answer of one <see cref="Opened"/>, from a thread that may write to the socket itself.</summary>
     public void PostAndWrite(ResultBuffer piece) => Answer(piece, PumpOn.ThisThread);
 
     /// <summary>
@@ -148,7 +188,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     {
         lock (_lock)
         {
-            if (_failed || (_open == 0 && !_pumping)) return Task.CompletedTask;
+            if (_failed || (_open == 0 && !_pumping && _queue.Count == 0)) return Task.CompletedTask;
             _drained ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             return _drained.Task;
         }
@@ -185,8 +225,11 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
         }
 
         if (where == PumpOn.ThisThread) _ = PumpAsync();
-        else ThreadPool.UnsafeQueueUserWorkItem(static output => _ = output.PumpAsync(), this, preferLocal: false);
+        else PumpOnThreadPool();
     }
+
+    private void PumpOnThreadPool() =>
+        ThreadPool.UnsafeQueueUserWorkItem(static output => _ = output.PumpAsync(), this, preferLocal: false);
 
     private async Task PumpAsync()
     {
@@ -200,8 +243,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
             // The client has gone: it learns the outcome of what it sent by retrying under its write ids.
             lock (_lock)
             {
-                _failed = true;
-                _pumping = false;
+                (_failed, _pumping, _writeResults) = (true, false, null);
                 while (_queue.TryDequeue(out var piece))
                 {
                     _queuedBytes -= piece.Length;
@@ -224,6 +266,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
             {
                 _response.Pieces.Add(_queue.Dequeue());
                 bytes += piece.Length;
+                if (piece == _writeResults) _writeResults = null;
             }
 
             _queuedBytes -= bytes;

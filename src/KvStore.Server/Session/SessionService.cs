@@ -173,8 +173,8 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     private void Write(ReadOnlyMemory<byte> batch, in BatchHeader header, MonotonicTime now,
         in BatchTelemetry telemetry, SessionOutput output)
     {
-        if (CommandValidator.Check(batch, limits.Commands, out var validated,
-            ranges.ColocationOf(header.Range)) is { } refusal)
+        var colocation = header.HasTransactions ? ranges.ColocationOf(header.Range) : null;
+        if (CommandValidator.Check(batch, limits.Commands, out var validated, colocation) is { } refusal)
         {
             Refuse(header, NodeError.Of(refusal), telemetry, output);
             return;

@@ -2,7 +2,6 @@ using KvStore.Raft;
 using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Sessions;
-using KvStore.Storage.Engine;
 
 namespace KvStore.StateMachine.Commands;
 
@@ -23,46 +22,10 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
     private static readonly byte[] TooMuchAtOnce =
         "the results of the commands that were folded together would take too much memory; nothing changed"u8.ToArray();
 
-    /// <summary>So few keys are looked up as fast without being brought near.</summary>
-    private const int KeysUntouched = 2;
-
     /// <summary>Of the entry at hand.</summary>
     private long _answerBytes;
-    /// <summary>Written since the last Publish, in order of first write.</summary>
+    /// <summary>Written since the last Publish, in order. A range may be listed more than once.</summary>
     private readonly List<HostedRange> _written = [];
-    private readonly ulong[] _hashes = new ulong[RangeStore.TouchedMax];
-
-    /// <summary>
-    /// Brings near what the commands of an entry will look up (<see cref="RangeStore.Touch"/>): without this, most of
-    /// the time of a put is waiting for memory, one place after the other.
-    /// </summary>
-    public void Touch(scoped in EntryPayloadView entry)
-    {
-        HostedRange? range = null;
-        var count = 0;
-        foreach (var bytes in entry.RangeCommands)
-        {
-            var batch = RangeCommandsView.Read(bytes);
-            if (entry.RangeCommandsCount == 1 && batch.Count <= KeysUntouched) return;
-            if (batch.Malformed || ranges.Find(batch.Route) is not { } next) continue;
-            if (next != range) TouchKeys(range, ref count);
-            range = next;
-            foreach (var command in batch.CommandBytes)
-            {
-                var key = CommandView.KeyOf(command);
-                if (key.IsEmpty) continue;
-                if (count == _hashes.Length) TouchKeys(range, ref count);
-                _hashes[count++] = RangeStore.HashOf(key);
-            }
-        }
-        TouchKeys(range, ref count);
-    }
-
-    private void TouchKeys(HostedRange? range, ref int count)
-    {
-        if (count > KeysUntouched) range!.Store.Touch(_hashes.AsSpan(0, count));
-        count = 0;
-    }
 
     /// <summary>A recovered group applies no writes while it may still hold keys of leases that have expired.</summary>
     public bool IsBlocked { get; set; }
@@ -79,7 +42,7 @@ internal sealed class RangeCommandsApplier(RangeTable ranges, SessionTable sessi
                 Answer(command, new CommandResult(CommandStatus.EpochNotMatch, default), results);
             return;
         }
-        if (!_written.Contains(range)) _written.Add(range);
+        _written.Add(range);
         var session = batch.Session.IsNone ? null : sessions.Use(batch.Session, range, groupTime);
         if (session is not null) sessions.Acknowledge(session, batch.LowestAwaited);
         var result = default(CommandResult);

@@ -109,6 +109,20 @@ internal ref struct CommandView
         return default;
     }
 
+    /// <summary>Returns the <see cref="Kind"/> without reading the command's own message.</summary>
+    public static CommandKind KindOf(ReadOnlySpan<byte> command)
+    {
+        var kind = CommandKind.None;
+        var reader = new WireReader(command);
+        while (reader.TryReadTag(out var tag))
+        {
+            if (tag is PutTag or DeleteTag or CompareAndSwapTag or IncrementTag) kind = (CommandKind)(tag >> 3);
+            else if (tag == TransactionTag) kind = CommandKind.Transaction;
+            reader.Skip(tag);
+        }
+        return kind;
+    }
+
     private void ReadTransaction(ReadOnlySpan<byte> bytes)
     {
         BeginBody(CommandKind.Transaction);

@@ -60,6 +60,15 @@ internal ref struct RangeCommandsView
         return view;
     }
 
+    /// <summary>Reads only the first route, so the result is merely a hint if the batch has several.</summary>
+    public static RangeId RangeOf(ReadOnlySpan<byte> bytes)
+    {
+        var view = new RangeCommandsView();
+        var routes = new PartEnumerator(bytes, RouteTag);
+        if (routes.MoveNext()) view.ReadRoute(routes.Current);
+        return view.Route.Range;
+    }
+
     public readonly CommandEnumerator Commands => new(CommandBytes);
 
     /// <summary>Each command as it lies in the bytes. Only over a head that was not malformed.</summary>

@@ -8,7 +8,9 @@ namespace KvStore.StateMachine.Ranges;
 public sealed class OwnedRanges(IReadOnlyDictionary<RangeId, OwnedRange> ranges)
 {
     public OwnedRange? Find(RangeId id) => ranges.TryGetValue(id, out var owned) ? owned : null;
-    public IEnumerable<OwnedRange> All => ranges.Values.OrderBy(r => r.Descriptor.Id);
+
+    /// <summary>In order of their ids.</summary>
+    public IReadOnlyList<OwnedRange> All => field ??= [.. ranges.Values.OrderBy(r => r.Descriptor.Id)];
 
     /// <summary>Whether a backup holds history of any of them.</summary>
     internal bool IsHeld { get; } = ranges.Values.Any(range => range.Held.Floor is not null);

@@ -60,6 +60,8 @@ internal sealed class RangeTable
     public HostedRange? FindOpenOrClosed(RangeRoute route) =>
         _ranges.TryGetValue(route.Range, out var range) && range.Descriptor.Epoch == route.Epoch ? range : null;
 
+    public HostedRange? FindAtAnyEpoch(RangeId id) => _ranges.TryGetValue(id, out var range) ? range : null;
+
     /// <summary>The range of this group that holds the key, even if it is closed; null when there is none.</summary>
     public HostedRange? Find(KeyspaceId keyspace, ReadOnlySpan<byte> key)
     {

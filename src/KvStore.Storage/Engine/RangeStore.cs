@@ -10,11 +10,13 @@ namespace KvStore.Storage.Engine;
 public sealed class RangeStore : RangeReader
 {
     private const uint TombstoneFlag = 0x8000_0000;
+    /// <summary>Small records are built on the stack, because a buffer per range would not stay in the cache.</summary>
+    private const int StackRecordBytesMax = 512;
 
     /// <summary>The newest revision written, published or not.</summary>
     private Revision _written;
     private int _endedPinsSeen;
-    private byte[] _buffer = new byte[256];
+    private byte[] _buffer = [];
     private readonly CompactionBacklog _backlog;
     private readonly TombstoneBacklog _tombstones;
     /// <summary>
@@ -44,8 +46,10 @@ public sealed class RangeStore : RangeReader
 
     public const int TouchedMax = 64;
 
-    /// <summary>Keys that <see cref="Touch"/> was given so far, each time counted.</summary>
-    internal long KeysTouched { get; private set; }
+    /// <summary>The keys that were prefetched so far, each time counted.</summary>
+    internal long KeysTouched { get; set; }
+
+    internal KeyBounds Bounds => new(_description.Start, _description.End);
 
     /// <summary>What the index looks a key up by. Differs between versions.</summary>
     public static ulong HashOf(ReadOnlySpan<byte> key) => KeyHash.Of(key);
@@ -316,8 +320,9 @@ public sealed class RangeStore : RangeReader
         Invariant.That(_description.Holds(key), "a write lies in its range");
         int valueLength = value.Length + StoredRecord.TrailerBytesOf(leaseDeadline);
         int length = StoredRecord.BytesOf(key.Length, valueLength);
-        if (_buffer.Length < length) _buffer = new byte[Math.Max(length, _buffer.Length * 2)];
-        var record = _buffer.AsSpan(0, length);
+        bool isSmall = length <= StackRecordBytesMax;
+        if (!isSmall && _buffer.Length < length) _buffer = new byte[Math.Max(length, _buffer.Length * 2)];
+        var record = isSmall ? stackalloc byte[length] : _buffer.AsSpan(0, length);
         StoredRecord.Write(record, id, state, kind, key, value, leaseDeadline);
         // Every key was written before it was deleted, so this keeps the backlog from growing under any load.
         if (!_tombstones.IsEmpty) _tombstones.Write(recordsMax: 1);

@@ -20,6 +20,32 @@ public sealed class HeldWriteTests(SingleNode node) : SharedNode(node)
     }
 
     [Fact]
+    public async Task One_request_carries_the_reads_and_writes_of_all_ranges_of_a_node()
+    {
+        await using var client = Connect();
+        var keys = "0Aahpz".Select(first => $"{first}/{Prefix}").ToList();
+        var starts = (await Root.Cluster.MapAsync()).Ranges.Where(range => range.Keyspace == "default")
+            .Select(range => range.Keys.Start.ToString()).ToList();
+        Assert.True(keys.DistinctBy(key => starts.Count(start => string.CompareOrdinal(start, key) <= 0)).Count() > 2);
+        foreach (var key in keys)
+        {
+            await client.PutAsync(key, "opens the session");
+            await NextRequestAsync();
+        }
+        var written = new TaskCompletionSource();
+        _stream.WriteGate = written.Task;
+        Put(client, 1);
+        await NextRequestAsync();
+
+        foreach (var key in keys.Concat(keys))
+            _calls.AddRange([client.PutAsync(key, "1").AsTask(), client.GetAsync(key).AsTask()]);
+        written.SetResult();
+        await FinishAsync();
+
+        Assert.Equal(1, _stream.Requests.CurrentCount);
+    }
+
+    [Fact]
     public async Task A_read_is_not_held()
     {
         await using var client = await SendUnansweredBatchAsync();
@@ -41,8 +67,7 @@ public sealed class HeldWriteTests(SingleNode node) : SharedNode(node)
     /// <summary>Eight writes queue up while an earlier request is being written, and then form one batch.</summary>
     private async Task<KvClient> SendUnansweredBatchAsync()
     {
-        var client = new KvClient([Endpoint], new() { TimeProvider = _clock, Timeout = Patiently.Limit },
-            url => new InterceptedChannel(url, _stream));
+        var client = Connect();
         await client.PutAsync(Prefix, "opens the session");
         await NextRequestAsync();
         _clock.StoppedAt = _clock.GetTimestamp();
@@ -55,6 +80,9 @@ public sealed class HeldWriteTests(SingleNode node) : SharedNode(node)
         await NextRequestAsync();
         return client;
     }
+
+    private KvClient Connect() => new([Endpoint], new() { TimeProvider = _clock, Timeout = Patiently.Limit },
+        url => new InterceptedChannel(url, _stream));
 
     private void Put(KvClient client, int count) =>
         _calls.AddRange(Enumerable.Range(0, count).Select(i => client.PutAsync($"{Prefix}{i}", "1").AsTask()));

@@ -1,7 +1,9 @@
 using Grpc.Core;
 using KvStore.Node;
 using KvStore.Protocol.V1;
+using KvStore.Protocol.Wire;
 using KvStore.Server.Session;
+using KvStore.StateMachine.Commands;
 
 namespace KvStore.Server.Tests.Session;
 
@@ -118,6 +120,54 @@ public sealed class SessionOutputTests
         _output.EndHold();
         Answer(2, valueBytes: 100);
         Assert.Equal([[1], [2]], IdsByMessage());
+    }
+
+    [Fact]
+    public async Task The_results_of_several_batches_of_writes_are_written_as_one_message_by_the_flush()
+    {
+        _client.TakeAll();
+        for (ulong id = 1; id <= 300; id++) BufferPut(id);
+        var drained = _output.DrainedAsync();
+        Assert.False(drained.IsCompleted);
+        Assert.Empty(_client.Messages);
+        _output.Flush();
+        await drained;
+        Assert.Equal(Enumerable.Range(1, 300).Select(id => (ulong)id), Assert.Single(IdsByMessage()));
+    }
+
+    [Fact]
+    public async Task A_write_takes_the_buffered_results_along_and_later_results_start_a_new_message()
+    {
+        _client.TakeAll();
+        BufferPut(1);
+        Answer(2, valueBytes: 100);
+        BufferPut(3);
+        _output.Flush();
+        await _output.DrainedAsync();
+        Assert.Equal([[1, 2], [3]], IdsByMessage());
+    }
+
+    [Fact]
+    public async Task Buffered_results_count_against_the_limit_and_are_dropped_when_the_stream_breaks()
+    {
+        for (ulong id = 1; _output.HasRoom; id++)
+        {
+            Assert.InRange(id, 1ul, 1ul << 20);
+            BufferPut(id);
+        }
+        _client.Break();
+        _output.Flush();
+        await _output.DrainedAsync();
+        BufferPut(1);
+        _output.Flush();
+        Assert.True(_output.HasRoom);
+        Assert.InRange(Assert.Single(_client.Messages).Length, 1, 1 << 20);
+    }
+
+    private void BufferPut(ulong id)
+    {
+        _output.Opened();
+        _output.Buffer([id], [OperationKind.Put], [new CommandResult(CommandStatus.Ok, new(id))]);
     }
 
     private ulong[][] IdsByMessage() =>

@@ -9,8 +9,7 @@ namespace KvStore.Client.Internal.Wire;
 /// </summary>
 internal sealed class OutgoingBatch
 {
-    private readonly List<Operation> _operations = [];
-    private readonly List<ulong> _ids = [];
+    private readonly List<(Operation Operation, ulong Id)> _operations = [];
     private int _operationBytes;
     private int _size;
 
@@ -22,15 +21,18 @@ internal sealed class OutgoingBatch
 
     public uint TimeoutMilliseconds { get; private set; }
 
-    public void Begin(Operation first)
+    /// <summary>The request's previous batch for the same range, such as that of its reads.</summary>
+    public OutgoingBatch? Earlier { get; private set; }
+
+    public void Begin(Operation first, OutgoingBatch? earlier)
     {
+        Earlier = earlier;
         Route = first.Route!;
         Session = first.Session;
         LowestAwaited = 0;
         TimeoutMilliseconds = 0;
         _operationBytes = 0;
         _operations.Clear();
-        _ids.Clear();
     }
 
     public bool Takes(Operation operation) =>
@@ -38,8 +40,7 @@ internal sealed class OutgoingBatch
 
     public void Add(Operation operation, ulong id, uint timeoutMilliseconds)
     {
-        _operations.Add(operation);
-        _ids.Add(id);
+        _operations.Add((operation, id));
         operation.WireBytes = OperationWire.Size(operation, id);
         _operationBytes += WireSize.Delimited(operation.WireBytes);
         TimeoutMilliseconds = Math.Max(TimeoutMilliseconds, timeoutMilliseconds);
@@ -63,10 +64,10 @@ internal sealed class OutgoingBatch
         to.Field(2, Session?.Group ?? 0);
         to.Field(3, Session?.Index ?? 0);
         to.Field(4, LowestAwaited);
-        for (var i = 0; i < _operations.Count; i++)
+        foreach (var (operation, id) in _operations)
         {
-            to.Begin(5, _operations[i].WireBytes);
-            OperationWire.Write(ref to, _operations[i], _ids[i]);
+            to.Begin(5, operation.WireBytes);
+            OperationWire.Write(ref to, operation, id);
         }
         to.Field(6, TimeoutMilliseconds);
     }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using Grpc.Core;
 using KvStore.Client.Internal.Telemetry;
@@ -11,6 +12,8 @@ namespace KvStore.Client.Internal.Wire;
 internal sealed class OutgoingRequest
 {
     private readonly List<OutgoingBatch> _batches = [];
+    /// <summary>The newest batch of each range. <see cref="OutgoingBatch.Earlier"/> leads to the others.</summary>
+    private readonly Dictionary<ulong, OutgoingBatch?> _byRange = [];
     private readonly List<OutgoingTrace> _traces = [];
     private int _used;
 
@@ -19,6 +22,7 @@ internal sealed class OutgoingRequest
     public void Clear()
     {
         _used = 0;
+        _byRange.Clear();
         _traces.Clear();
     }
 
@@ -34,12 +38,13 @@ internal sealed class OutgoingRequest
     /// <summary>The batch to which an operation belongs, made if there is none.</summary>
     public OutgoingBatch BatchFor(Operation operation)
     {
-        for (var i = 0; i < _used; i++)
-            if (_batches[i].Takes(operation)) return _batches[i];
+        ref var newest = ref CollectionsMarshal.GetValueRefOrAddDefault(_byRange, operation.Route!.RangeId, out _);
+        for (var known = newest; known is not null; known = known.Earlier)
+            if (known.Takes(operation)) return known;
         if (_used == _batches.Count) _batches.Add(new OutgoingBatch());
         var batch = _batches[_used++];
-        batch.Begin(operation);
-        return batch;
+        batch.Begin(operation, newest);
+        return newest = batch;
     }
 
     /// <summary>

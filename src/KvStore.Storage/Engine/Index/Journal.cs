@@ -33,6 +33,9 @@ internal sealed class Journal
         _jumpStart = (_tail, 0);
     }
 
+    /// <summary>Fetches the place that <see cref="Add"/> writes next.</summary>
+    public void FetchNext() => CacheLine.Fetch(ref _tail.Slots[_tail.Count % Chunk.Capacity]);
+
     /// <summary>The oldest write; 0 when there is none.</summary>
     public int Peek()
     {

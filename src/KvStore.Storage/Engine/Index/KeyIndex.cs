@@ -48,6 +48,9 @@ internal sealed class KeyIndex
 
     // ---- the writer ----
 
+    /// <summary>For <see cref="KeyPrefetcher"/>, which changes nothing.</summary>
+    public IndexTables Tables => _tables;
+
     /// <summary>
     /// Hides the keys outside the bounds, which must lie within the present ones. This takes one pass over those keys.
     /// </summary>

@@ -49,6 +49,13 @@ internal sealed unsafe class SlotArena<T> where T : unmanaged
         return _next++;
     }
 
+    /// <summary>Fetches the slot that <see cref="Allocate"/> returns next, unless it needs a new chunk.</summary>
+    public void FetchNext()
+    {
+        int slot = _free.Count > 0 ? _free[^1] : _next;
+        if (slot >> ChunkBits < _chunkCount) CacheLine.Fetch(ref this[slot]);
+    }
+
     /// <summary>
     /// Takes a slot back. The caller has made sure that a reader which still follows it notices
     /// (<see cref="KeyIndex"/>).

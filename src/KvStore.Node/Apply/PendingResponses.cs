@@ -1,0 +1,22 @@
+namespace KvStore.Node.Apply;
+
+/// <summary>
+/// The response buffers that have received results since the last flush. A caller whose writes span many ranges and
+/// groups thus gets one message, and is woken once. One thread owns it.
+/// </summary>
+internal sealed class PendingResponses
+{
+    private readonly List<IResponseBuffer> _buffers = [];
+
+    /// <summary>A buffer may be listed more than once, because a repeated flush does nothing.</summary>
+    public void Add(IResponseBuffer? buffer)
+    {
+        if (buffer is not null && (_buffers.Count == 0 || _buffers[^1] != buffer)) _buffers.Add(buffer);
+    }
+
+    public void Flush()
+    {
+        foreach (var buffer in _buffers) buffer.Flush();
+        _buffers.Clear();
+    }
+}

@@ -1,0 +1,59 @@
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Ranges;
+using KvStore.Storage.Engine;
+
+namespace KvStore.StateMachine.Commands;
+
+/// <summary>
+/// Prefetches the keys of all batches of an entry together, whatever their ranges are (<see cref="KeyPrefetcher"/>).
+/// Otherwise a put spends most of its time on cache misses. It has no effect on the state.
+/// </summary>
+internal sealed class EntryPrefetcher(RangeTable ranges)
+{
+    /// <summary>So few keys are looked up as fast without a prefetch.</summary>
+    private const int KeysUnfetchedMax = 2;
+
+    private readonly RangeId[] _rangeIds = new RangeId[RangeStore.TouchedMax];
+    private readonly HostedRange?[] _ranges = new HostedRange?[RangeStore.TouchedMax];
+    private readonly RangeStore[] _stores = new RangeStore[RangeStore.TouchedMax];
+    private readonly ulong[] _hashes = new ulong[RangeStore.TouchedMax];
+
+    public void Fetch(scoped in EntryPayloadView entry)
+    {
+        var count = 0;
+        foreach (var batch in entry.RangeCommands)
+        {
+            var range = RangeCommandsView.RangeOf(batch);
+            foreach (var command in RangeCommandsView.CommandBytesOf(batch))
+            {
+                var key = CommandView.KeyOf(command);
+                if (key.IsEmpty) continue;
+                (_rangeIds[count], _hashes[count]) = (range, RangeStore.HashOf(key));
+                if (++count < _hashes.Length) continue;
+                FetchCollected(count);
+                count = 0;
+            }
+        }
+        if (count > KeysUnfetchedMax) FetchCollected(count);
+    }
+
+    /// <summary>The loops are short, so that the CPU waits for the cache misses of several keys at once.</summary>
+    private void FetchCollected(int count)
+    {
+        for (var i = 0; i < count; i++)
+            _ranges[i] = i > 0 && _rangeIds[i] == _rangeIds[i - 1]
+                ? _ranges[i - 1] : ranges.FindAtAnyEpoch(_rangeIds[i]);
+        var owned = 0;
+        for (var i = 0; i < count; i++)
+        {
+            if (_ranges[i] is not { } range) continue;
+            (_stores[owned], _hashes[owned]) = (range.Store, _hashes[i]);
+            owned++;
+            if (i == 0 || range != _ranges[i - 1]) KeyPrefetcher.Fetch(range.Descriptor.Keys);
+        }
+        KeyPrefetcher.Fetch(_stores.AsSpan(0, owned), _hashes.AsSpan(0, owned));
+        // A range that leaves the group must not be kept in memory.
+        Array.Clear(_ranges, 0, count);
+        Array.Clear(_stores, 0, owned);
+    }
+}
