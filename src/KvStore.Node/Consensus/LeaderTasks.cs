@@ -16,7 +16,7 @@ namespace KvStore.Node.Consensus;
 /// <summary>
 /// The periodic work of a group's leader: history compaction, membership changes, placement, the expiry of leases
 /// and keys, fence removal, reconciliation, open transactions and hand-offs. It runs on the group's loop, and each task
-/// checks the role itself.
+/// checks the role itself. After a data group's leader has stepped down, its tasks run once more to reset their state.
 /// </summary>
 internal sealed class LeaderTasks
 {
@@ -39,6 +39,7 @@ internal sealed class LeaderTasks
     private readonly TransactionDuties _transactions;
     private readonly KeyspaceDuties _keyspaces;
     private MonotonicTime _nextLook;
+    private bool _ranAsLeader;
 
     public LeaderTasks(GroupReplica replica, RaftNode raft, GroupClock clock, ProposalQueue proposals,
         FollowerProgress followers, DriverServices services)
@@ -58,6 +59,18 @@ internal sealed class LeaderTasks
 
     public void Run(MonotonicTime now)
     {
+        // A follower gets here twice per entry, and has work only in the meta group, whose balancer keeps a history.
+        var isLeader = _raft.Role == RaftRole.Leader;
+        if (isLeader || _ranAsLeader || _replica.Group == GroupId.Meta) RunDuties(now);
+        _ranAsLeader = isLeader;
+        if (now < _nextLook) return;
+        _nextLook = now + LookInterval;
+        _services.DriveHandOffs(_replica);
+        if (_replica.Machine is { Owned: var owned }) _replica.Load.Sample(owned, now);
+    }
+
+    private void RunDuties(MonotonicTime now)
+    {
         _duties.Run(_raft, _proposals, now);
         _members.Run(_raft, now);
         _placement.Run(_raft, _proposals, now);
@@ -67,10 +80,6 @@ internal sealed class LeaderTasks
         _reconciliation.Run(_raft, now);
         _transactions.Run(_raft, now);
         _keyspaces.Run(_raft, now);
-        if (now < _nextLook) return;
-        _nextLook = now + LookInterval;
-        _services.DriveHandOffs(_replica);
-        if (_replica.Machine is { Owned: var owned }) _replica.Load.Sample(owned, now);
     }
 
     /// <summary>Records the newest cluster version that a node supports, as reported in a heartbeat response.</summary>
