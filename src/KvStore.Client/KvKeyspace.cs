@@ -60,6 +60,13 @@ public sealed class KvKeyspace : IKvKeyspace
         return _prefix.Strip(new ValueTask<KvEntry?>(operation, version));
     }
 
+    /// <summary>A linearizable get for a transaction, whose keyspace has no prefix.</summary>
+    internal ValueTask<TransactionRead> ReadAsync(KvBytes key, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var operation = Begin(OperationKind.Get, key, timeout, cancellationToken);
+        return new ValueTask<TransactionRead>(operation, Submit(operation, cancellationToken));
+    }
+
     /// <summary>Sets a key's value, and creates the key if it does not exist.</summary>
     /// <exception cref="KvSessionExpiredException">The client session expired, so the outcome is unknown.</exception>
     public ValueTask<PutResult> PutAsync(KvBytes key, KvBytes value, KvWriteOptions? options = null,
@@ -244,7 +251,7 @@ public sealed class KvKeyspace : IKvKeyspace
     /// written.
     /// </para>
     /// <para>
-    /// The client's transactions on a contended key take turns, and can share a commit with
+    /// Transactions on a contended key take turns, and those of one client can share a commit with
     /// <see cref="KvRunOptions.ShareCommit"/>. After three conflicts, the client reserves the keys for up to 1 s
     /// before each further attempt, so that a short body finishes under any contention. The reads and writes together
     /// have the limits of <see cref="KvTransaction"/>.
@@ -254,6 +261,7 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <param name="options">The options, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call. A commit that was already sent may still take effect.</param>
     /// <exception cref="KvConflictException">All attempts conflicted.</exception>
+    /// <exception cref="KvTimeoutException">A turn on a contended key did not come within the timeout.</exception>
     /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     /// <exception cref="KvException">The commit failed as described for <see cref="KvTransaction.CommitAsync"/>. If
     /// <see cref="KvException.OutcomeUnknown"/> is true, the transaction may have been applied.</exception>

@@ -200,6 +200,8 @@ public sealed class KvNode : IDisposable
 
     internal TransactionCounts TransactionCounts => _runtime.Transactions.Counts;
 
+    internal Transactions.Turns.KeyTurns Turns => _runtime.Transactions.Turns;
+
     internal KnownUsers Users { get; }
 
     internal KnownGroups Groups { get; }

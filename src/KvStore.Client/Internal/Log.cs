@@ -36,6 +36,9 @@ internal static partial class Log
     [LoggerMessage(31, LogLevel.Debug, "A key reservation could not be released and will expire: {Reason}")]
     public static partial void ReservationLeft(ILogger logger, string reason);
 
+    [LoggerMessage(32, LogLevel.Debug, "A transaction got no turn on a contended key and runs anyway: {Reason}")]
+    public static partial void NoTurn(ILogger logger, string reason);
+
     [LoggerMessage(21, LogLevel.Warning,
         "The lease of lock {Name} could not be revoked and will expire after its TTL: {Reason}")]
     public static partial void LeaseLeft(ILogger logger, string name, string reason);

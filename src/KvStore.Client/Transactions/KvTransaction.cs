@@ -105,6 +105,13 @@ public sealed class KvTransaction
         return this;
     }
 
+    /// <summary>Hands on a turn at the leader of the first condition's key. 0 means no turn.</summary>
+    internal KvTransaction InTurn(ulong turn)
+    {
+        _request.Turn = turn;
+        return this;
+    }
+
     private ValueTask<KvTransactionResult> SendAsync(KvKeyspace keyspace, KvWriteOptions? options,
         CancellationToken cancellationToken)
     {

@@ -16,6 +16,8 @@ internal static class KeyLockTimes
 
     public static readonly TimeSpan ReservationLifetime = TimeSpan.FromSeconds(1);
 
+    public static readonly TimeSpan TurnLifetime = TimeSpan.FromSeconds(1);
+
     /// <summary>The limit for one question or Finish. The leader's next sweep repeats a call that has failed.</summary>
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 }

@@ -4,6 +4,7 @@ using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
+using KvStore.Node.Transactions.Turns;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
@@ -52,6 +53,7 @@ internal sealed class NodeTransactions : ICallInterceptor
         _coordinator =
             new Coordinator(view, calls, _participants, leases, ids, _delivery, Counts, moving, Releasing);
         KeyLocks = new NodeKeyLocks(() => view().Map, calls, _participants, ids, handOffWaits, _time);
+        Turns = new KeyTurns(view, calls, _time);
     }
 
     public TransactionCounts Counts { get; } = new();
@@ -61,6 +63,8 @@ internal sealed class NodeTransactions : ICallInterceptor
     public LockedReads Reads { get; }
 
     public NodeKeyLocks KeyLocks { get; }
+
+    public KeyTurns Turns { get; }
 
     /// <summary>
     /// Takes a batch with a transaction across ranges, which has reserved space in the group's queue. Returns false if
@@ -82,6 +86,7 @@ internal sealed class NodeTransactions : ICallInterceptor
         if (request.Transaction.Reservation is { IsEmpty: false } token && batch is not RepeatedBatch)
             KeyLocks.Release(token, except: request.Plan.Parts.Select(part => part.Group));
         if (request.Plan.Parts.Count == 1) return false;
+        if (batch is TurnCommit commit) commit.SpansGroups = true;
         if (batch is RepeatedBatch repeated)
         {
             replica.Unqueue(batch);
@@ -145,11 +150,12 @@ internal sealed class NodeTransactions : ICallInterceptor
 
     public MonotonicTime? Tick(MonotonicTime now)
     {
-        if (_queues.Count == 0 && Reads.IsEmpty && !_delivery.HasConfirmations) return null;
+        if (_queues.Count == 0 && Reads.IsEmpty && Turns.IsEmpty && !_delivery.HasConfirmations) return null;
         if (now < _nextTick) return _nextTick;
         foreach (var queue in _queues) queue.Expire(now);
         _queues.RemoveAll(queue => queue.IsEmpty);
         Reads.Expire(now);
+        Turns.Expire(now);
         _delivery.DropConfirmations(
             group => _view().Find(group) is { View.IsLeader: true, Machine.Commits.Count: > 0 });
         return _nextTick = now + TickInterval;
@@ -159,6 +165,7 @@ internal sealed class NodeTransactions : ICallInterceptor
     {
         foreach (var queue in _queues) queue.Abandon(error);
         Reads.Abandon(error);
+        Turns.Abandon(error);
     }
 
     /// <summary>

@@ -8,6 +8,7 @@ using KvStore.Node.Locks;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions;
+using KvStore.Node.Transactions.Turns;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.StateMachine;
@@ -47,7 +48,9 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
     public void Propose(WriteBatch batch)
     {
         Invariant.That(batch.Commands.Count > 0, "only validated commands are proposed");
-        if (batch.Commands.Fences is { } fences) RegisterFences(batch, fences, registered: 0);
+        if (batch.Commands is { UsesTurn: true, Count: 1 } && batch is not (TurnCommit or RepeatedBatch))
+            transactions.Turns.Commit(batch, Propose);
+        else if (batch.Commands.Fences is { } fences) RegisterFences(batch, fences, registered: 0);
         else Enqueue(batch);
     }
 
@@ -182,6 +185,10 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
             return VersionTooLow(
                 $"the cluster version is {map.ClusterVersion}, but an increment in a transaction requires version "
                 + $"{ClusterVersions.IncrementingPuts}: run kvctl cluster upgrade");
+        if (batch.Commands.UsesTurn && map.ClusterVersion < ClusterVersions.Turns)
+            return VersionTooLow(
+                $"the cluster version is {map.ClusterVersion}, but a transaction with a turn requires version "
+                + $"{ClusterVersions.Turns}: run kvctl cluster upgrade");
         if (ValidateLeader(range.Group, out replica) is { } refusal) return refusal;
         if (wal.Disk is var disk && !ReserveRules.Permits(disk, batch.Commands))
             return FullDisk.Error(options.Id, disk);

@@ -77,6 +77,13 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
             Add("reserve", KeyRights.ReadWrite, interval.Key, interval.HasEnd ? interval.End : null);
     }
 
+    /// <summary>A turn holds up other transactions on its key, and reveals values of the pending keys.</summary>
+    public void TakeTurn(TakeTurnRequest turn)
+    {
+        Add("take-turn", KeyRights.ReadWrite, turn.Key.Memory);
+        foreach (var key in turn.PendingKeys) Get(key.Memory);
+    }
+
     /// <summary>A lock stands for its key. A fence writes it: the next grant waits for the fenced group.</summary>
     public static void Lock(AccessRequest demand, KeyRights rights, string name) =>
         demand.Keys.Add(new KeyDemand(LockOperation, rights, LockKeyspace, LockKeys.KeyOf(name)));

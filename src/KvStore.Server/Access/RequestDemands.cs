@@ -41,6 +41,7 @@ internal sealed class RequestDemands(RangeResolver ranges)
             case SnapshotRequest r: KeyDemands.Snapshot(demand, r); break;
             case HoldSnapshotRequest r: KeyDemands.Snapshot(demand, r.Snapshot ?? new()); break;
             case ReserveKeysRequest r: In(r.Keyspace, route: null).Reserve(r.Intervals); break;
+            case TakeTurnRequest r: In(r.Keyspace, route: null).TakeTurn(r); break;
             case CompactRequest r: In(r.Keyspace, route: null).Compact(); break;
             case DescribeHistoryRequest r: demand.Keyspace = RangeResolver.OrDefault(r.Keyspace); break;
             case LeaseGrantRequest { InKeyspace: true } r:

@@ -36,6 +36,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     private readonly ScanService _scans = new(node, ranges);
     private readonly SnapshotService _snapshots = new(node, ranges, time, SnapshotService.ClientHoldsMax);
     private readonly HistoryService _history = new(node, ranges, time);
+    private readonly TurnService _turns = new(node, ranges, router, limits, time);
     private readonly WriteCompletions _completions = new(slow, time);
     private readonly WriteProposals _proposals =
         new(node.Writes.Propose, TimeProvider.System) { RoundTrips = node.RoundTrips };
@@ -121,6 +122,9 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
 
     public override Task<ReserveKeysResponse> ReserveKeys(ReserveKeysRequest request, ServerCallContext context) =>
         KeyReservations.ReserveAsync(node, ranges, time, request, context);
+
+    public override Task TakeTurn(TakeTurnRequest request, IServerStreamWriter<TakeTurnResponse> responseStream,
+        ServerCallContext context) => _turns.TakeAsync(request, responseStream, context);
 
     public override Task<ScanResponse> Scan(ScanRequest request, ServerCallContext context) =>
         Serve(context, request.Consistency, ScanService.RouteOf(request), () => _scans.RangeOf(request),
@@ -240,6 +244,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
                 RangeId = range.Id.Value, Epoch = range.Epoch, Revision = answer.Revision.Value,
             },
             Kv = answer.Value is { } value ? CommandResponses.ToProto(value, new TtlClock(node, range.Group)) : null,
+            Contended = node.Turns.Contended.Contains(range.Keyspace, request.Key.Span),
         };
     }
 

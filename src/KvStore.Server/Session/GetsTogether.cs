@@ -1,4 +1,5 @@
 using KvStore.Node;
+using KvStore.Node.Transactions.Turns;
 using KvStore.Server.Keys;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Ranges;
@@ -7,7 +8,8 @@ using KvStore.Storage.Engine;
 namespace KvStore.Server.Session;
 
 /// <summary>Gets of one batch that are read together, since each may wait for the disk.</summary>
-internal sealed class GetsTogether(int count, TtlClock clock, UnavailableKeys? unavailable = null)
+internal sealed class GetsTogether(int count, TtlClock clock, ContendedKeys contended,
+    UnavailableKeys? unavailable = null)
 {
     public const int Max = 64;
 
@@ -48,7 +50,8 @@ internal sealed class GetsTogether(int count, TtlClock clock, UnavailableKeys? u
         for (var i = 0; i < read; i++)
         {
             var value = _values[i].GetValueOrDefault();
-            buffer.Get(_ids[i], _values[i] is not null, value, clock.RemainingMilliseconds(value), revision);
+            buffer.Get(_ids[i], _values[i] is not null, value, clock.RemainingMilliseconds(value), revision,
+                contended.Contains(owned.Descriptor.Keyspace, _keys[i].Span));
         }
         return (read, _ends[read - 1]);
     }

@@ -1,4 +1,5 @@
 using KvStore.Node.Transactions;
+using KvStore.Node.Transactions.Turns;
 using KvStore.Server.Keys;
 using KvStore.StateMachine.Ranges;
 
@@ -8,7 +9,8 @@ namespace KvStore.Server.Session;
 /// The piece of the answer to a batch of gets that is read next. It keeps its place in the batch, and may be read again
 /// before it is taken.
 /// </summary>
-internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output, TtlClock clock)
+internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output, TtlClock clock,
+    ContendedKeys contended)
 {
     private const int BytesPerGet = 64;
 
@@ -38,7 +40,7 @@ internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output
         try
         {
             var buffer = new ResultBuffer(Math.Min(Left * BytesPerGet, SessionOutput.PieceBytesMax));
-            var together = new GetsTogether(Math.Min(Left, GetsTogether.Max), clock, _unavailable);
+            var together = new GetsTogether(Math.Min(Left, GetsTogether.Max), clock, contended, _unavailable);
             (_gets, _next) = (0, _from);
             while (_gets < Left && buffer.Length < SessionOutput.PieceBytesMax)
             {

@@ -42,10 +42,10 @@ internal sealed class ResultBuffer
     }
 
     public void Get(ulong id, bool found, in KvStore.Storage.Engine.KeyValue value, ulong ttlMilliseconds = 0,
-        Revision revision = default)
+        Revision revision = default, bool isContended = false)
     {
         // OperationResult { id = 1, get = 3 { header = 1 { revision = 3 }, kv = 2 {
-        //     value = 2, create = 3, mod = 4, version = 5, lease = 6, ttl_ms = 7 } } }
+        //     value = 2, create = 3, mod = 4, version = 5, lease = 6, ttl_ms = 7 }, contended = 3 } }
         var kv = found
             ? WireSize.Delimited(value.Value.Length) + WireSize.Field(value.Create.Value)
                 + WireSize.Field(value.Modified.Value) + WireSize.Field(value.Version) + WireSize.Field(value.Lease)
@@ -53,6 +53,7 @@ internal sealed class ResultBuffer
             : 0;
         var header = WireSize.Field(revision.Value);
         var get = (header > 0 ? WireSize.Delimited(header) : 0) + (found ? WireSize.Delimited(kv) : 0);
+        if (isContended) get += WireSize.Field(1);
         var to = Begin(id, WireSize.Delimited(get));
         to.Begin(OperationResult.GetFieldNumber, get);
         if (header > 0)
@@ -70,6 +71,7 @@ internal sealed class ResultBuffer
             to.Field(6, value.Lease);
             to.Field(7, ttlMilliseconds);
         }
+        if (isContended) to.Field(GetResponse.ContendedFieldNumber, 1);
 
         _length += to.Length;
     }

@@ -46,7 +46,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
             }
 
             var route = new RangeRoute(range.Id, range.Epoch);
-            var piece = new ReadPiece(batch, output, new TtlClock(node, range.Group));
+            var piece = new ReadPiece(batch, output, new TtlClock(node, range.Group), node.Turns.Contended);
             while (answered < header.Count)
             {
                 piece.Left = header.Count - answered;
@@ -191,6 +191,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
         {
             Header = new ResponseHeader { Revision = answer.Revision.Value },
             Kv = answer.Value is { } value ? CommandResponses.ToProto(value, clock) : null,
+            Contended = node.Turns.Contended.Contains(range.Keyspace, get.Key.Span),
         };
     }
 }

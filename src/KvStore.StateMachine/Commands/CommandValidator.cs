@@ -25,6 +25,7 @@ public static class CommandValidator
     private enum Features
     {
         None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4, SelectedGet = 8, Value = 16, Increment = 32,
+        Turn = 64,
     }
 
     /// <returns>Null when all is well.</returns>
@@ -64,7 +65,7 @@ public static class CommandValidator
             UsesTtl = (features & Features.Ttl) != 0, AcrossRanges = (features & Features.AcrossRanges) != 0,
             UsesCrossRangeFeatures = (features & (Features.AcrossRanges | Features.UnchangedSince)) != 0,
             UsesSelectedGets = (features & Features.SelectedGet) != 0, StoresValues = (features & Features.Value) != 0,
-            UsesIncrementingPuts = (features & Features.Increment) != 0,
+            UsesIncrementingPuts = (features & Features.Increment) != 0, UsesTurn = (features & Features.Turn) != 0,
         };
         return null;
     }
@@ -108,6 +109,7 @@ public static class CommandValidator
             var transaction = Transaction.Parser.ParseFrom(command.Transaction);
             TransactionRules.Check(transaction, colocation, limits.ValueBytesMax);
             if (transaction.AcrossRanges) features |= Features.AcrossRanges;
+            if (transaction.Turn != 0) features |= Features.Turn;
             Inspect(transaction, ref leases, ref features);
             return null;
         }

@@ -40,4 +40,6 @@ public readonly record struct ValidatedCommands
     public bool UsesSelectedGets { get; internal init; }
     /// <summary>Whether any put of a transaction has `increment`.</summary>
     public bool UsesIncrementingPuts { get; internal init; }
+    /// <summary>Whether any transaction has `turn`.</summary>
+    public bool UsesTurn { get; internal init; }
 }

@@ -54,6 +54,9 @@ public static class ClusterVersions
     /// <summary>A put in a transaction can add to the stored integer.</summary>
     public const uint IncrementingPuts = 4;
 
+    /// <summary>A transaction can name the turn that its key's leader has granted.</summary>
+    public const uint Turns = 4;
+
     /// <summary>Nodes have regions and can change their zones, and keyspaces have placement policies.</summary>
     public const uint Regions = 4;
 

@@ -53,9 +53,9 @@ internal static class TransactionFields
         _ => false,
     };
 
-    /// <summary>A nested transaction cannot set `across_ranges` or `reservation`.</summary>
+    /// <summary>A nested transaction cannot set `across_ranges`, `reservation` or `turn`.</summary>
     private static bool IsKnownAtTop(Message message, uint tag) =>
-        message == Message.Transaction && tag is (8 << 3 | V) or (9 << 3 | B);
+        message == Message.Transaction && tag is (8 << 3 | V) or (9 << 3 | B) or (10 << 3 | V);
 
     private static string Name(Message message) => message switch
     {

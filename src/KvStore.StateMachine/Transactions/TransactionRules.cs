@@ -33,6 +33,8 @@ internal sealed class TransactionRules
     {
         if (!transaction.Reservation.IsEmpty && !transaction.AcrossRanges)
             throw TransactionRefusedException.Invalid($"reservation: requires across_ranges");
+        if (transaction.Turn != 0 && !transaction.AcrossRanges)
+            throw TransactionRefusedException.Invalid($"turn: requires across_ranges");
         if (transaction.Reservation.Length > TransactionLimits.ReservationBytesMax)
             throw TransactionRefusedException.Invalid($"reservation: is not a token that ReserveKeys has returned");
         var rules = new TransactionRules(transaction.AcrossRanges ? null : colocation, valueBytesMax);

@@ -213,22 +213,25 @@ public sealed class HotKeyTests(SingleNode node) : CrossRangeTest(node)
     }
 
     [Fact]
-    public async Task Separate_clients_take_turns_and_run_their_bodies_about_once()
+    public async Task The_timeout_limits_the_wait_for_a_turn()
     {
-        const int clients = 4, each = 25;
-        var bodies = 0;
-        await Task.WhenAll(Enumerable.Range(0, clients).Select(async _ =>
+        await using var client = await ConnectHotAsync();
+        var options = Shared with { Timeout = TimeSpan.FromMilliseconds(200) };
+        var proceed = new TaskCompletionSource();
+        var holder = client.RunAsync(async tx =>
         {
-            await using var client = ConnectWithStillClock();
-            for (var i = 0; i < each; i++)
-                await client.RunAsync(tx =>
-                {
-                    Interlocked.Increment(ref bodies);
-                    return IncrementBothAsync(tx);
-                });
-        }));
-        Assert.Equal($"a={clients * each} u={clients * each}", await StoredAsync());
-        Assert.InRange(bodies, clients * each, clients * each * 3 / 2);
+            await tx.IncrementAsync("a");
+            await proceed.Task;
+        });
+        Task[] waiters =
+            [client.RunAsync(IncrementBothAsync, options), client.RunAsync(tx => tx.AddAsync("a").AsTask(), options)];
+        var patient = client.RunAsync(IncrementBothAsync);
+        _time.AdvanceTo(options.Timeout.Value);
+        foreach (var waiter in waiters)
+            Assert.Equal(KvOutcome.NotApplied, (await Assert.ThrowsAsync<KvTimeoutException>(() => waiter)).Outcome);
+        proceed.SetResult();
+        await Task.WhenAll(holder, patient);
+        Assert.Equal("a=2 u=1", await StoredAsync());
     }
 
     [Fact]

@@ -79,6 +79,17 @@ public sealed class KeyRightsTests(UserCluster cluster) : IClassFixture<UserClus
     }
 
     [Fact]
+    public async Task A_turn_requires_permission_to_write_its_key_and_to_read_the_pending_keys()
+    {
+        var app = cluster.Dial(await cluster.AddAsync("turns", On("turns/"), On("seen/", KvAccess.Read)));
+        await ExpectAsync(true, app, "Kv/TakeTurn",
+            new TakeTurnRequest { Key = B("turns/1"), PendingKeys = { B("seen/1") } });
+        await ExpectAsync(false, app, "Kv/TakeTurn", new TakeTurnRequest { Key = B("seen/1") });
+        await ExpectAsync(false, app, "Kv/TakeTurn",
+            new TakeTurnRequest { Key = B("turns/1"), PendingKeys = { B("hidden/1") } });
+    }
+
+    [Fact]
     public async Task The_one_forbidden_key_of_a_transaction_or_reservation_is_named()
     {
         var app = cluster.Dial(await cluster.AddAsync("across", On("across/"), On("zone/", KvAccess.Read)));

@@ -194,6 +194,7 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
             {
                 Intervals = { new KeyInterval { Key = ByteString.CopyFromUtf8($"{Secret}/reserved") } },
             }),
+            ("Kv/TakeTurn", new TakeTurnRequest { Key = Key }),
             ("Watch/Watch", new WatchRequest { Create = new() { WatchId = 1, Key = Key } }),
             ("Lock/Acquire", claim), ("Election/Campaign", claim), ("Lock/Release", release),
             ("Election/Resign", release), ("Lock/Withdraw", new WithdrawClaimRequest { Name = Secret, Lease = lease }),

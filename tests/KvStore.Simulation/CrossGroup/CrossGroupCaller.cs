@@ -3,6 +3,7 @@ using Google.Protobuf;
 using KvStore.Node;
 using KvStore.Node.Reads.Snapshots;
 using KvStore.Node.Transactions;
+using KvStore.Node.Transactions.Turns;
 using KvStore.Simulation.Clients;
 using KvStore.Simulation.Running;
 using KvStore.Simulation.World;
@@ -135,6 +136,16 @@ internal sealed class CrossGroupCaller(SimulatedClient client)
         if (!reply.IsAnswered) return ByteString.Empty;
         Run.Count("reservations");
         return ByteString.CopyFrom(reply.Answer!.Token);
+    }
+
+    /// <summary>Waits for a turn on the first key. The turn expires unless a commit names it.</summary>
+    public async Task<TurnGrant?> TakeTurnAsync(IReadOnlyList<string> keys)
+    {
+        List<ByteString> pending = Random.Chance(80) ? [.. keys.Select(Steps.Bytes)] : [];
+        var reply = await client.CallRoutedAsync(() => client.Map.RangeOf(keys[0])!.Group, node => node.Node.Turns.Take(
+            client.Map.RangeOf(keys[0])!, Steps.Bytes(keys[0]), pending, ClientBatch.DeadlineOf(node, CallTime))
+            .Granted);
+        return reply.IsAnswered ? reply.Answer : null;
     }
 
     /// <summary>The outcome is Done only for a write that was applied. A definite refusal becomes Failed.</summary>

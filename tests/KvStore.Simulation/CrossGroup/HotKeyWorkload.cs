@@ -1,5 +1,6 @@
 using System.Globalization;
 using Google.Protobuf;
+using KvStore.Node.Transactions.Turns;
 using KvStore.Simulation.Checks;
 using KvStore.Simulation.Clients;
 using KvStore.Simulation.Running;
@@ -9,8 +10,8 @@ namespace KvStore.Simulation.CrossGroup;
 
 /// <summary>
 /// Each team counts on three hot keys, of which two share a range. A transaction adds one to each key of a pair, either
-/// blindly or by reading the keys under a reservation, as the SDK does. Every counter must be linearizable, and the
-/// first key, which is in both pairs, must always equal the sum of the others.
+/// blindly or by reading the keys in a turn or under a reservation, as the SDK does. Every counter must be
+/// linearizable, and the first key, which is in both pairs, must always equal the sum of the others.
 /// </summary>
 internal sealed class HotKeyWorkload(SimulationRun run, string name) : TeamWorkload<CounterCheck[]>(run, name)
 {
@@ -31,11 +32,13 @@ internal sealed class HotKeyWorkload(SimulationRun run, string name) : TeamWorkl
     protected override Task StepAsync(CrossGroupCaller caller, CounterCheck[] counters, int member)
     {
         CounterCheck[] pair = [counters[0], counters[1 + caller.Random.Next(2)]];
-        if (caller.Random.Chance(50)) Array.Reverse(pair);
-        return caller.Random.Next(10) switch
+        var kind = caller.Random.Next(14);
+        if (kind < 10 && caller.Random.Chance(50)) Array.Reverse(pair);
+        return kind switch
         {
             0 => AuditAsync(caller, counters),
-            < 3 => TakeTurnAsync(caller, pair),
+            < 3 => ReserveAsync(caller, pair),
+            >= 10 => TakeTurnAsync(caller, pair),
             _ => CommitAsync(caller, pair, new Transaction { Success = { pair.Select(each => Add(each.Key)) } }),
         };
     }
@@ -58,14 +61,29 @@ internal sealed class HotKeyWorkload(SimulationRun run, string name) : TeamWorkl
         return values;
     }
 
+    private async Task ReserveAsync(CrossGroupCaller caller, CounterCheck[] pair) => await UpdateAsync(caller, pair,
+        new Transaction { Reservation = await caller.ReserveAsync(pair.Select(each => each.Key)) }, turn: null);
+
     private async Task TakeTurnAsync(CrossGroupCaller caller, CounterCheck[] pair)
     {
-        var transaction = new Transaction { Reservation = await caller.ReserveAsync(pair.Select(each => each.Key)) };
+        var turn = await caller.TakeTurnAsync([.. pair.Select(each => each.Key)]);
+        if (turn is { PendingValues.Count: > 0 }) Run.Count("turns with pending values");
+        await UpdateAsync(caller, pair, new Transaction { Turn = turn?.Turn ?? 0 }, turn);
+    }
+
+    private async Task UpdateAsync(CrossGroupCaller caller, CounterCheck[] pair, Transaction transaction,
+        TurnGrant? turn)
+    {
         foreach (var key in pair.Select(each => each.Key))
         {
-            if (await caller.GetAsync(key) is not { } read) return;
-            transaction.Compares.Add(Steps.Holds(key, read.Value));
-            transaction.Success.Add(Steps.Put(key, (NumberIn(read.Value) + 1).ToString(CultureInfo.InvariantCulture)));
+            var value = turn?.PendingValues.GetValueOrDefault(Steps.Bytes(key))?.ToStringUtf8();
+            if (value is null)
+            {
+                if (await caller.GetAsync(key) is not { } read) return;
+                value = read.Value;
+            }
+            transaction.Compares.Add(Steps.Holds(key, value));
+            transaction.Success.Add(Steps.Put(key, (NumberIn(value) + 1).ToString(CultureInfo.InvariantCulture)));
         }
         await CommitAsync(caller, pair, transaction);
     }

@@ -2,6 +2,7 @@ using System.Threading.Tasks.Sources;
 using KvStore.Client.Internal.Routing;
 using KvStore.Client.Internal.Sessions;
 using KvStore.Client.Internal.Telemetry;
+using KvStore.Client.Internal.Transactions;
 using KvStore.Client.Transactions;
 using KvStore.Protocol.Wire;
 
@@ -16,7 +17,7 @@ namespace KvStore.Client.Internal.Operations;
 internal sealed class Operation
     : IValueTaskSource<PutResult>, IValueTaskSource<DeleteResult>, IValueTaskSource<KvEntry?>,
         IValueTaskSource<CompareAndSwapResult>, IValueTaskSource<IncrementResult>,
-    IValueTaskSource<KvTransactionResult>
+        IValueTaskSource<KvTransactionResult>, IValueTaskSource<TransactionRead>
 {
     /// <summary>No version is so large.</summary>
     private const int Taken = int.MaxValue;
@@ -178,6 +179,13 @@ internal sealed class Operation
     KvEntry? IValueTaskSource<KvEntry?>.GetResult(short token)
     {
         var result = Entry;
+        Take(token);
+        return result;
+    }
+
+    TransactionRead IValueTaskSource<TransactionRead>.GetResult(short token)
+    {
+        var result = new TransactionRead(Entry, Flag);
         Take(token);
         return result;
     }

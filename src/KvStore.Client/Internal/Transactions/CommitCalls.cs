@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Client.Internal.Transactions.Turns;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Transactions;
@@ -11,10 +12,15 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
 
     /// <summary>Applies the writes if the reads are still valid. Without writes, it only validates.</summary>
     /// <returns>False if there was a conflict.</returns>
-    public async Task<bool> CommitAsync(ReadSet reads, WriteBuffer? writes, KvFence? fence, ByteString reservation)
+    public async Task<bool> CommitAsync(ReadSet reads, WriteBuffer? writes, KvFence? fence, ByteString reservation,
+        LeaderTurn? turn = null)
     {
-        var transaction = keyspace.Transaction().AcrossRanges().When(reads.ToConditions())
-            .Then(writes?.ToOperations() ?? []).TakingOver(reservation);
+        var conditions = reads.ToConditions();
+        // The first key routes the commit, which must reach the node that has granted the turn.
+        if (turn is not null)
+            conditions = conditions.OrderBy(each => !each.Message.Key.Span.SequenceEqual(turn.Key.Span));
+        var transaction = keyspace.Transaction().AcrossRanges().When(conditions)
+            .Then(writes?.ToOperations() ?? []).TakingOver(reservation).InTurn(turn?.Id ?? 0);
         if (transaction.IsEmpty) return true;
         var commit = new KvWriteOptions { Timeout = timeout, Fence = fence };
         return (await transaction.CommitAsync(commit, cancellationToken).ConfigureAwait(false)).Succeeded;

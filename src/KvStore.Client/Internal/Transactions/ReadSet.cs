@@ -7,24 +7,34 @@ namespace KvStore.Client.Internal.Transactions;
 /// <remarks>
 /// The commit requires that every read would return the same result again, so the transaction is equivalent to one that
 /// ran entirely at its commit. For a key, the revision of its last write proves that, even after compaction. For an
-/// interval, only <c>unchanged_since</c> also detects deleted keys.
+/// interval, only <c>unchanged_since</c> also detects deleted keys. A pending value has no revision yet, and the body
+/// has seen nothing but the value, so the commit requires that value.
 /// </remarks>
 internal sealed class ReadSet
 {
     private readonly Dictionary<KvBytes, KvEntry?> _keys = [];
+    private readonly Dictionary<KvBytes, KvEntry> _pending = [];
     private readonly List<ScannedInterval> _intervals = [];
+
+    /// <summary>The single keys that the attempt has read.</summary>
+    public IEnumerable<KvBytes> Keys => _keys.Keys.Concat(_pending.Keys);
 
     /// <summary>All keys and intervals that the attempt has read.</summary>
     public IEnumerable<KvRange> Footprint =>
-        _keys.Keys.Select(KvRange.Single).Concat(_intervals.Select(each => each.Interval));
+        Keys.Select(KvRange.Single).Concat(_intervals.Select(each => each.Interval));
 
-    public bool IsEmpty => _keys.Count == 0 && _intervals.Count == 0;
+    public bool IsEmpty => _keys.Count == 0 && _pending.Count == 0 && _intervals.Count == 0;
 
     /// <summary>The keys that were read by gets, with the revision of their last write or 0.</summary>
     public IEnumerable<(KvBytes Key, ulong Revision)> Revisions =>
         _keys.Select(read => (read.Key, RevisionOf(read.Value)));
 
     public bool TryFind(KvBytes key, out KvEntry? entry) => _keys.TryGetValue(key, out entry);
+
+    public KvEntry? FindPending(KvBytes key) => _pending.TryGetValue(key, out var entry) ? entry : null;
+
+    /// <summary>Records the read of a value that another client's commit is about to store.</summary>
+    public void AddPending(KvEntry entry) => _pending.TryAdd(entry.Key, entry);
 
     /// <summary>Records a get. The first result for a key stands, so that reads are repeatable.</summary>
     public void Add(KvBytes key, KvEntry? entry) => _keys.TryAdd(key, entry);
@@ -51,6 +61,8 @@ internal sealed class ReadSet
         var bytes = 0L;
         foreach (var (key, entry) in other._keys)
             if (_keys.TryAdd(key, entry)) bytes += key.Length;
+        foreach (var (key, entry) in other._pending)
+            if (_pending.TryAdd(key, entry)) bytes += key.Length + entry.Value.Length;
         foreach (var read in other._intervals) bytes += read.Interval.Start.Length + read.Interval.End.Length;
         _intervals.AddRange(other._intervals);
         return bytes;
@@ -61,11 +73,12 @@ internal sealed class ReadSet
         read => other._keys.TryGetValue(read.Key, out var entry) && RevisionOf(entry) != RevisionOf(read.Value));
 
     /// <summary>Whether the writes change anything that was read.</summary>
-    public bool Overlaps(WriteBuffer writes) => _keys.Keys.Any(key => writes.TryFind(key, out _))
+    public bool Overlaps(WriteBuffer writes) => Keys.Any(key => writes.TryFind(key, out _))
         || _intervals.Exists(read => !writes.Within(read.Interval).IsEmpty);
 
     public IEnumerable<KvCompare> ToConditions() =>
         _keys.Select(read => KvCompare.ModRevision(read.Key).EqualTo(RevisionOf(read.Value)))
+            .Concat(_pending.Select(read => KvCompare.Value(read.Key).EqualTo(read.Value.Value)))
             .Concat(_intervals.Select(read => KvCompare.UnchangedSince(read.Interval, read.Revision)));
 
     private static ulong RevisionOf(KvEntry? entry) => entry?.ModRevision ?? 0;

@@ -18,7 +18,6 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
 
     private readonly Lock _gate = new();
     private readonly KvKeyspace _keyspace = run.Keyspace;
-    private readonly KvReadOptions _readOptions = new() { Timeout = run.Timeout };
 
     /// <summary>The values that the attempt has read from earlier members of its commit.</summary>
     private Dictionary<KvBytes, KvEntry?>? _uncommitted;
@@ -39,6 +38,9 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
     /// <summary>All keys and intervals that the closed attempt has used.</summary>
     public IEnumerable<KvRange> Footprint => Reads.Footprint.Concat(Writes.Footprint)
         .Concat(_uncommitted?.Keys.Select(KvRange.Single) ?? []);
+
+    /// <summary>The single keys that the closed attempt has read.</summary>
+    public IEnumerable<KvBytes> ReadKeys => Reads.Keys.Concat(_uncommitted?.Keys ?? Enumerable.Empty<KvBytes>());
 
     /// <summary>The part of the footprint that is read or incremented, which other clients may have reserved.</summary>
     public IEnumerable<KvRange> ContestableKeys => Reads.Footprint.Concat(Writes.AddedKeys.Select(KvRange.Single));
@@ -246,21 +248,23 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
             awaited = Turn;
         }
         var token = TokenOf(cancellationToken);
-        if (awaited is not null && await awaited.Started.WaitAsync(token).ConfigureAwait(false) is { } commit
+        if (awaited is not null
+            && await awaited.WaitAsync(_keyspace.Client.HotKeys.Time, token).ConfigureAwait(false) is { } commit
             && TryFetchFrom(commit, copy, scope))
             return;
-        var entry = await _keyspace.GetAsync(copy, _readOptions, token).ConfigureAwait(false);
+        var (entry, isContended) = await _keyspace.ReadAsync(copy, run.Timeout, token).ConfigureAwait(false);
         lock (_gate)
         {
             ThrowIfClosed();
-            if (Turn is not null || hotKeys is null || updated is null || !updated.TryGetValue(copy, out var revision)
-                || revision == (entry?.ModRevision ?? 0))
+            // A key that this transaction updates is also contended if another writer has changed it.
+            isContended |= updated is not null && updated.TryGetValue(copy, out var revision)
+                && revision != (entry?.ModRevision ?? 0);
+            if (Turn is not null || hotKeys is null || !isContended)
             {
                 Reads.Add(copy, entry);
                 return;
             }
-            // Another writer has changed a key that this transaction updates, so the key is contended.
-            hotKeys.EnqueueAfterConflict(Turn = NewTurn(copy, scope));
+            hotKeys.EnqueueContended(Turn = NewTurn(copy, scope));
         }
         await FetchAsync(copy, scope, cancellationToken).ConfigureAwait(false);
     }
@@ -273,8 +277,13 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
         lock (_gate)
         {
             ThrowIfClosed();
-            if (!commit.TryRead(key, scope, out var entry, out var isStored)) return false;
-            if (isStored) Reads.Add(key, entry);
+            if (!commit.TryRead(key, scope, out var entry, out var isStored))
+            {
+                if (!isStored || scope != ReadScope.Value || commit.LeaderTurn?.FindPending(key) is not { } pending)
+                    return false;
+                Reads.AddPending(pending);
+            }
+            else if (isStored) Reads.Add(key, entry);
             else (_uncommitted ??= []).TryAdd(key, entry);
             return true;
         }
@@ -284,7 +293,8 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
     private KvEntry? Find(KvBytes key)
     {
         ThrowIfClosed();
-        if (!Reads.TryFind(key, out var entry)) _uncommitted?.TryGetValue(key, out entry);
+        if (!Reads.TryFind(key, out var entry) && _uncommitted?.TryGetValue(key, out entry) != true)
+            entry = Reads.FindPending(key);
         return Writes.TryFind(key, out var put) ? put?.AppliedTo(entry).Entry : entry;
     }
 

@@ -28,7 +28,7 @@ internal sealed class TransactionRunner(RunSettings run)
         for (var number = 1; ; number++)
         {
             run.Cancellation.ThrowIfCancellationRequested();
-            if (_nextTurn is not null) await _nextTurn.Started.WaitAsync(run.Cancellation).ConfigureAwait(false);
+            if (_nextTurn is not null) await _nextTurn.WaitAsync(client.HotKeys.Time).ConfigureAwait(false);
             // A queue's commit would wait for the attempt's own reservation.
             var hotKeys = _reservation.IsEmpty ? client.HotKeys : null;
             var attempt = new TransactionAttempt(run, number, hotKeys, _nextTurn, updated);
@@ -90,6 +90,7 @@ internal sealed class TransactionRunner(RunSettings run)
         {
             run.Cancellation.ThrowIfCancellationRequested();
             turn.Finish(attempt, writes);
+            await turn.WaitAsync(run.Keyspace.Client.HotKeys.Time).ConfigureAwait(false);
             (var outcome, _nextTurn) = await turn.Decided.WaitAsync(run.Cancellation).ConfigureAwait(false);
             if (outcome != TurnOutcome.Dismissed) return outcome == TurnOutcome.Committed;
             // No condition can validate a value that was never stored.

@@ -94,7 +94,7 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         {
             case OperationKind.Get:
                 dispatcher.Answered(operation, ((Task<GetResponse>)call).Result,
-                    static (o, a) => o.Entry = EntryOf(a.Kv, o.Key));
+                    static (o, a) => (o.Entry, o.Flag) = (EntryOf(a.Kv, o.Key), a.Contended));
                 break;
             case OperationKind.Put:
                 dispatcher.Answered(operation, ((Task<PutResponse>)call).Result,

@@ -91,6 +91,7 @@ internal static class OperationWire
                 case (OperationKind.Transaction, 3):
                     o.ResultRevision = from.Value;
                     break;
+                case (OperationKind.Get, 3):
                 case (OperationKind.Delete, 2):
                 case (OperationKind.CompareAndSwap, 2):
                     o.Flag = from.Value != 0;

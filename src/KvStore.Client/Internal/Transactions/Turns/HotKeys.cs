@@ -9,6 +9,8 @@ internal sealed class HotKeys(TimeProvider time)
     private readonly Dictionary<(string Keyspace, KvBytes Key), TurnQueue> _queues = [];
     private volatile bool _hasQueues;
 
+    public TimeProvider Time => time;
+
     /// <summary>Guards this table and the waiting turns of all queues.</summary>
     public Lock Gate { get; } = new();
 
@@ -30,8 +32,8 @@ internal sealed class HotKeys(TimeProvider time)
     /// <param name="related">Further keys that lead to a new queue.</param>
     public void Enqueue(Turn turn, IEnumerable<KvBytes> related) => Enqueue(turn, related, heats: false);
 
-    /// <summary>Adds the turn of an attempt that has lost a conflict on the key, and makes the key hot.</summary>
-    public void EnqueueAfterConflict(Turn turn) => Enqueue(turn, [], heats: true);
+    /// <summary>Adds the turn of an attempt that has found the key contended, and makes the key hot.</summary>
+    public void EnqueueContended(Turn turn) => Enqueue(turn, [], heats: true);
 
     /// <summary>The caller holds <see cref="Gate"/>.</summary>
     public void Remove(string keyspace, IEnumerable<KvBytes> keys)

@@ -9,7 +9,8 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 /// </remarks>
 /// <param name="first">The first turn, whose fence and timeout apply to the commit.</param>
 /// <param name="reserved">The reserved intervals, or null without a reservation.</param>
-internal sealed class SharedCommit(Turn first, List<KvRange>? reserved)
+/// <param name="leaderTurn">The commit's turn among other clients, or null without one.</param>
+internal sealed class SharedCommit(Turn first, List<KvRange>? reserved, LeaderTurn? leaderTurn)
 {
     public const int MembersMax = 256;
 
@@ -22,6 +23,8 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved)
     private long _bytes;
 
     public IReadOnlyList<FinishedAttempt> Members => _members;
+
+    public LeaderTurn? LeaderTurn => leaderTurn;
 
     public ReadSet Reads { get; } = new();
 
@@ -37,6 +40,7 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved)
         if (!Covers(turn.Footprint)) return false;
         // Reads that precede the reservation may be stale, and must not starve a transaction that has lost so often.
         if (first.Conflicts >= CommitCalls.ConflictsBeforeReservation && !turn.IsRetry) return false;
+        if (!turn.ReadsOnlyValue && leaderTurn?.FindPending(turn.Key) is not null) return false;
         if (_members.Count == 0) return true;
         if (_members.Count == MembersMax || _bytes >= BytesEnough || _members[0].Turn.Need == TurnNeed.OwnCommit)
             return false;
@@ -57,7 +61,7 @@ internal sealed class SharedCommit(Turn first, List<KvRange>? reserved)
         reserved is null || keys.All(each => reserved.Exists(held => KeyIntervals.Overlap(held, each) == each));
 
     /// <summary>Whether the commit both reads and writes a key.</summary>
-    public bool Updates(KvBytes key) => Reads.TryFind(key, out _) && Writes.TryFind(key, out _);
+    public bool Updates(KvBytes key) => Reads.Keys.Contains(key) && Writes.TryFind(key, out _);
 
     /// <summary>Looks for a key among the reads and writes of the members. Thread-safe.</summary>
     /// <param name="key">The key.</param>

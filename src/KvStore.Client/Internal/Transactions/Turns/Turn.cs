@@ -28,6 +28,9 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, TurnNeed n
     /// <summary>The last attempt commits alone, so that no other transaction can make it fail.</summary>
     public TurnNeed Need => run.Options.ShareCommit && !IsLastAttempt ? need : TurnNeed.OwnCommit;
 
+    /// <summary>Whether the attempt can work with a value of the key that has no revision yet.</summary>
+    public bool ReadsOnlyValue => need is TurnNeed.Nothing or TurnNeed.Value;
+
     public IEnumerable<KvRange> Footprint => footprint.Append(KvRange.Single(key));
 
     /// <summary>Whether the body starts only with the turn, so that it has read nothing in advance.</summary>
@@ -36,15 +39,31 @@ internal sealed class Turn(RunSettings run, int attempt, KvBytes key, TurnNeed n
     /// <summary>The caller's trace context.</summary>
     public Activity? Trace { get; private init; } = Activity.Current;
 
-    /// <summary>The commit that the attempt may read from, or null if it was dismissed before its turn.</summary>
-    public Task<SharedCommit?> Started => _started.Task;
-
     public Task<FinishedAttempt> Finished => _finished.Task;
 
     /// <summary>The outcome, and after a conflict usually the turn of the next attempt.</summary>
     public Task<(TurnOutcome Outcome, Turn? Next)> Decided => _decided.Task;
 
-    public void Start(SharedCommit commit) => _started.SetResult(commit);
+    /// <summary>Waits for the turn. After a timeout or a cancellation, the attempt has left the queue.</summary>
+    /// <param name="time">The queue's clock.</param>
+    /// <param name="cancellationToken">Cancels the wait, as the token of the whole call does.</param>
+    /// <returns>The commit that the attempt may read from, or null if it was dismissed before its turn.</returns>
+    /// <exception cref="KvTimeoutException">The turn has not come within the call's timeout.</exception>
+    public async ValueTask<SharedCommit?> WaitAsync(TimeProvider time, CancellationToken cancellationToken = default)
+    {
+        Task waiting = _started.Task.WaitAsync(run.Timeout, time, run.Cancellation);
+        await waiting.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!_started.TrySetResult(null)) return await _started.Task.ConfigureAwait(false);
+        Decide(TurnOutcome.Dismissed);
+        run.Cancellation.ThrowIfCancellationRequested();
+        cancellationToken.ThrowIfCancellationRequested();
+        throw new KvTimeoutException(
+            $"The transaction waited {run.Timeout.TotalMilliseconds:0} ms for its turn on a contended key, and nothing "
+            + "was applied. Shorten the transactions on that key, or raise the timeout.");
+    }
+
+    /// <returns>False if the attempt has stopped waiting.</returns>
+    public bool TryStart(SharedCommit commit) => _started.TrySetResult(commit);
 
     /// <summary>Hands a closed attempt to the queue, which may continue on this thread.</summary>
     public void Finish(TransactionAttempt closed, WriteBuffer? writes) =>

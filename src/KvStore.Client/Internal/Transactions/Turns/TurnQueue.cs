@@ -5,8 +5,8 @@ namespace KvStore.Client.Internal.Transactions.Turns;
 
 /// <summary>
 /// The attempts of one client that use a hot key. Their bodies run one at a time, in order of arrival, and those that
-/// allow it form one <see cref="SharedCommit"/>. The queue affects only order and speed: the conditions of the commit
-/// provide the isolation.
+/// allow it form one <see cref="SharedCommit"/>. Each commit waits for a <see cref="LeaderTurn"/> if other clients use
+/// the key too. The queue affects only order and speed: the conditions of the commit provide the isolation.
 /// </summary>
 internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes> keys, TimeProvider time)
 {
@@ -26,6 +26,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(1);
 
     private readonly ReservationPolicy _policy = new();
+    private readonly LeaderTurns _leaderTurns = new(keyspace, time);
 
     /// <summary>The keys of the last member, which the next bodies probably use too.</summary>
     private IEnumerable<KvRange> _usualFootprint = [];
@@ -61,7 +62,8 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
             try
             {
                 var calls = new CommitCalls(keyspace, first.Run.Timeout, CancellationToken.None);
-                (var reservation, commit) = await BeginAsync(first, calls).ConfigureAwait(false);
+                using var leaderTurn = await TakeLeaderTurnAsync(first).ConfigureAwait(false);
+                (var reservation, commit) = await BeginAsync(first, calls, leaderTurn).ConfigureAwait(false);
                 await CollectAsync(first, commit).ConfigureAwait(false);
                 var wasTakenOver = await CommitAsync(commit, calls, reservation).ConfigureAwait(false);
                 if (!wasTakenOver && !reservation.IsEmpty)
@@ -77,9 +79,23 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         }
     }
 
-    private async Task<(ByteString Reservation, SharedCommit Commit)> BeginAsync(Turn first, CommitCalls calls)
+    private async Task<LeaderTurn?> TakeLeaderTurnAsync(Turn first)
     {
-        if (!_policy.Reserves(first)) return (ByteString.Empty, new SharedCommit(first, null));
+        lock (table.Gate)
+        {
+            // A queue that was never hot has only blind increments, which cannot conflict.
+            if (_heatedAt is null) return null;
+        }
+        // A repeated attempt takes no risk, because pending values may have caused its conflict.
+        var source = first is { ReadsOnlyValue: true, Conflicts: 0 } && !_policy.Reserves(first) && !first.IsLastAttempt
+            ? ValueSource.StoredOrPending : ValueSource.Stored;
+        return await _leaderTurns.TakeAsync(first, source).ConfigureAwait(false);
+    }
+
+    private async Task<(ByteString Reservation, SharedCommit Commit)> BeginAsync(Turn first, CommitCalls calls,
+        LeaderTurn? leaderTurn)
+    {
+        if (!_policy.Reserves(first)) return (ByteString.Empty, new SharedCommit(first, null, leaderTurn));
         List<Turn> next;
         lock (table.Gate)
         {
@@ -94,7 +110,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         await WatchAsync(reserving).ConfigureAwait(false);
         var reservation = await reserving.ConfigureAwait(false);
         if (reservation.IsEmpty) _policy.Suspend();
-        return (reservation, new SharedCommit(first, reservation.IsEmpty ? null : intervals));
+        return (reservation, new SharedCommit(first, reservation.IsEmpty ? null : intervals, leaderTurn));
     }
 
     private async Task CollectAsync(Turn first, SharedCommit commit)
@@ -105,7 +121,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         {
             var cancellation = turn.Run.Cancellation;
             Task finishing = turn.Finished.WaitAsync(StallTimeout, time, cancellation);
-            turn.Start(commit);
+            if (!turn.TryStart(commit)) continue;
             await finishing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (cancellation.IsCancellationRequested) turn.Decide(TurnOutcome.Dismissed);
             else if (turn.Finished.IsCompleted) Collect(await turn.Finished.ConfigureAwait(false), commit);
@@ -120,6 +136,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
     private void Collect(FinishedAttempt finished, SharedCommit commit)
     {
         var (turn, attempt, _) = finished;
+        _leaderTurns.Observe(attempt);
         // A retry is exempt, because a body may use different keys each time.
         if (!turn.IsRetry && !turn.IsLastAttempt && !commit.Covers(attempt.ContestableKeys))
         {
@@ -137,7 +154,8 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         bool isValid;
         try
         {
-            var committing = calls.CommitAsync(commit.Reads, commit.Writes, commit.Fence, reservation);
+            var committing = calls.CommitAsync(commit.Reads, commit.Writes, commit.Fence, reservation,
+                commit.LeaderTurn);
             await WatchAsync(committing).ConfigureAwait(false);
             isValid = await committing.ConfigureAwait(false);
         }
@@ -152,7 +170,8 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         if (members.Count == 0) return false;
         lock (table.Gate)
         {
-            var isContended = members.Count > 1 || _waiting.Count > 0 || !isValid || !reservation.IsEmpty;
+            var isContended = members.Count > 1 || _waiting.Count > 0 || !isValid || !reservation.IsEmpty
+                || commit.LeaderTurn is { IsContended: true };
             if (isContended && keys.Exists(commit.Updates)) Heat();
         }
         if (isValid)
@@ -163,6 +182,7 @@ internal sealed class TurnQueue(HotKeys table, KvKeyspace keyspace, List<KvBytes
         else
         {
             _policy.Conflicted();
+            _leaderTurns.Conflicted();
             foreach (var member in members.Reverse()) Repeat(member, member.Turn.Need);
         }
         return !commit.Reads.IsEmpty || !commit.Writes.IsEmpty;

@@ -1,0 +1,84 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Internal.Transactions.Turns;
+
+/// <summary>
+/// Takes turns at a key's leader for the commits of one <see cref="TurnQueue"/>. A turn costs a round trip, so the
+/// queue takes turns only while other clients use the key. Not thread-safe.
+/// </summary>
+internal sealed class LeaderTurns(KvKeyspace keyspace, TimeProvider time)
+{
+    /// <summary>The cluster version from which the nodes grant turns.</summary>
+    private const uint TurnsVersion = 4;
+
+    /// <summary>The nodes' limit on the keys whose pending values a request asks for.</summary>
+    private const int PendingKeysMax = 16;
+
+    /// <summary>After so many turns in a row without contention, the queue commits without them.</summary>
+    private const int UncontendedTurnsMax = 8;
+
+    /// <summary>A node sends a heartbeat every 500 ms while the caller waits.</summary>
+    private static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(2);
+
+    private int _turnsLeft = UncontendedTurnsMax;
+
+    /// <summary>The keys that the last body read, which the next one probably reads too.</summary>
+    private List<KvBytes> _usualKeys = [];
+
+    /// <summary>Records a closed attempt. Revisions and scans cannot be predicted from commits in progress.</summary>
+    public void Observe(TransactionAttempt attempt) =>
+        _usualKeys = attempt.HasReadMetadata ? [] : [.. attempt.ReadKeys.Take(PendingKeysMax)];
+
+    public void Conflicted() => _turnsLeft = UncontendedTurnsMax;
+
+    /// <summary>Waits for a turn. A failure is not retried, because the commit is safe without a turn.</summary>
+    /// <param name="first">The first turn of the commit.</param>
+    /// <param name="source">What the bodies may read.</param>
+    /// <returns>The turn, or null if the commit must run without one.</returns>
+    public async Task<LeaderTurn?> TakeAsync(Turn first, ValueSource source)
+    {
+        var client = keyspace.Client;
+        if (_turnsLeft == 0 || client.Dispatcher.Topology.ClusterVersion < TurnsVersion) return null;
+        var request = new TakeTurnRequest { Keyspace = keyspace.Name, Key = ByteString.CopyFrom(first.Key.Span) };
+        if (source == ValueSource.StoredOrPending && _usualKeys.Count is > 0 and < PendingKeysMax)
+            request.PendingKeys.Add(_usualKeys.Union([first.Key]).Select(key => ByteString.CopyFrom(key.Span)));
+        var calls = new RepeatedCalls(client);
+        var group = client.Dispatcher.Topology.Current.Find(keyspace.Name, first.Key.Span)?.Group.GroupId ?? 0;
+        AsyncServerStreamingCall<TakeTurnResponse>? call = null;
+        try
+        {
+            call = new Kv.KvClient(calls.InvokerTo(calls.AddressFor(group, attempt: 0)))
+                .TakeTurn(request, deadline: DateTime.UtcNow + first.Run.Timeout);
+            var grant = await ReadGrantAsync(call.ResponseStream).ConfigureAwait(false);
+            _turnsLeft = grant.Contended ? UncontendedTurnsMax : _turnsLeft - 1;
+            _ = ReadToEndAsync(call.ResponseStream);
+            return new LeaderTurn(first.Key, grant, call);
+        }
+        catch (Exception e) when (e is RpcException or InvalidOperationException or IOException
+            or OperationCanceledException)
+        {
+            // If the cause persists, the next read or commit reports it.
+            call?.Dispose();
+            Log.NoTurn(client.Dispatcher.Log, e.Message);
+            _turnsLeft = 0;
+            return null;
+        }
+    }
+
+    /// <summary>Lets the call complete normally. How it completes does not matter once the turn is granted.</summary>
+    private static async Task ReadToEndAsync(IAsyncStreamReader<TakeTurnResponse> responses) =>
+        await ((Task)responses.MoveNext(CancellationToken.None)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private async Task<TakeTurnResponse> ReadGrantAsync(IAsyncStreamReader<TakeTurnResponse> responses)
+    {
+        while (true)
+        {
+            using var silence = new CancellationTokenSource(HeartbeatTimeout, time);
+            if (!await responses.MoveNext(silence.Token).ConfigureAwait(false))
+                throw new IOException("The node closed the call without granting a turn.");
+            if (responses.Current.Turn != 0) return responses.Current;
+        }
+    }
+}

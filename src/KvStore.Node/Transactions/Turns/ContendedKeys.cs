@@ -1,0 +1,38 @@
+using KvStore.StateMachine;
+
+namespace KvStore.Node.Transactions.Turns;
+
+/// <summary>
+/// The keys whose gets advise the caller to take a turn. Every get asks, so a lookup takes no lock and allocates
+/// nothing. Keys with the same slot displace each other, which costs their readers a conflict. Any thread may read,
+/// and only the worker of the calls writes.
+/// </summary>
+internal sealed class ContendedKeys
+{
+    private const int SlotCount = 1024;
+
+    private readonly KeyTurnQueue?[] _slots = new KeyTurnQueue?[SlotCount];
+    private int _count;
+
+    public bool Contains(KeyspaceId keyspace, ReadOnlySpan<byte> key) => Volatile.Read(ref _count) > 0
+        && Volatile.Read(ref SlotOf(key)) is { } queue && queue.Keyspace == keyspace
+        && key.SequenceEqual(queue.Key.Span);
+
+    public void Add(KeyTurnQueue queue)
+    {
+        if (Interlocked.Exchange(ref SlotOf(queue.Key.Span), queue) is null) Interlocked.Increment(ref _count);
+    }
+
+    public void Remove(KeyTurnQueue queue)
+    {
+        if (Interlocked.CompareExchange(ref SlotOf(queue.Key.Span), null, queue) == queue)
+            Interlocked.Decrement(ref _count);
+    }
+
+    private ref KeyTurnQueue? SlotOf(ReadOnlySpan<byte> key)
+    {
+        var hash = default(HashCode);
+        hash.AddBytes(key);
+        return ref _slots[hash.ToHashCode() & (SlotCount - 1)];
+    }
+}

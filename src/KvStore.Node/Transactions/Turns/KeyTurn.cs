@@ -1,0 +1,37 @@
+using Google.Protobuf;
+using KvStore.Raft;
+
+namespace KvStore.Node.Transactions.Turns;
+
+/// <summary>One caller's place in a <see cref="KeyTurnQueue"/>. Disposing it gives up the place or the turn.</summary>
+internal sealed class KeyTurn(ulong id, IReadOnlyList<ByteString> pendingKeys, MonotonicTime deadline,
+    Action<KeyTurn> release) : IDisposable
+{
+    private readonly TaskCompletionSource<TurnGrant> _granted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public ulong Id => id;
+
+    public IReadOnlyList<ByteString> PendingKeys => pendingKeys;
+
+    public MonotonicTime Deadline => deadline;
+
+    /// <summary>Faults with <see cref="NodeException"/>.</summary>
+    public Task<TurnGrant> Granted => _granted.Task;
+
+    /// <summary>Completes when a granted turn has been handed on, released or has expired.</summary>
+    public Task Ended => _ended.Task;
+
+    public void Grant(TurnGrant grant) => _granted.SetResult(grant);
+
+    public void Fail(NodeError error) => _granted.SetException(new NodeException(error));
+
+    public void Cancel() => _granted.SetCanceled();
+
+    public void End() => _ended.SetResult();
+
+    public void Dispose()
+    {
+        if (!Ended.IsCompleted) release(this);
+    }
+}

@@ -1,0 +1,125 @@
+using Google.Protobuf;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine;
+
+namespace KvStore.Node.Transactions.Turns;
+
+/// <summary>The turns of one key. Only the worker of the calls uses it.</summary>
+/// <remarks>
+/// A holder gives up its turn when its commit is proposed. The next waiter starts at once if it can work with the
+/// values that the pending commits will store, so that several commits share a consensus round. Otherwise it starts
+/// when they have been decided. A commit that fails takes the commits behind it along, so the number of pending commits
+/// grows with the number of successes in a row.
+/// </remarks>
+internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
+{
+    private const int SuccessesPerPendingCommit = 4;
+    private const int PendingCommitsMax = 32;
+    private const int WriteLeadMax = 8;
+
+    private readonly LinkedList<KeyTurn> _waiters = [];
+
+    /// <summary>The commits that have been proposed but not decided, oldest first.</summary>
+    private readonly List<TurnCommit> _pending = [];
+    private KeyTurn? _holder;
+    private MonotonicTime _expiresAt;
+    private int _successes = SuccessesPerPendingCommit;
+
+    /// <summary>By how many the recent commits that wrote the key outnumber those that only read it.</summary>
+    private int _writeLead;
+
+    public KeyspaceId Keyspace => keyspace;
+
+    public ByteString Key => key;
+
+    public required GroupReplica Replica { get; set; }
+
+    public int WaiterCount => _waiters.Count;
+
+    public bool IsEmpty => _holder is null && _waiters.Count == 0 && _pending.Count == 0;
+
+    /// <summary>Readers alone must not keep a key contended, because they can run concurrently.</summary>
+    public bool IsContended => _writeLead > 0;
+
+    public void Add(KeyTurn turn) => _waiters.AddLast(turn);
+
+    /// <summary>Removes a turn whose caller has left, whether it is waiting or has been granted.</summary>
+    public void Release(KeyTurn turn)
+    {
+        if (_holder == turn) EndTurn();
+        else if (_waiters.Remove(turn)) turn.Cancel();
+    }
+
+    /// <summary>Ends the turn that a proposed commit names, unless it has already expired.</summary>
+    public void HandOn(TurnCommit commit)
+    {
+        if (_holder?.Id != commit.Turn) return;
+        EndTurn();
+        _writeLead = Math.Clamp(_writeLead + (commit.WritesKey ? 1 : -1), 0, WriteLeadMax);
+        _pending.Add(commit);
+        // The outcome may have been reported before this call.
+        if (commit.IsDecided) Settle(commit);
+    }
+
+    public void Settle(TurnCommit commit)
+    {
+        if (!_pending.Remove(commit)) return;
+        _successes = commit.HasSucceeded ? Math.Min(_successes + 1, SuccessesPerPendingCommit * PendingCommitsMax) : 0;
+    }
+
+    public void GrantNext(MonotonicTime expiresAt)
+    {
+        if (_holder is not null || _waiters.First?.Value is not { } next || PendingValuesFor(next) is not { } values)
+            return;
+        _waiters.RemoveFirst();
+        (_holder, _expiresAt) = (next, expiresAt);
+        next.Grant(new TurnGrant(next.Id, IsContended, values));
+    }
+
+    public void Expire(MonotonicTime now)
+    {
+        if (now >= _expiresAt) EndTurn();
+        foreach (var late in _waiters.Where(waiter => now > waiter.Deadline).ToList())
+        {
+            _waiters.Remove(late);
+            late.Fail(new NodeError(NodeErrorCode.DeadlineExceeded,
+                "the deadline passed while earlier transactions had their turns on the key"));
+        }
+    }
+
+    public void Abandon(NodeError error)
+    {
+        EndTurn();
+        foreach (var waiter in _waiters) waiter.Fail(error);
+        _waiters.Clear();
+        _pending.Clear();
+    }
+
+    private void EndTurn()
+    {
+        _holder?.End();
+        _holder = null;
+    }
+
+    /// <returns>Null if the waiter cannot start before more commits have been decided.</returns>
+    private Dictionary<ByteString, ByteString>? PendingValuesFor(KeyTurn waiter)
+    {
+        if (_pending.Count == 0) return [];
+        if (waiter.PendingKeys.Count == 0 || _pending.Count > _successes / SuccessesPerPendingCommit) return null;
+        // Commits across groups hold their key locks one at a time, so more of them would only wait for the locks.
+        if (_pending.Count > 1 && _pending.Exists(commit => commit.SpansGroups)) return null;
+        Dictionary<ByteString, ByteString> values = [];
+        foreach (var commit in _pending)
+        {
+            if (commit.Values is not { } written) return null;
+            foreach (var wanted in waiter.PendingKeys)
+            {
+                if (!written.TryGetValue(wanted, out var value)) continue;
+                if (value is null) return null;
+                values[wanted] = value;
+            }
+        }
+        return values;
+    }
+}

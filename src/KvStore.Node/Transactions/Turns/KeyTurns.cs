@@ -1,0 +1,115 @@
+using Google.Protobuf;
+using KvStore.Node.Calls;
+using KvStore.Node.Replicas;
+using KvStore.Node.Time;
+using KvStore.Raft;
+using KvStore.StateMachine;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Transactions.Turns;
+
+/// <summary>
+/// Lets interactive transactions on a contended key run one after another, in order of arrival at the key's leader.
+/// Turns are advisory: they are not replicated and hold up no read or write, and the conditions of each commit provide
+/// the isolation. The queues belong to the worker of the calls.
+/// </summary>
+internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSource time)
+{
+    /// <summary>The number of keys whose pending values one turn can ask for.</summary>
+    public const int PendingKeysMax = 16;
+
+    private const int WaitersMax = 10_000;
+
+    private readonly Dictionary<(KeyspaceId, ByteString), KeyTurnQueue> _queues = [];
+    private ulong _lastId;
+
+    public ContendedKeys Contended { get; } = new();
+
+    public bool IsEmpty => _queues.Count == 0;
+
+    /// <summary>Queues for a key of the range. Thread-safe.</summary>
+    /// <param name="pendingKeys">The keys whose values the caller can take from commits in progress.</param>
+    /// <exception cref="NodeException">The request is invalid, or this node is not the leader.</exception>
+    public KeyTurn Take(RangeDescriptor range, ByteString key, IReadOnlyList<ByteString> pendingKeys,
+        MonotonicTime deadline)
+    {
+        if (pendingKeys.Count > PendingKeysMax)
+            throw Error(NodeErrorCode.InvalidArgument,
+                $"pending_keys: {pendingKeys.Count} keys; the limit is {PendingKeysMax}");
+        if (view().Map is not { ClusterVersion: >= ClusterVersions.Turns })
+            throw Error(NodeErrorCode.FailedPrecondition,
+                $"a turn requires cluster version {ClusterVersions.Turns}: run kvctl cluster upgrade");
+        var replica = view().Find(range.Group)
+            ?? throw Error(NodeErrorCode.NotLeader, $"this node has no replica of group {range.Group}");
+        if (!replica.View.IsLeader) throw new NodeException(replica.NotLeaderError());
+        var turn = new KeyTurn(Interlocked.Increment(ref _lastId), pendingKeys, deadline,
+            released => Post(range.Keyspace, key, queue => queue.Release(released)));
+        calls.Post(() => Add(turn, replica, range.Keyspace, key));
+        return turn;
+    }
+
+    /// <summary>Proposes a transaction that names a turn, and then hands the turn on. Thread-safe.</summary>
+    public void Commit(WriteBatch batch, Action<WriteBatch> propose)
+    {
+        var keyspace = view().Map?.Find(batch.Commands.Route.Range)?.Keyspace;
+        var commit = new TurnCommit(batch, decided =>
+        {
+            if (keyspace is { } known) Post(known, decided.Key, queue => queue.Settle(decided));
+        })
+        {
+            Commands = batch.Commands, Deadline = batch.Deadline,
+        };
+        // The commit of the next turn must follow this one in the log.
+        propose(commit);
+        if (keyspace is { } found) Post(found, commit.Key, queue => queue.HandOn(commit));
+    }
+
+    /// <summary>Ends overdue turns, and dismisses the waiters that cannot be served any longer.</summary>
+    public void Expire(MonotonicTime now)
+    {
+        foreach (var queue in _queues.Values.ToList())
+        {
+            if (queue.Replica.View.IsLeader) queue.Expire(now);
+            else queue.Abandon(queue.Replica.NotLeaderError());
+            Advance(queue);
+        }
+    }
+
+    public void Abandon(NodeError error)
+    {
+        foreach (var queue in _queues.Values) queue.Abandon(error with { OutcomeUnknown = false });
+    }
+
+    private void Add(KeyTurn turn, GroupReplica replica, KeyspaceId keyspace, ByteString key)
+    {
+        if (!_queues.TryGetValue((keyspace, key), out var queue))
+            _queues.Add((keyspace, key), queue = new KeyTurnQueue(keyspace, key) { Replica = replica });
+        // The key may have moved to another group of this node.
+        queue.Replica = replica;
+        if (queue.WaiterCount < WaitersMax) queue.Add(turn);
+        else
+            turn.Fail(new NodeError(NodeErrorCode.ResourceExhausted,
+                $"{WaitersMax} transactions are already waiting for a turn on this key; try again later")
+            {
+                RetryAfter = TimeSpan.FromMilliseconds(100),
+            });
+        Advance(queue);
+    }
+
+    private void Post(KeyspaceId keyspace, ByteString key, Action<KeyTurnQueue> change) => calls.Post(() =>
+    {
+        if (!_queues.TryGetValue((keyspace, key), out var queue)) return;
+        change(queue);
+        Advance(queue);
+    });
+
+    private void Advance(KeyTurnQueue queue)
+    {
+        queue.GrantNext(expiresAt: time.Now + calls.RoundTrips.Stretch(KeyLockTimes.TurnLifetime));
+        if (queue is { IsContended: true, IsEmpty: false }) Contended.Add(queue);
+        else Contended.Remove(queue);
+        if (queue.IsEmpty) _queues.Remove((queue.Keyspace, queue.Key));
+    }
+
+    private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
+}

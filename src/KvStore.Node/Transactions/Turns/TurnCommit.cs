@@ -1,0 +1,74 @@
+using Google.Protobuf;
+using KvStore.Raft;
+using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Entries;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Transactions.Turns;
+
+/// <summary>Wraps the batch of a transaction that names a turn, so that the turn's queue learns the outcome.</summary>
+internal sealed class TurnCommit : WriteBatch
+{
+    /// <summary>The values of a larger commit are not passed to the next turn.</summary>
+    private const int BytesMax = 64 << 10;
+
+    private readonly WriteBatch _batch;
+    private readonly Action<TurnCommit> _decided;
+    private volatile bool _isDecided;
+
+    /// <param name="batch">A batch whose only command is the transaction.</param>
+    /// <param name="decided">Is called before the caller is answered.</param>
+    public TurnCommit(WriteBatch batch, Action<TurnCommit> decided)
+    {
+        (_batch, _decided) = (batch, decided);
+        var commands = RangeCommandsView.Read(batch.Commands.Bytes.Span).Commands;
+        var hasCommand = commands.MoveNext();
+        Invariant.That(hasCommand, "a validated batch has a command");
+        var transaction = Transaction.Parser.ParseFrom(commands.Current.Transaction);
+        (Turn, Key) = (transaction.Turn, transaction.Compares.FirstOrDefault()?.Key ?? ByteString.Empty);
+        WritesKey = transaction.Success.Any(operation => (operation.Put?.Key ?? operation.Delete?.Key) == Key);
+        if (batch.Commands.Bytes.Length <= BytesMax && transaction.Success.All(operation => operation.Put is not null))
+            Values = transaction.Success.Select(operation => operation.Put)
+                .ToDictionary(put => put.Key, put => put.HasIncrement || put.KeepValue ? null : put.Value);
+    }
+
+    public ulong Turn { get; }
+
+    /// <summary>The key of the first condition, which is that of the turn.</summary>
+    public ByteString Key { get; }
+
+    public bool WritesKey { get; }
+
+    /// <summary>
+    /// The values that a success stores, with null for a value that depends on the stored one. The property is null if
+    /// the commit is large or has other operations than puts.
+    /// </summary>
+    public Dictionary<ByteString, ByteString?>? Values { get; }
+
+    public bool SpansGroups { get; set; }
+
+    public bool IsDecided => _isDecided;
+
+    /// <summary>Valid once <see cref="IsDecided"/> is set. An unknown outcome counts as a failure.</summary>
+    public bool HasSucceeded { get; private set; }
+
+    public override void Applied(ReadOnlySpan<CommandResult> results)
+    {
+        Decide(results[0] is { Status: CommandStatus.Ok, Succeeded: true });
+        _batch.Times = Times;
+        _batch.Applied(results);
+    }
+
+    public override void Failed(NodeError error)
+    {
+        Decide(hasSucceeded: false);
+        _batch.Failed(error);
+    }
+
+    private void Decide(bool hasSucceeded)
+    {
+        HasSucceeded = hasSucceeded;
+        _isDecided = true;
+        _decided(this);
+    }
+}

@@ -1,0 +1,59 @@
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Node.Time;
+using KvStore.Node.Transactions.Turns;
+using KvStore.Protocol.V1;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
+
+namespace KvStore.Server.Keys;
+
+/// <summary>Implements Kv.TakeTurn. The turn lasts no longer than the call, which the key's leader serves.</summary>
+internal sealed class TurnService(KvNode node, RangeResolver ranges, Router router, RequestLimits limits,
+    ITimeSource time)
+{
+    /// <summary>Heartbeats let a caller distinguish a long queue from an unresponsive node.</summary>
+    private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromMilliseconds(500);
+
+    public Task TakeAsync(TakeTurnRequest request, IServerStreamWriter<TakeTurnResponse> responses,
+        ServerCallContext context)
+    {
+        foreach (var key in request.PendingKeys.Prepend(request.Key)) limits.CheckKey(key);
+        return router.ServeAsync(context, new Routing(ReplicaWanted.Leader, CallEffect.Reads),
+            () => ranges.Resolve(request.Keyspace, request.Key.Span, null), static range => range.Group,
+            range => HoldAsync(range, request, responses, context),
+            async (channel, options) =>
+            {
+                using var call = new Kv.KvClient(channel).TakeTurn(request, options);
+                while (await call.ResponseStream.MoveNext(context.CancellationToken).ConfigureAwait(false))
+                    await responses.WriteAsync(call.ResponseStream.Current).ConfigureAwait(false);
+                return true;
+            });
+    }
+
+    private async Task<bool> HoldAsync(RangeDescriptor range, TakeTurnRequest request,
+        IServerStreamWriter<TakeTurnResponse> responses, ServerCallContext context)
+    {
+        var cancellation = context.CancellationToken;
+        using var turn = node.Turns.Take(range, request.Key, request.PendingKeys, CallTime.Deadline(context, time));
+        Task granted = turn.Granted;
+        while (true)
+        {
+            await granted.WaitAsync(HeartbeatInterval, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellation.ThrowIfCancellationRequested();
+            if (granted.IsCompleted) break;
+            await responses.WriteAsync(new TakeTurnResponse()).ConfigureAwait(false);
+        }
+        await responses.WriteAsync(ResponseOf(await turn.Granted.ConfigureAwait(false))).ConfigureAwait(false);
+        await turn.Ended.WaitAsync(cancellation).ConfigureAwait(false);
+        return true;
+    }
+
+    private static TakeTurnResponse ResponseOf(TurnGrant grant) => new()
+    {
+        Turn = grant.Turn, Contended = grant.IsContended,
+        Pending = { grant.PendingValues.Select(each => new KeyValue { Key = each.Key, Value = each.Value }) },
+    };
+}
