@@ -7,15 +7,26 @@ namespace KvStore.Backup.Clusters;
 /// <param name="Ranges">The first part of a read of each range, by range id.</param>
 internal sealed record ClusterSurvey(string ClusterId, IReadOnlyDictionary<ulong, KvRangePart> Ranges)
 {
+    private const int RangesAtOnce = 16;
+
+    private static readonly KvBytes HighKey = new(new byte[] { 0xFF, 0xFF, 0xFF, 0xFF });
+
     public bool IsEmpty => Ranges.Values.All(part => part.RangeKeys == 0);
 
     public static async Task<ClusterSurvey> TakeAsync(IBackupCluster cluster, string clusterId,
         IEnumerable<KvRangePlace> ranges, CancellationToken cancellationToken)
     {
         var parts = new Dictionary<ulong, KvRangePart>();
-        foreach (var range in ranges)
-            parts[range.Id] = await cluster.ReadRangeAsync(range, 0, default, cancellationToken)
-                .FirstAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var some in ranges.Chunk(RangesAtOnce))
+        {
+            var read = await Task.WhenAll(some.Select(ReadAsync)).ConfigureAwait(false);
+            foreach (var (range, part) in some.Zip(read)) parts[range.Id] = part;
+        }
         return new ClusterSurvey(clusterId, parts);
+
+        // The read starts at the range's end, because the node would otherwise send a window of keys that nobody needs.
+        Task<KvRangePart> ReadAsync(KvRangePlace range) => cluster
+            .ReadRangeAsync(range, 0, range.Keys.End.Length > 0 ? range.Keys.End : HighKey, cancellationToken)
+            .FirstAsync(cancellationToken).AsTask();
     }
 }

@@ -280,15 +280,9 @@ internal sealed class FullBackupWriter(IBackupCluster cluster, IBackupStorage st
     /// <summary>Grants a short lease in each group. A restored cluster issues only lease ids after these.</summary>
     private async Task<List<ulong>> GrantProbeLeasesAsync(KvClusterMap map, CancellationToken cancellationToken)
     {
-        var newest = new List<ulong>();
-        foreach (var place in map.Ranges.DistinctBy(place => place.Group))
-        {
-            var near = place.Keys.Start.Length > 0 ? place.Keys.Start : "\0";
-            var lease =
-                await cluster.GrantAsync(Client.Leases.KvLeases.TimeToLiveMin, place.Keyspace, near, cancellationToken)
-                    .ConfigureAwait(false);
-            newest.Add(lease.Value);
-        }
-        return newest;
+        var grants = map.Ranges.DistinctBy(place => place.Group).Select(place => cluster.GrantAsync(
+            Client.Leases.KvLeases.TimeToLiveMin, place.Keyspace, place.Keys.Start.Length > 0 ? place.Keys.Start : "\0",
+            cancellationToken));
+        return [.. (await Task.WhenAll(grants).ConfigureAwait(false)).Select(lease => lease.Value)];
     }
 }

@@ -1,0 +1,19 @@
+using KvStore.Backup.Clusters;
+
+namespace KvStore.Cli.Tests.SimulatedBackups;
+
+public sealed class ClusterSurveyTests
+{
+    [Fact]
+    public void A_survey_counts_the_keys_without_reading_them()
+    {
+        using var scene = new BackupScene(1);
+        foreach (var key in (string[])["a", "h", "z"])
+            BackupScene.Done(scene.Cluster.PutAsync("default", key, "1", null, default));
+
+        var survey = BackupScene.Done(ClusterSurvey.TakeAsync(scene.Cluster, "", scene.Cluster.Ranges, default));
+
+        Assert.InRange(survey.Ranges.Values.Sum(part => part.RangeKeys), 3, long.MaxValue);
+        Assert.Empty(survey.Ranges.Values.SelectMany(part => part.Entries));
+    }
+}
