@@ -42,7 +42,8 @@ public interface IKvKeyspaces
     /// The nodes cannot meet the policy, or the cluster version is too low.
     /// </exception>
     Task<KvKeyspaceInfo> PlaceAsync(string name, KvPlacement? placement,
-        CancellationToken cancellationToken = default) => throw new NotSupportedException();
+        CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(PlaceAsync)}.");
 
     /// <summary>
     /// Deletes a keyspace with all its keys and their history, and returns when the name can be used again. Only a

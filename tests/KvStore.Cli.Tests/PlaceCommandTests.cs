@@ -11,7 +11,7 @@ public sealed class PlaceCommandTests
     private static readonly KvPlacement InEurope = new() { LeaderRegions = ["eu"], Replicas = 1 };
 
     [Fact]
-    public async Task A_policy_is_set_awaited_shown_and_cleared()
+    public async Task A_policy_is_set_awaited_shown_cleared_and_reported_when_violated()
     {
         await using var cluster = await StartAsync("eu", "us", "ap");
         await cluster.Client.Keyspaces.CreateAsync("orders");
@@ -24,8 +24,15 @@ public sealed class PlaceCommandTests
         Assert.Equal([(2UL, false), (3UL, true)], group.Replicas.Select(each => (each.Node, each.IsReadReplica)));
         Assert.Equal(1, group.DesiredVoters);
         Assert.Equal("orders us none 1 ap met ", await PlaceAsync(""));
+        Assert.Contains("only a read replica",
+            (await CliRun.OfAsync(["transfer", $"{group.Id}", "3"], cluster.Endpoints[0])).Error);
         Assert.Equal("orders  none   none ", await PlaceAsync("--clear"));
         await cluster.Client.Keyspace("orders").PutAsync("a", "2");
+
+        await PlaceAsync("--leader-region us --survive region --wait");
+        await cluster.Nodes[1].StopAsync();
+        Assert.Contains("the placement policy of 'orders' is not met",
+            (await CliRun.OfAsync(["cluster", "status"], cluster.Endpoints[0])).Error);
 
         async Task<string> PlaceAsync(string options)
         {

@@ -84,8 +84,11 @@ internal sealed record RecoveryPlan(IReadOnlyList<RecoveryPlan.Step> Steps)
         var gone = map.Groups.Where((_, i) => steps[i] is null).Select(group => group.Id).ToList();
         if (gone.Count == 0) return new RecoveryPlan([.. steps.OfType<Step>()]);
         var ranges = map.Ranges.Where(range => gone.Contains(range.Group)).Select(range => range.Id).Order().ToList();
+        var hasReaders = map.Groups.Any(group => gone.Contains(group.Id)
+            && group.Replicas.Any(replica => replica.IsReadReplica && !lost.Contains(replica.Node)));
         throw new CommandException(ExitCode.Error,
-            $"no replica is left of {Named("group", gone)}{(ranges.Count == 0 ? "" : $" ({Named("range", ranges)})")}: "
+            $"no {(hasReaders ? "voting " : "")}replica is left of {Named("group", gone)}"
+            + $"{(ranges.Count == 0 ? "" : $" ({Named("range", ranges)})")}: "
             + "that data can only be restored from a backup. Nothing has changed");
 
         static string Named(string kind, List<ulong> ids) =>

@@ -17,7 +17,7 @@ internal sealed class FollowerProgress
     /// <summary>When a member last answered a heartbeat of this leader.</summary>
     private readonly SortedDictionary<ReplicaId, MonotonicTime> _heard = [];
 
-    private readonly Dictionary<ReplicaId, uint> _led = [];
+    private readonly Dictionary<ReplicaId, (uint GroupsLed, bool Declines)> _reported = [];
 
     /// <summary>When this replica became the leader.</summary>
     private MonotonicTime _since;
@@ -29,11 +29,11 @@ internal sealed class FollowerProgress
         _heard.Clear();
     }
 
-    public void ObserveHeartbeat(RaftMessage message, Term term, uint groupsLed, MonotonicTime now)
+    public void ObserveHeartbeat(RaftMessage message, Term term, GroupMessage status, MonotonicTime now)
     {
         if (message.Kind != MessageKind.HeartbeatResponse || message.Term != term) return;
         _heard[message.From] = now;
-        _led[message.From] = groupsLed;
+        _reported[message.From] = (status.GroupsLed, status.DeclinesLeadership || status.DiskFull);
     }
 
     /// <summary>Whether the replica has answered a heartbeat within that time.</summary>
@@ -41,7 +41,10 @@ internal sealed class FollowerProgress
         _heard.TryGetValue(replica, out var heard) && now - heard < within;
 
     /// <summary>The number of groups that the replica's node leads, as last reported.</summary>
-    public uint LedByNodeOf(ReplicaId replica) => _led.GetValueOrDefault(replica);
+    public uint LedByNodeOf(ReplicaId replica) => _reported.GetValueOrDefault(replica).GroupsLed;
+
+    /// <summary>Whether the replica last reported that it could not serve as the leader.</summary>
+    public bool DeclinesLeadership(ReplicaId replica) => _reported.GetValueOrDefault(replica).Declines;
 
     /// <summary>How long this replica has been the leader.</summary>
     public TimeSpan LeadsFor(MonotonicTime now) => now - _since;

@@ -12,6 +12,9 @@ namespace KvStore.Node.Consensus;
 /// </summary>
 internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, GroupTimes times, DriverServices services)
 {
+    /// <summary>Whether the node has begun to shut down.</summary>
+    public bool IsStopping { get; set; }
+
     public void Send(IReadOnlyList<RaftMessage> messages, LoopTurn turn)
     {
         var (group, disk) = (replica.Group, services.Wal.Disk);
@@ -28,6 +31,7 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
             if (kind == MessageKind.HeartbeatResponse)
             {
                 message.GroupsLed = (uint)services.Led.Count();
+                message.DeclinesLeadership = IsStopping || replica.Corruption is not null || !replica.HasCaughtUp;
                 if (group == GroupId.Meta) message.ClusterVersion = ClusterVersions.Newest;
             }
             turn.Frames.Add(node, message);

@@ -153,7 +153,7 @@ internal sealed class ReplicaDriver
             return;
         }
         _followers.Observe(decoded, _raft.Term);
-        _followers.ObserveHeartbeat(decoded, _raft.Term, message.GroupsLed, now);
+        _followers.ObserveHeartbeat(decoded, _raft.Term, message, now);
         _returning.Observe(decoded, _raft.Term, _raft.Commit, now);
         if (decoded.Kind == MessageKind.HeartbeatResponse && Replica.Group == GroupId.Meta)
             _leaderTasks.ObserveVersion(from, message.ClusterVersion, now);
@@ -259,6 +259,7 @@ internal sealed class ReplicaDriver
     /// </summary>
     public bool Drain(MonotonicTime now)
     {
+        _messages.IsStopping = true;
         if (_stopped || _transferUntil is not null || _raft.Role != RaftRole.Leader || !HasOtherVoter()) return false;
         _transferUntil = now + _services.Options.ElectionTimeoutMax;
         return _raft.TransferLeadership(_followers.Furthest(_raft.Configuration, Replica.Id), now);

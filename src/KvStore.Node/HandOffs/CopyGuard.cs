@@ -37,8 +37,8 @@ internal sealed class CopyGuard(OutgoingHandOff source, StepCalls steps, HandOff
         var map = services.View().Map!;
         var voters = map.Find(source.HandOff.SourceGroup)!.Replicas
             .Count(replica => replica.Kind == ReplicaKind.Voter && !map.IsLost(replica));
-        // A group has a surplus voter while one of its replicas moves, and the target's policy may ask for fewer.
-        var wanted = map.VotersOf(map.Find(source.HandOff.TargetGroup)?.Placement ?? PlacementPolicy.None);
+        // A group has a surplus voter while one of its replicas moves, and the keyspace's policy may ask for fewer.
+        var wanted = map.VotersOf(map.Find(source.HandOff.Source.Keyspace)?.Placement ?? PlacementPolicy.None);
         return wanted == 0 ? voters : Math.Min(voters, wanted);
     }
 

@@ -24,6 +24,7 @@ internal sealed class LeaderPreference(DriverServices services, FollowerProgress
         var successor = group.Voters
             .Where(voter => RankOf(map, group, voter.Node) < own && raft.Configuration.IsVoter(voter.Id)
                 && followers.IsHeard(voter.Id, now, services.Options.ElectionTimeoutMin)
+                && !followers.DeclinesLeadership(voter.Id)
                 && marks.IsCloseBehind(followers.Of(voter.Id), raft.ConfigurationIndexAt(raft.Commit), now))
             .MinBy(voter => (RankOf(map, group, voter.Node), followers.LedByNodeOf(voter.Id)));
         if (successor is not null && raft.TransferLeadership(successor.Id, now)) _next = now + RetryAfter;

@@ -20,14 +20,16 @@ internal static class Readiness
     /// <summary>
     /// Null when the node has the map, all its replicas run, know a leader, have caught up since the start, and hold
     /// the ranges that the map gives to their groups: whoever restarts one node after the other and waits for each
-    /// keeps two of three that can go on at once.
+    /// keeps two of three that can go on at once. Read replicas do not count, because the loss of their group's region
+    /// must not take a node with other keyspaces out of its load balancer.
     /// </summary>
     public static string? Reason(NodeId self, NodeView view)
     {
         if (view.Map is not { } map) return "there is no cluster map yet";
         foreach (var group in map.Groups)
         {
-            if (group.Replicas.All(replica => replica.Node != self) || IsBeingAdded(group, self, view)) continue;
+            if (group.Replicas.All(replica => replica.Node != self || replica.IsReadReplica)
+                || IsBeingAdded(group, self, view)) continue;
             if (view.Find(group.Id) is not { } local) return $"the replica of group {group.Id} is being created";
             if (local.StoppedReason is { } stopped) return $"the replica of group {group.Id} has stopped: {stopped}";
             if (local.View.Leader == NodeId.None) return $"group {group.Id} has no leader";
@@ -44,11 +46,11 @@ internal static class Readiness
     }
 
     /// <summary>
-    /// A group that balancing has just added serves no keys. Waiting for its first election would take healthy nodes
-    /// out of their load balancers.
+    /// A group that was just added for balancing or for a placement policy serves no keys. Waiting for its first
+    /// election would take healthy nodes out of their load balancers.
     /// </summary>
     private static bool IsBeingAdded(GroupDescriptor group, NodeId self, NodeView view) =>
-        view.Map!.Balancing != BalancingMode.Off && group.Id != GroupId.Meta
+        (view.Map!.Balancing != BalancingMode.Off || view.Map.Policies.Misplaced.Count > 0) && group.Id != GroupId.Meta
         && view.Find(group.Id) is null or { StartedEmpty: true, HasCaughtUp: false, StoppedReason: null }
         && group.Replicas.Any(replica => replica.Node == self && !replica.Joins)
         && view.Map.Ranges.All(range => range.Group != group.Id);

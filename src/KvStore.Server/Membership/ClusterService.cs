@@ -180,6 +180,9 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
         if (replicas.All(r => r.Node != target))
             throw Errors.ToRpc(
                 new NodeError(NodeErrorCode.NotFound, $"target_node: node {target} has no replica of group {group}"));
+        if (replicas.All(r => r.Node != target || r.IsReadReplica))
+            throw Errors.ToRpc(new NodeError(NodeErrorCode.FailedPrecondition,
+                $"target_node: node {target} has only a read replica of group {group}, which cannot lead"));
         if (node.Leads(group))
         {
             if (target != node.Id && !node.TransferLeadership(group, target))

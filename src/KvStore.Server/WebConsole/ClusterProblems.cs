@@ -31,6 +31,12 @@ internal static class ClusterProblems
         if (NodeReport.BackupAgeSeconds(reports) > BackupWarning.TotalSeconds)
             yield return new(false, "The continuous backup is behind.", "Make sure that `kvctl backup run` is running.",
                 "KvStoreBackupBehind");
+        var misplaced = reports.SelectMany(report => report.Gauges)
+            .Where(gauge => gauge is { Name: "kvstore_keyspace_placement_violated", Value: > 0 })
+            .Select(gauge => gauge.Labels["keyspace"]);
+        foreach (var keyspace in misplaced.Distinct())
+            yield return new(false, $"The placement policy of the keyspace {keyspace} is not met.",
+                $"Run `kvctl keyspace place {keyspace}` to see the reason.", "KvStorePlacementViolated");
         if (reports.Select(report => report.Status?.Version).OfType<string>().Distinct().Count() > 1)
             yield return new(false, "The nodes run different releases.",
                 "Upgrade the remaining nodes, then run `kvctl cluster upgrade`.", "KvStoreMixedVersions");

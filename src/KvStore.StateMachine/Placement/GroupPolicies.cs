@@ -55,8 +55,9 @@ internal sealed class GroupPolicies
     public ChangeClusterMap? Next(Func<NodeId, bool> isLive)
     {
         // Misplaced ranges leave first, because the new policy may give them fewer replicas than their own does.
-        if (_map.Groups.FirstOrDefault(group => group.Placement != IntendedFor(group) && !HasMisplaced(group))
-            is { } outdated)
+        // A range that is still arriving may turn out to be misplaced.
+        if (_map.Groups.FirstOrDefault(group => group.Placement != IntendedFor(group) && !HasMisplaced(group)
+            && _map.HandOffOf(group.Id) is null) is { } outdated)
             return Place(outdated, IntendedFor(outdated));
         if (Needed.FirstOrDefault(policy => !_map.Groups.Any(group => Serves(group, policy))) is not { } needed)
             return null;

@@ -64,7 +64,7 @@ internal static class NextChange
             ?? First(group => dead == NodeId.None ? null
                 : Replace(map, group, (voter, _) => voter.Node == dead, targets, silence))
             ?? First(group => !group.Voters.Any(IsDraining) ? null : Replace(map, group,
-                (voter, target) => IsDraining(voter) && !targets.Breaches(group, voter, target), targets, silence))
+                (voter, target) => IsDraining(voter) && !MustWait(group, voter, target), targets, silence))
             ?? First(group => group.Placement.IsNone ? null
                 : Replace(map, group, (voter, target) => targets.EffectOf(group, voter, target) < 0, targets, silence))
             ?? First(group => ReadReplicas.Next(map, group, targets, silence))
@@ -74,6 +74,11 @@ internal static class NextChange
             still.Select(need).FirstOrDefault(move => move is not null);
 
         bool IsDraining(ReplicaDescriptor voter) => map.Find(voter.Node) is not { State: NodeState.Active };
+
+        // If the remaining nodes can never meet the policy, waiting would block the drain forever.
+        bool MustWait(GroupDescriptor group, ReplicaDescriptor voter, NodeId target) =>
+            targets.Breaches(group, voter, target)
+            && PolicyRules.Shortage(map, group.Placement, PolicyRules.Hosts(map)) is null;
     }
 
     /// <summary>On the same node, when that is back with an empty disk.</summary>

@@ -4,6 +4,7 @@ using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Engine;
 using static KvStore.Node.Tests.Regions.PolicyLayoutTests;
 
 namespace KvStore.Node.Tests.Regions;
@@ -67,12 +68,43 @@ public sealed class PlacedClusterTests
         ReplicaDescriptor ReadReplica() => Assert.Single(world.Map.Find(group)!.Replicas, each => each.IsReadReplica);
     }
 
+    [Fact]
+    public void A_read_replica_without_a_leader_leaves_its_node_ready()
+    {
+        using var world = Start("eu us ap");
+        Place(world, Policy("eu", replicas: 1, readers: "us"));
+        world.Nodes[0].Kill();
+        world.Nodes[1].Kill();
+        world.Nodes[1].Start();
+        world.RunUntil(() => world.Nodes[1].Node.NotReadyReason is null, Enough,
+            () => world.Nodes[1].Node.NotReadyReason!);
+    }
+
+    [Fact]
+    public void Leadership_does_not_return_to_a_corrupt_replica()
+    {
+        using var world = Start("eu us ap");
+        world.Put("a", "1");
+        Place(world, Policy("eu", SurvivalGoal.Region));
+        // Without the third voter, the rebuild of the corrupt replica is cancelled.
+        var (group, preferred) = (world.RangeOf("a").Group, world.Nodes[0]);
+        world.Nodes[2].Kill();
+        world.RunFor(TimeSpan.FromSeconds(3));
+        world.Run(preferred.Node.Reads.InspectAsync(group, ReadConsistency.Stale, static (_, replica) => replica,
+            default).AsTask()).ReportDamage(new RecordDamagedException("a record is corrupt") { IsConfined = true });
+        world.RunUntil(() => world.LeaderOf(group) == world.Nodes[1], Enough);
+        var term = preferred.Node.TermOf(group);
+        world.RunFor(TimeSpan.FromSeconds(12));
+        Assert.Equal(term, preferred.Node.TermOf(group));
+    }
+
     private static VirtualCluster Start(string nodes)
     {
         var regions = nodes.Split(' ');
         var world = VirtualCluster.Started(seed: 1, regions.Length, options => options with
         {
             Founders = [.. options.Founders.Select((founder, i) => founder with { Region = regions[i] })],
+            MoveBackAfter = TimeSpan.FromSeconds(3),
         });
         world.Network.Regions = new RegionLayout(["eu", "us", "ap"], TimeSpan.FromMilliseconds(60));
         return world;

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Tests.Regions;
 
@@ -101,6 +102,42 @@ public sealed class PolicyLayoutTests
         // The read replica becomes the voter.
         Assert.Null(cluster.Drain(2));
         Assert.Equal("ap sa us", cluster.LayoutOf(KeyspaceId.Default));
+    }
+
+    [Fact]
+    public void A_drain_does_not_wait_for_a_policy_that_cannot_be_met()
+    {
+        var cluster = new PlacedMap("eu eu eu us us");
+        Assert.Null(cluster.Place(Policy("eu", Zone)));
+        Assert.Null(cluster.Request(new() { SetNodeLocation = new() { NodeId = 3, Region = "us", Zone = "z3" } }));
+        Assert.Null(cluster.Drain(1));
+        Assert.Equal("eu us us", cluster.LayoutOf(KeyspaceId.Default));
+    }
+
+    [Fact]
+    public void A_group_keeps_its_policy_while_a_range_arrives()
+    {
+        var cluster = new PlacedMap("eu us ap");
+        Change(new() { CreateKeyspace = new() { Name = "orders" } });
+        var orders = cluster.Map.Resolve(cluster.Map.FindKeyspace("orders")!.Id, default)!;
+        var target = cluster.Map.Groups.Skip(1).First(group =>
+            cluster.Map.Ranges.All(range => range.Group != group.Id || range.Keyspace == KeyspaceId.Default)).Id;
+        Change(new()
+        {
+            BeginHandOff = new()
+            {
+                Route = new() { RangeId = orders.Id.Value, Epoch = orders.Epoch }, TargetGroup = target.Value,
+            },
+        });
+        Change(new() { PlaceKeyspace = new() { Id = KeyspaceId.Default.Value, Placement = new() { Replicas = 1 } } });
+        while (cluster.Map.Policies.Next(static _ => true) is { } next) Change(next);
+        Assert.True(cluster.Map.Find(target)!.Placement.IsNone);
+
+        cluster.Settle();
+        Assert.Null(cluster.Violation);
+        Assert.Equal("ap eu us", cluster.LayoutOf(orders.Keyspace));
+
+        void Change(ChangeClusterMap change) => cluster.Map = ClusterMapChanges.Apply(cluster.Map, change).Map!;
     }
 
     [Fact]
