@@ -26,21 +26,17 @@ internal static class NewGroups
         var isHealthy = data.All(group => group.Voters.Count() >= VotersOf(map, group.Placement)
             && group.Replicas.All(replica => hosts.Contains(replica.Node) && !map.IsLost(replica)));
         if (!isHealthy || data.Count >= GroupChanges.DataGroupsMax || map.Policies.Misplaced.Count > 0) return null;
-        // The groups of etcd keyspaces take no ranges, so they do not count towards the target.
-        var policies = map.Keyspaces.Where(keyspace => keyspace is { IsEtcd: false, Drop: null }
-            && keyspace.Id != KeyspaceId.System).Select(keyspace => keyspace.Placement).Distinct().ToList();
-        return policies.Find(NeedsGroup) is { } needy ? Place(map, isLive, needy) : null;
-
-        // The policies divide the replicas of their nodes equally among themselves.
-        bool NeedsGroup(PlacementPolicy policy)
-        {
-            var (layout, voters) = (VoterLayout.Of(map, policy), VotersOf(map, policy));
-            var nodes = hosts.Count(node => layout.Allows(node) && !layout.IsForReads(node));
-            // While every node holds a replica of every group, another group adds no capacity.
-            return nodes > voters && data.Count(group => !map.IsDedicated(group.Id) && group.Placement == policy)
-                < nodes * ReplicasPerNode / voters / policies.Count;
-        }
+        return Policies(map).Find(policy => ExcessOf(map, isLive, policy) < 0) is { } needy
+            ? Place(map, isLive, needy) : null;
     }
+
+    /// <summary>
+    /// Returns an empty group that its policy does not need, or null. Groups are never removed, so each change of a
+    /// policy would otherwise leave more of them behind.
+    /// </summary>
+    public static GroupDescriptor? Spare(ClusterMap map, Func<NodeId, bool> isLive) =>
+        map.Groups.FirstOrDefault(group =>
+            EtcdGroups.IsFree(map, group.Id) && ExcessOf(map, isLive, group.Placement) > 0);
 
     /// <summary>
     /// Chooses the id and the nodes of one more group: first by layout, then by the number of replicas on each node.
@@ -77,6 +73,28 @@ internal static class NewGroups
         .. map.Nodes.Where(node => GroupChanges.CanHost(node) && isLive(node.Id)
             && map.Find(GroupId.Meta)!.Replicas.Any(replica => replica.Node == node.Id && !map.IsLost(replica))),
     ];
+
+    /// <summary>The policies of the keyspaces whose ranges can move.</summary>
+    private static List<PlacementPolicy> Policies(ClusterMap map) =>
+    [
+        .. map.Keyspaces.Where(keyspace => keyspace is { IsEtcd: false, Drop: null }
+            && keyspace.Id != KeyspaceId.System).Select(keyspace => keyspace.Placement).Distinct(),
+    ];
+
+    /// <summary>
+    /// The number of groups that the policy has beyond its target, or a negative number if it needs more. The policies
+    /// divide the replicas of their nodes equally among themselves.
+    /// </summary>
+    private static int ExcessOf(ClusterMap map, Func<NodeId, bool> isLive, PlacementPolicy policy)
+    {
+        var (layout, voters, policies) = (VoterLayout.Of(map, policy), VotersOf(map, policy), Policies(map));
+        var nodes = Hosts(map, isLive).Count(node => layout.Allows(node.Id) && !layout.IsForReads(node.Id));
+        // While every node holds a replica of every group, another group adds no capacity.
+        var target = nodes > voters && policies.Contains(policy)
+            ? nodes * ReplicasPerNode / voters / policies.Count : 0;
+        // The groups of etcd keyspaces take no ranges, so they do not count towards the target.
+        return DataGroups(map).Count(group => !map.IsDedicated(group.Id) && group.Placement == policy) - target;
+    }
 
     /// <summary>The map stores the number only after the first leader at cluster version 2 has proposed it.</summary>
     private static int VotersOf(ClusterMap map, PlacementPolicy policy) =>

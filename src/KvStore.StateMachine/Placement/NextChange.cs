@@ -22,7 +22,9 @@ internal static class NextChange
         if (map.Policies.Next(silence.IsLive) is { } placed) return placed;
         // No group is added while another needs a repair. An empty group fills new nodes more cheaply than a move.
         if (map.Balancing == BalancingMode.On && NewGroups.Next(map, silence.IsLive) is { } added)
-            return new ChangeClusterMap { AddGroup = added };
+            return NewGroups.Spare(map, silence.IsLive) is { } spare
+                ? new ChangeClusterMap { PlaceGroup = new() { Id = spare.Id.Value, Placement = added.Placement } }
+                : new ChangeClusterMap { AddGroup = added };
         var data = map.Groups.Where(group => group.Id != GroupId.Meta).ToList();
         if (data.Count(group => group.Wanted.Count > 0) < GroupsAtOnce && Move(map, data, silence) is { } move)
             return new ChangeClusterMap { MoveReplica = move };

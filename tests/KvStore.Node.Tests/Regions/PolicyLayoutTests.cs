@@ -184,6 +184,19 @@ public sealed class PolicyLayoutTests
         Assert.All(pool, group => Assert.Equal("eu eu eu", cluster.LayoutOf(group.Id)));
     }
 
+    [Fact]
+    public void Changed_policies_reuse_the_empty_groups_that_balancing_has_added()
+    {
+        var cluster = new PlacedMap("eu eu eu us ap");
+        Assert.Null(cluster.Request(new() { CreateKeyspace = new() { Name = "orders" } }));
+        Assert.Null(cluster.Request(new() { SetBalancing = (uint)BalancingMode.On }));
+        var orders = cluster.Map.FindKeyspace("orders")!.Id;
+        Assert.Null(cluster.Place(Policy("eu", Region), orders));
+        var groups = cluster.Map.Groups.Count;
+        foreach (var region in new[] { "us", "ap", "eu" }) Assert.Null(cluster.Place(Policy(region, Region), orders));
+        Assert.Equal(groups, cluster.Map.Groups.Count);
+    }
+
     internal static PlacementPolicy Policy(string leaders, SurvivalGoal survive = Any, int replicas = 0,
         string readers = "") => new()
     {
