@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 
 namespace KvStore.Cli.Commands;
 
@@ -9,6 +10,11 @@ internal static class EtcdCommand
     {
         var command = CommandBuilder.New("etcd", "Migrates data from etcd.", "kvctl etcd migrate --status");
         command.Add(MigrateCommand.Build(builder));
+        command.Add(EtcdRestoreCommand.Build(builder));
         return command;
     }
+
+    /// <summary>These commands ignore the default keyspace of other commands, which is not an etcd keyspace.</summary>
+    public static string KeyspaceOf(ParseResult parsed, CommandContext context) =>
+        parsed.GetResult("--keyspace") is OptionResult { Implicit: false } ? context.Keyspace : "etcd";
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
 using KvStore.Cli.Etcd;
 using KvStore.Client;
 using KvStore.Client.Migration;
@@ -10,8 +9,6 @@ namespace KvStore.Cli.Commands;
 /// <summary><c>etcd migrate</c>, which moves the data of a running etcd cluster into a keyspace.</summary>
 internal sealed class MigrateCommand
 {
-    private const string DefaultKeyspace = "etcd";
-
     private const string Does = """
         Copies a running etcd cluster into an empty keyspace with its revisions, versions and leases, then follows its changes and shows the lag. The keyspace is closed to clients until the cut-over. Default keyspace: etcd.
 
@@ -65,8 +62,7 @@ internal sealed class MigrateCommand
         if (!parsed.GetValue(_cutOver) && (parsed.GetValue(_skipVerify) || parsed.GetValue(_quietFor) is not null))
             throw new CommandException(ExitCode.Usage, "--skip-verify and --quiet-for require --cut-over");
         var quietPeriod = Durations.Parse(parsed.GetValue(_quietFor) ?? "10s", _quietFor.Name, TimeSpan.FromHours(1));
-        var keyspace =
-            parsed.GetResult("--keyspace") is OptionResult { Implicit: false } ? context.Keyspace : DefaultKeyspace;
+        var keyspace = EtcdCommand.KeyspaceOf(parsed, context);
         using var source = parsed.GetValue(_status) || parsed.GetValue(_abandon) ? null : _source.Open(parsed, context);
         await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
         var migrations = client.Cluster.Migrations;

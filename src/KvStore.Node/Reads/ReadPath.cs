@@ -209,6 +209,35 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         }
     }
 
+    /// <summary>Pins an etcd keyspace with its history and leases, including all acknowledged writes.</summary>
+    public async ValueTask<PinnedHistory> PinHistoryAsync(RangeRoute route, CancellationToken cancellationToken)
+    {
+        PinnedHistory? held = null;
+        try
+        {
+            return await ReadAsync(route, ReadConsistency.FollowerQuorum, TimeSpan.Zero, route,
+                (_, replica, _) => PinAsync(replica), static (path, asked) => (asked, path._wholeRange),
+                cancellationToken);
+        }
+        catch
+        {
+            held?.Dispose();
+            throw;
+        }
+
+        async ValueTask<PinnedHistory> PinAsync(GroupReplica replica)
+        {
+            held?.Dispose();
+            held = null;
+            Owned(replica, route, ReadConsistency.Follower).ForClients();
+            // A cancelled wait would leave the pin without an owner.
+            held = await InspectAsync(replica,
+                (machine, _) => machine.Owned.Find(route.Range) is { IsMigrating: false } owned
+                    ? new PinnedHistory(replica, owned, machine.Leases) : null, CancellationToken.None);
+            return held ?? throw new NodeException(Switching(replica));
+        }
+    }
+
     /// <summary>Reads of what only the apply worker may look at: leases and locks.</summary>
     /// <param name="group">Whose state it is.</param>
     /// <param name="consistency">How fresh it has to be.</param>

@@ -12,11 +12,11 @@ internal static class EtcdRules
         // Each watch of the stream is authorized separately.
         ("etcdserverpb.Watch", "Watch") => new(Scope.User),
         ("etcdserverpb.Maintenance", "Status" or "Alarm") => new(Scope.User, WhenCutOff.ByLastUsers),
-        // The scan that computes a hash needs read permission on the whole keyspace.
-        ("etcdserverpb.Maintenance", "Hash" or "HashKV") => new(Scope.User),
+        // These calls make a scan, which needs read permission on the whole keyspace.
+        ("etcdserverpb.Maintenance", "Hash" or "HashKV" or "Snapshot") => new(Scope.User),
         ("etcdserverpb.Maintenance", "MoveLeader" or "Defragment") => new(Scope.Cluster),
-        // These calls only answer Unimplemented.
-        ("etcdserverpb.Maintenance", "Snapshot" or "Downgrade") => new(Scope.Anybody, WhenCutOff.ByLastUsers),
+        // This call only answers Unimplemented.
+        ("etcdserverpb.Maintenance", "Downgrade") => new(Scope.Anybody, WhenCutOff.ByLastUsers),
         _ => new(Scope.Nobody),
     };
 }

@@ -35,7 +35,8 @@ internal sealed class EtcdApi
         var watches = new KeyWatches(inner);
         var queues = new ClaimQueues(inner, watches);
         var maintenance = new EtcdMaintenanceService(keyspaces, headers, status, alarms,
-            new EtcdHashes(keyspaces, headers, native), new EtcdLeadership(node));
+            new EtcdHashes(keyspaces, headers, native), new EtcdLeadership(node),
+            new EtcdSnapshots(node, keyspaces, headers, native, access.Gate));
         // A service needs no guard of its own if it reaches data only through the guarded native handlers.
         ServerServiceDefinition[] services =
         [
@@ -43,7 +44,7 @@ internal sealed class EtcdApi
             inner.Add(relay.Wrap(Lease.BindService(new EtcdLeaseService(native, keyspaces, revisions, headers)))),
             inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
                 new EtcdWatchService(node, keyspaces, revisions, headers, access.ForWatches, stopping))))),
-            access.Calls.Wrap(Maintenance.BindService(maintenance)),
+            access.Calls.Wrap(relay.WrapStreams(Maintenance.BindService(maintenance))),
             Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges, ports))),
             Auth.BindService(new EtcdAuthService(keyspaces, headers, access.Gate, options.Tls, native)),
             KvStore.Etcd.V3.Locking.Lock.BindService(new EtcdLockService(queues)),

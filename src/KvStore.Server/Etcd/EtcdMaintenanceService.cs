@@ -6,7 +6,8 @@ namespace KvStore.Server.Etcd;
 
 /// <summary>Implements etcdserverpb.Maintenance.</summary>
 internal sealed class EtcdMaintenanceService(EtcdKeyspaces keyspaces, EtcdHeaders headers, EtcdStatus status,
-    EtcdAlarms alarms, EtcdHashes hashes, EtcdLeadership leadership) : Maintenance.MaintenanceBase
+    EtcdAlarms alarms, EtcdHashes hashes, EtcdLeadership leadership, EtcdSnapshots snapshots)
+    : Maintenance.MaintenanceBase
 {
     public override Task<StatusResponse> Status(StatusRequest request, ServerCallContext context) =>
         status.ReadAsync(request, context);
@@ -48,7 +49,7 @@ internal sealed class EtcdMaintenanceService(EtcdKeyspaces keyspaces, EtcdHeader
     }
 
     public override Task Snapshot(SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream,
-        ServerCallContext context) => throw Unsupported.Use("backup create", context);
+        ServerCallContext context) => snapshots.SendAsync(responseStream, context);
 
     public override Task<DowngradeResponse> Downgrade(DowngradeRequest request, ServerCallContext context) =>
         throw Unsupported.Because("nodes can be downgraded until 'kvctl cluster upgrade' has been run", context);

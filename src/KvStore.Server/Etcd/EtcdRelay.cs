@@ -23,7 +23,7 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
         return builder.Build();
     }
 
-    /// <summary>Relays the bidirectional streams of a service to any replica. They must not need the leader.</summary>
+    /// <summary>Relays the streaming calls of a service to any replica. They must not need the leader.</summary>
     public ServerServiceDefinition WrapStreams(ServerServiceDefinition service)
     {
         var builder = ServerServiceDefinition.CreateBuilder();
@@ -60,24 +60,22 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
             ? gate.RequireUserAsync(caller, context.Method, WhenCutOff.Unavailable, context.CancellationToken)
             : ValueTask.CompletedTask;
 
-    private async Task ServeAsync<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses, ServerCallContext context,
-        DuplexStreamingServerMethod<TRequest, TResponse> here)
-        where TRequest : class
-        where TResponse : class
+    /// <param name="there">Runs the call on a replica. The source cancels the call.</param>
+    private async Task ServeStreamAsync(ServerCallContext context, Func<Task> here,
+        Func<CallInvoker, CallOptions, CancellationTokenSource, Task> there)
     {
         var keyspace = keyspaces.Of(context);
         if (router.ChannelToReplica(keyspace.Group, context) is not { } channel)
         {
-            await here(requests, responses, context).ConfigureAwait(false);
+            await here().ConfigureAwait(false);
             return;
         }
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
-        using var call = channel.CreateCallInvoker().AsyncDuplexStreamingCall(method, null,
-            With(Router.Options(context), keyspace).WithCancellationToken(ended.Token));
         try
         {
-            await StreamPump.RunAsync(call, requests, responses, ended).ConfigureAwait(false);
+            await there(channel.CreateCallInvoker(),
+                With(Router.Options(context), keyspace).WithCancellationToken(ended.Token), ended)
+                .ConfigureAwait(false);
         }
         catch (Exception e) when (stopping.IsCancellationRequested && e is RpcException or OperationCanceledException)
         {
@@ -119,6 +117,24 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
             DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
             Builder.AddMethod(method,
                 (IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses,
-                    ServerCallContext context) => relay.ServeAsync(method, requests, responses, context, handler!));
+                    ServerCallContext context) => relay.ServeStreamAsync(context,
+                    () => handler!(requests, responses, context), async (replica, options, ended) =>
+                    {
+                        using var call = replica.AsyncDuplexStreamingCall(method, null, options);
+                        await StreamPump.RunAsync(call, requests, responses, ended).ConfigureAwait(false);
+                    }));
+
+        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
+            ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
+            Builder.AddMethod(method,
+                (TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
+                    relay.ServeStreamAsync(context, () => handler!(request, responses, context),
+                    async (replica, options, ended) =>
+                    {
+                        using var call = replica.AsyncServerStreamingCall(method, null, options, request);
+                        while (await call.ResponseStream.MoveNext(ended.Token).ConfigureAwait(false))
+                            await responses.WriteAsync(call.ResponseStream.Current, context.CancellationToken)
+                                .ConfigureAwait(false);
+                    }));
     }
 }

@@ -70,7 +70,7 @@ public sealed class EtcdMaintenanceTests(SingleNode node) : IClassFixture<Single
         [
             .. Cluster.Descriptor.Methods.Concat(Auth.Descriptor.Methods)
                 .Where(method => !served.Contains(method.Name)),
-            .. KvStore.Etcd.V3.Maintenance.Descriptor.Methods.Where(method => method.Name is "Snapshot" or "Downgrade"),
+            .. KvStore.Etcd.V3.Maintenance.Descriptor.Methods.Where(method => method.Name is "Downgrade"),
         ];
         var bytes = Marshallers.Create(message => message, message => message);
         foreach (var method in leftOut)

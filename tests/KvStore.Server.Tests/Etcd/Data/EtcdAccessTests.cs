@@ -2,6 +2,7 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using KvStore.Client;
 using KvStore.Client.Users;
+using KvStore.Etcd.Snapshots;
 using KvStore.Etcd.V3;
 using KvStore.Server.Tests.Access;
 using static KvStore.Server.Tests.Etcd.Data.EtcdCaller;
@@ -57,6 +58,25 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
         ];
         foreach (var call in calls) await DeniedAsync(call);
         Assert.Empty((await etcd.RangeAsync(Folder("own"))).Kvs);
+    }
+
+    [Theory]
+    [MemberData(nameof(Nodes))]
+    public async Task A_snapshot_needs_permission_to_read_the_whole_keyspace(int node)
+    {
+        var partial = await AddAsync("partial", node, On("part/"));
+        var revision = await partial.PutAsync("part/a");
+        await DeniedAsync(SaveAsync(partial));
+
+        var file = await SaveAsync(await AddAsync("saver", node, On("", KvAccess.Read)));
+        Assert.Contains(file.Content.Records, record => record.ModRevision == revision);
+
+        static async Task<SnapshotFile> SaveAsync(EtcdCaller etcd)
+        {
+            using var call = etcd.Maintenance.Snapshot(new(), Patient);
+            var parts = await call.ResponseStream.ReadAllAsync().ToListAsync();
+            return new SnapshotFile(new MemoryStream([.. parts.SelectMany(part => part.Blob)]));
+        }
     }
 
     [Theory]

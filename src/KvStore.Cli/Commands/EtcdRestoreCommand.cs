@@ -1,0 +1,72 @@
+using System.CommandLine;
+using KvStore.Cli.Etcd;
+using KvStore.Cli.Output;
+using KvStore.Etcd.Snapshots;
+
+namespace KvStore.Cli.Commands;
+
+/// <summary><c>etcd restore</c>, which loads a snapshot file of etcd into a keyspace.</summary>
+internal static class EtcdRestoreCommand
+{
+    private const string Does = """
+        Loads an etcd snapshot into an empty keyspace with its revisions, history and leases, but without its users and roles. Default keyspace: etcd.
+
+        The whole file is verified first. The keyspace is closed to clients while it is loaded. Repeating an interrupted command resumes it, and `kvctl etcd migrate --abandon` discards it.
+        """;
+
+    public static Command Build(CommandBuilder builder)
+    {
+        var path = new Argument<string>("FILE")
+        {
+            Description = "A file from `etcdctl snapshot save`, or member/snap/db of a stopped etcd",
+        };
+        var command = CommandBuilder.New("restore", Does, "kvctl etcd restore snapshot.db");
+        command.Add(path);
+        return builder.Runs(command, (parsed, context, token) =>
+            RunAsync(parsed.GetRequiredValue(path), EtcdCommand.KeyspaceOf(parsed, context), context, token));
+    }
+
+    private static async Task<ExitCode> RunAsync(string path, string keyspace, CommandContext context,
+        CancellationToken token)
+    {
+        Waiting.Silenced = true;
+        using var reporter = new MigrationReporter(context.Console);
+        await using var stream = Open(path);
+        try
+        {
+            var file = new SnapshotFile(stream, token);
+            if (!file.HasChecksum)
+                reporter.WriteLine($"warning: '{path}' has no checksum, so only its structure was verified");
+            await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
+            var status = await new SnapshotRestore(file, client.Cluster.Migrations, reporter).RunAsync(keyspace, token)
+                .ConfigureAwait(false);
+            if (file.Users + file.Roles > 0)
+                reporter.WriteLine($"warning: the snapshot's {file.Users} users and {file.Roles} roles were not "
+                    + "loaded, so their permissions do not protect the keyspace; create them again");
+            context.Print(CommandResult.One(("keyspace", keyspace), ("revision", status.Revision),
+                ("keys", status.Keys), ("leases", (long)file.Content.Leases.Count)));
+            return ExitCode.Ok;
+        }
+        catch (InvalidDataException e)
+        {
+            throw new CommandException(ExitCode.Error, $"'{path}' {e.Message}");
+        }
+    }
+
+    private static FileStream Open(string path)
+    {
+        FileStream stream;
+        try
+        {
+            // A running etcd locks its database, which makes this call fail.
+            stream = File.OpenRead(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new CommandException(ExitCode.Usage, $"'{path}' cannot be read: {e.Message}");
+        }
+        if (stream.CanSeek) return stream;
+        stream.Dispose();
+        throw new CommandException(ExitCode.Usage, $"'{path}' is a pipe. Save the snapshot to a file first.");
+    }
+}

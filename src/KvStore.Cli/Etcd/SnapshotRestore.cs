@@ -1,0 +1,65 @@
+using KvStore.Client;
+using KvStore.Client.Migration;
+using KvStore.Etcd.Snapshots;
+
+namespace KvStore.Cli.Etcd;
+
+/// <summary>
+/// Loads a snapshot file as a migration whose source is named after the file's hash, so that only the same content can
+/// resume it.
+/// </summary>
+internal sealed class SnapshotRestore(SnapshotFile file, KvMigrations migrations, MigrationReporter reporter)
+{
+    private readonly SnapshotContent _content = file.Content;
+
+    internal static string SourceOf(SnapshotFile file) => $"snapshot-{file.Hash[..32]}";
+
+    public async Task<KvMigrationStatus> RunAsync(string keyspace, CancellationToken cancellationToken)
+    {
+        var status = await migrations.DescribeAsync(keyspace, cancellationToken).ConfigureAwait(false);
+        if (status.IsCompleted && status.Source == SourceOf(file) && status.Keys > 0)
+        {
+            reporter.WriteLine($"this file has already been restored into keyspace '{keyspace}', so nothing was "
+                + "changed; later writes have not been undone");
+            return status;
+        }
+        status = await migrations.BeginAsync(keyspace, SourceOf(file), (ulong)Math.Max(_content.Compaction, 1),
+            cancellationToken).ConfigureAwait(false);
+        if (status.Source != SourceOf(file))
+            throw new CommandException(ExitCode.Error, $"keyspace '{keyspace}' is being loaded from another source, "
+                + $"{status.Source}. Finish that first, or discard it with 'kvctl etcd migrate --abandon'.");
+        try
+        {
+            return await migrations.CompleteAsync(await LoadAsync(status, cancellationToken).ConfigureAwait(false),
+                _content.Leases.ToDictionary(lease => new KvLeaseId((ulong)lease.Id), lease => lease.Ttl),
+                cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is KvInvalidArgumentException or KvPreconditionFailedException)
+        {
+            // A repetition would be refused at the same place.
+            await migrations.AbandonAsync(status, cancellationToken).ConfigureAwait(false);
+            throw new CommandException(ExitCode.Error,
+                $"{e.Message.TrimEnd('.')}. The restore has been abandoned, and its keys have been discarded.");
+        }
+        catch (Exception e) when (e is KvException or OperationCanceledException or IOException or InvalidDataException)
+        {
+            reporter.WriteLine("the keyspace stays closed; repeat the command to resume the restore, or discard it "
+                + "with 'kvctl etcd migrate --abandon'");
+            throw;
+        }
+    }
+
+    private async Task<KvMigrationStatus> LoadAsync(KvMigrationStatus status, CancellationToken cancellationToken)
+    {
+        var (loader, shown) = (new RecordLoader(migrations, status), status);
+        foreach (var record in _content.Records.Where(each => (ulong)each.ModRevision > status.Revision))
+        {
+            await loader.AddAsync(record, cancellationToken).ConfigureAwait(false);
+            if (ReferenceEquals(shown, loader.Status)) continue;
+            shown = loader.Status;
+            reporter.Progress($"loaded revision {shown.Revision} of {_content.Revision}: {shown.Keys} keys");
+        }
+        await loader.FlushAsync((ulong)_content.Revision, cancellationToken).ConfigureAwait(false);
+        return loader.Status;
+    }
+}

@@ -1,0 +1,94 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using Google.Protobuf;
+using KvStore.Etcd.V3;
+using static KvStore.Etcd.Snapshots.SnapshotSchema;
+
+namespace KvStore.Etcd.Snapshots;
+
+/// <summary>
+/// Streams a snapshot file. Its first page states the root page and the length, so the pages are produced twice: once
+/// to measure them and once to send them. That takes neither memory nor a temporary file.
+/// </summary>
+internal sealed class SnapshotWriter(SnapshotContent content)
+{
+    private const int BlobBytes = 256 << 10;
+
+    private ulong _root, _pages;
+
+    /// <summary>Yields the database in parts, and then its SHA-256 hash.</summary>
+    public async IAsyncEnumerable<SnapshotResponse> WriteAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        foreach (var _ in Pages())
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            // Client requests need the same threads.
+            await Task.Yield();
+        }
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var remaining = _pages * BoltWriter.PageBytes;
+        foreach (var pages in Pages().Prepend(BoltWriter.Preamble(_root, _pages)))
+        {
+            hash.AppendData(pages.Span);
+            for (var start = 0; start < pages.Length; start += BlobBytes)
+            {
+                var blob = ByteString.CopyFrom(pages.Span.Slice(start, Math.Min(BlobBytes, pages.Length - start)));
+                remaining -= (ulong)blob.Length;
+                yield return new SnapshotResponse { Blob = blob, RemainingBytes = remaining };
+            }
+            await Task.Yield();
+        }
+        if (remaining != 0) throw new InvalidOperationException("The content changed while the snapshot was written.");
+        yield return new SnapshotResponse { Blob = ByteString.CopyFrom(hash.GetHashAndReset()) };
+    }
+
+    /// <summary>Yields the pages after the preamble. Each part is valid until the next one is requested.</summary>
+    private IEnumerable<ReadOnlyMemory<byte>> Pages()
+    {
+        using var buffer = new MemoryStream();
+        var (writer, buckets) = (new BoltWriter(buffer), new List<BoltEntry>());
+        var newest = 1L;
+        foreach (var name in Buckets)
+        {
+            foreach (var entry in name == Keys ? Records() : name == Leases ? Granted() : name == Meta ? Limits() : [])
+            {
+                writer.Add(entry);
+                if (buffer.Length < BlobBytes) continue;
+                yield return buffer.GetBuffer().AsMemory(0, (int)buffer.Length);
+                buffer.SetLength(0);
+            }
+            buckets.Add(BoltWriter.Bucket(name, writer.FinishTree()));
+        }
+        buckets.ForEach(writer.Add);
+        (_root, _pages) = (writer.FinishTree(), writer.Pages);
+        yield return buffer.GetBuffer().AsMemory(0, (int)buffer.Length);
+
+        IEnumerable<BoltEntry> Records()
+        {
+            var sub = -1L;
+            foreach (var record in content.Records)
+            {
+                (sub, newest) = (record.ModRevision == newest ? sub + 1 : 0, record.ModRevision);
+                var stored = record.Version == 0 ? new KeyValue { Key = record.Key } : record;
+                yield return new(RevisionKey(newest, sub, isDeletion: record.Version == 0), stored.ToByteArray());
+            }
+        }
+
+        // etcd starts at its last write or its compaction, so only a compaction can state a revision without a write.
+        IEnumerable<BoltEntry> Limits() =>
+            (newest < content.Revision ? content.Revision : content.Compaction) is > 0 and var oldest
+                ? [new(FinishedCompaction, RevisionKey(oldest)), new(ScheduledCompaction, RevisionKey(oldest))] : [];
+    }
+
+    private IEnumerable<BoltEntry> Granted()
+    {
+        foreach (var lease in content.Leases.OrderBy(each => (ulong)each.Id))
+        {
+            var key = new byte[sizeof(long)];
+            BinaryPrimitives.WriteInt64BigEndian(key, lease.Id);
+            yield return new BoltEntry(key, lease.ToByteArray());
+        }
+    }
+}

@@ -1,0 +1,64 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Etcd;
+using KvStore.Etcd.Snapshots;
+using KvStore.Etcd.V3;
+using KvStore.Node;
+using KvStore.Server.Access;
+using KvStore.Server.Grpc;
+using Native = KvStore.Protocol.V1;
+using RecordId = KvStore.Storage.Engine.RecordId;
+using StoredRecord = KvStore.Storage.Engine.StoredRecord;
+
+namespace KvStore.Server.Etcd;
+
+/// <summary>Streams a keyspace from this node's replica as a snapshot file that etcd can restore.</summary>
+internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHeaders headers, LocalServices native,
+    AccessGate gate)
+{
+    /// <summary>A client that reads nothing for this long loses its snapshot, so that history can be freed.</summary>
+    private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(60);
+
+    public async Task SendAsync(IServerStreamWriter<SnapshotResponse> responses, ServerCallContext context)
+    {
+        var (keyspace, cancellationToken) = (keyspaces.Of(context), context.CancellationToken);
+        // The scan is authorized and audited as a read of the whole keyspace.
+        await native.Unary<Native.ScanRequest, Native.ScanResponse>("kvstore.v1.Kv", "Scan")(
+            new() { Keyspace = keyspace.Name, Consistency = Native.Consistency.Follower, Limit = 1 }, context)
+            .ConfigureAwait(false);
+        using var pinned = await node.Reads.PinHistoryAsync(keyspace.Route, cancellationToken).ConfigureAwait(false);
+        var leases = pinned.Leases.Select(lease => new StoredLease
+        {
+            Id = (long)lease.Id.Value, Ttl = Math.Max(1, (long)Math.Ceiling(lease.TimeToLive.TotalSeconds)),
+        });
+        var content = new SnapshotContent((long)pinned.Revision.Value, (long)pinned.Oldest.Value,
+            pinned.Records().Select(each => ToEtcd(each.Id, each.Record)), [.. leases]);
+        var header = headers.Of(keyspace, content.Revision);
+        try
+        {
+            await foreach (var part in new SnapshotWriter(content).WriteAsync(cancellationToken).ConfigureAwait(false))
+            {
+                part.Header = header;
+                await responses.WriteAsync(part, cancellationToken).WaitAsync(ReaderTimeout, cancellationToken)
+                    .ConfigureAwait(false);
+                gate.Shares?.Answered(keyspace.Caller, part.Blob.Length);
+            }
+        }
+        catch (TimeoutException)
+        {
+            throw EtcdError.TimedOut.ToException();
+        }
+    }
+
+    /// <summary>Version 0 means a deletion, so a version that wrapped under an earlier release becomes 1.</summary>
+    private static KeyValue ToEtcd(RecordId id, byte[] bytes)
+    {
+        var record = StoredRecord.Parse(bytes, id);
+        return new KeyValue
+        {
+            Key = ByteString.CopyFrom(record.Key), Value = ByteString.CopyFrom(record.Value),
+            CreateRevision = (long)record.Create.Value, ModRevision = (long)record.Modified.Value,
+            Version = record.IsTombstone ? 0 : Math.Max(1, (long)record.Version), Lease = (long)record.Lease,
+        };
+    }
+}

@@ -1,0 +1,79 @@
+using Google.Protobuf;
+using KvStore.Etcd.Snapshots;
+using KvStore.Etcd.V3;
+
+namespace KvStore.Cli.Tests.Etcd;
+
+/// <summary>The reader and the writer of etcd's snapshot files, without a server.</summary>
+public sealed class SnapshotFileTests
+{
+    private const int ChecksumBytes = 32;
+
+    /// <summary>Three puts per revision, all with one lease.</summary>
+    internal static SnapshotContent Content(int records, int valueBytes = 10) => new(
+        (records + 2) / 3 + 1, Compaction: 0, Enumerable.Range(0, records).Select(i => new KeyValue
+        {
+            Key = ByteString.CopyFromUtf8($"k{i}"), Value = ByteString.CopyFrom(new byte[valueBytes]),
+            CreateRevision = i / 3 + 2, ModRevision = i / 3 + 2, Version = 1, Lease = -7,
+        }), [new StoredLease { Id = -7, Ttl = 3_600 }]);
+
+    internal static async Task<byte[]> BytesOfAsync(SnapshotContent content)
+    {
+        using var file = new MemoryStream();
+        await foreach (var part in new SnapshotWriter(content).WriteAsync()) part.Blob.WriteTo(file);
+        return file.ToArray();
+    }
+
+    /// <summary>A leaf holds two of these records, and a branch is written at the 102nd leaf.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    [InlineData(202)]
+    [InlineData(204)]
+    [InlineData(205)]
+    public async Task Trees_of_every_shape_are_read_back(int records)
+    {
+        var written = Content(records, valueBytes: 1_500);
+        var read = new SnapshotFile(new MemoryStream(await BytesOfAsync(written))).Content;
+        Assert.Equal((written.Revision, 0), (read.Revision, read.Compaction));
+        Assert.Equal(written.Records, read.Records);
+        Assert.Equal(written.Leases, read.Leases);
+    }
+
+    [Fact]
+    public async Task A_newest_revision_without_a_write_is_kept()
+    {
+        var bytes = await BytesOfAsync(Content(records: 3) with { Revision = 9, Compaction = 8 });
+        Assert.Equal(9, new SnapshotFile(new MemoryStream(bytes)).Content.Revision);
+    }
+
+    /// <summary>The checksum is cut off, because it would refuse every change before the pages are read.</summary>
+    [Fact]
+    public async Task Random_corruption_is_refused_or_leaves_a_well_formed_file()
+    {
+        var good = (await BytesOfAsync(Content(records: 200)))[..^ChecksumBytes];
+        var (random, bytes, reasons) = (new Random(1), new byte[good.Length], new HashSet<string>());
+        for (var round = 0; round < 3_000; round++)
+        {
+            good.CopyTo(bytes, 0);
+            for (var changes = random.Next(1, 4); changes > 0; changes--)
+            {
+                // Headers and elements are at the start of a page, and small numbers are valid page ids.
+                var page = random.Next(bytes.Length / BoltWriter.PageBytes) * BoltWriter.PageBytes;
+                bytes[page + random.Next(16 << random.Next(9))] = (byte)random.Next(random.Next(2) == 0 ? 24 : 256);
+            }
+            using var file = new MemoryStream(bytes, 0, round % 20 == 0 ? random.Next(bytes.Length) : bytes.Length);
+            try
+            {
+                var revisions = new SnapshotFile(file).Content.Records.Select(each => each.ModRevision).ToList();
+                Assert.Equal(revisions.Order(), revisions);
+            }
+            catch (InvalidDataException e)
+            {
+                reasons.Add(e.Message);
+            }
+        }
+        foreach (var reason in (string[])["truncated", "meta page", "out of order", "exceeds page", "are missing"])
+            Assert.Contains(reasons, each => each.Contains(reason, StringComparison.Ordinal));
+    }
+}

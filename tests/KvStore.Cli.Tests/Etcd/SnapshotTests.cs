@@ -1,0 +1,161 @@
+using System.Diagnostics;
+using Grpc.Core;
+using Grpc.Net.Client;
+using KvStore.Cli.Etcd;
+using KvStore.Etcd.Snapshots;
+using KvStore.Etcd.V3;
+using KvStore.Grpc.Tests.Etcd;
+using KvStore.Server.Tests.EndToEnd;
+using KvStore.Testing;
+using static KvStore.Cli.Tests.Etcd.MigrationScene;
+
+namespace KvStore.Cli.Tests.Etcd;
+
+/// <summary><c>kvctl etcd restore</c> and <c>etcdctl snapshot save</c>, with a real etcd at both ends.</summary>
+public sealed class SnapshotTests : IDisposable
+{
+    private readonly string _home = Directory.CreateTempSubdirectory("kvstore-snapshot-").FullName;
+
+    public void Dispose() => Directory.Delete(_home, recursive: true);
+
+    [EtcdFact]
+    public async Task Keys_history_and_leases_go_from_etcd_to_KvStore_and_back()
+    {
+        await using var scene = await StartAsync(nodes: 1, "--data-dir", In("first"));
+        await WriteAsync(scene.Etcd.Channel, lease: 10);
+        var oldest = await scene.PutAsync("compacted");
+        await scene.Source.CompactAsync(new() { Revision = oldest });
+        await WriteAsync(scene.Etcd.Channel, lease: 20);
+        await EtcdctlAsync("--endpoints", scene.Etcd.Endpoint, "role", "add", "reader");
+        await EtcdctlAsync("--endpoints", scene.Etcd.Endpoint, "snapshot", "save", In("etcd.db"));
+
+        var restored = await RestoreAsync(scene.Cluster, In("etcd.db"), exitCode: 0);
+        Assert.Contains("0 users and 1 roles were not loaded", restored);
+        await AssertSameAsync(scene.Etcd.Channel, scene.Target, oldest);
+        Assert.Contains("cannot be read", await RestoreAsync(scene.Cluster, In("first/member/snap/db"), exitCode: 2));
+
+        await WriteAsync(scene.Etcd.Channel, lease: 30);
+        await WriteAsync(scene.Target, lease: 30);
+        await EtcdctlAsync("--endpoints", scene.Cluster.Endpoints[0], "snapshot", "save", In("kvstore.db"));
+        await EtcdctlAsync("snapshot", "status", In("kvstore.db"));
+        await EtcdctlAsync("snapshot", "restore", In("kvstore.db"), "--data-dir", In("second"), "--initial-cluster",
+            $"default={scene.Etcd.Endpoint}", "--initial-advertise-peer-urls", scene.Etcd.Endpoint);
+        await using (var second = await EtcdProcess.StartAsync("--data-dir", In("second")))
+        {
+            await AssertSameAsync(scene.Target, second.Channel, oldest);
+            // A compaction makes bbolt rebalance the pages that KvStore wrote.
+            foreach (var channel in (GrpcChannel[])[scene.Etcd.Channel, second.Channel])
+            {
+                oldest = await WriteAsync(channel, lease: 40) - 5;
+                await new KV.KVClient(channel).CompactAsync(new() { Revision = oldest, Physical = true });
+            }
+            await AssertSameAsync(scene.Etcd.Channel, second.Channel, oldest);
+        }
+
+        await using var last = await KvTestCluster.StartAsync(1);
+        using var target = EtcdProcess.Connect(last.Endpoints[0]);
+        Assert.Contains("has no checksum", await RestoreAsync(last, In("second/member/snap/db"), exitCode: 0));
+        await AssertSameAsync(scene.Etcd.Channel, target, oldest);
+    }
+
+    [Fact]
+    public async Task A_refused_file_leaves_the_keyspace_empty_and_an_interrupted_restore_resumes()
+    {
+        await using var cluster = await KvTestCluster.StartAsync(1);
+        var (migrations, content) = (cluster.Client.Cluster.Migrations, SnapshotFileTests.Content(records: 4_500));
+        var good = await SnapshotFileTests.BytesOfAsync(content);
+        (byte[] Bytes, string Message)[] refused =
+        [
+            ([], "is not an etcd snapshot"), (good[..^5_000], "is truncated"), (good[..^1], "is truncated"),
+            ([.. good[..^1], (byte)~good[^1]], "checksum does not match"),
+            (await SnapshotFileTests.BytesOfAsync(content with { Leases = [] }), "has been abandoned"),
+        ];
+        foreach (var (bytes, message) in refused)
+        {
+            await File.WriteAllBytesAsync(In("bad.db"), bytes);
+            Assert.Contains(message, await RestoreAsync(cluster, In("bad.db"), exitCode: 1));
+            Assert.True(await migrations.DescribeAsync("etcd") is { Id: 0, Keys: 0 });
+        }
+
+        // The first batch ends within a revision.
+        var source = SnapshotRestore.SourceOf(new SnapshotFile(new MemoryStream(good)));
+        var killed = new RecordLoader(migrations, await migrations.BeginAsync("etcd", source, 1));
+        foreach (var record in content.Records.Take(2_100)) await killed.AddAsync(record, default);
+        Assert.Contains("from another source", await RestoreAsync(cluster, In("bad.db"), exitCode: 1));
+        await File.WriteAllBytesAsync(In("good.db"), good);
+        await RestoreAsync(cluster, In("good.db"), exitCode: 0);
+        Assert.Contains("already been restored", await RestoreAsync(cluster, In("good.db"), exitCode: 0));
+        Assert.Contains("is not empty", await RestoreAsync(cluster, In("bad.db"), exitCode: 1));
+
+        using var channel = EtcdProcess.Connect(cluster.Endpoints[0]);
+        using var saved = new Maintenance.MaintenanceClient(channel).Snapshot(new());
+        Assert.Equal(good, (await saved.ResponseStream.ReadAllAsync().ToListAsync()).SelectMany(part => part.Blob));
+    }
+
+    /// <summary>Writes enough for a tree of three levels with overflow pages, and returns the last revision.</summary>
+    private static async Task<long> WriteAsync(GrpcChannel channel, long lease)
+    {
+        var (keys, leases) = (new KV.KVClient(channel), new Lease.LeaseClient(channel));
+        for (var id = lease; id < lease + 3; id++) await leases.LeaseGrantAsync(new() { ID = id, TTL = 3_600 + id });
+        for (var i = 4; i > 0; i--)
+        {
+            var puts = Enumerable.Range(0, 40).Select(k => new PutRequest
+            {
+                Key = Bytes($"m/{i}/{k}"), Value = Bytes(new string('v', 100 * k)), Lease = k < 2 ? lease + k : 0,
+            });
+            await keys.TxnAsync(new() { Success = { puts.Select(put => new RequestOp { RequestPut = put }) } });
+        }
+        await keys.PutAsync(new() { Key = Bytes("large"), Value = Bytes(new string('x', 300_000)) });
+        await keys.DeleteRangeAsync(new() { Key = Bytes("m/2"), RangeEnd = Bytes("m/3") });
+        return (await leases.LeaseRevokeAsync(new() { ID = lease })).Header.Revision;
+    }
+
+    private static async Task AssertSameAsync(GrpcChannel expected, GrpcChannel actual, long oldest) =>
+        Assert.Equal(await ObserveAsync(expected, oldest), await ObserveAsync(actual, oldest));
+
+    /// <summary>Returns the keys of every readable revision, all events, and the leases with their keys.</summary>
+    private static async Task<List<object>> ObserveAsync(GrpcChannel channel, long oldest)
+    {
+        var (keys, leases) = (new KV.KVClient(channel), new Lease.LeaseClient(channel));
+        var newest = (await ReadAsync(0)).Header.Revision;
+        List<object> seen = [newest, .. await EventsAsync(channel, oldest + 1, newest)];
+        for (var revision = oldest; revision <= newest; revision++) seen.AddRange((await ReadAsync(revision)).Kvs);
+        var compacted = await Assert.ThrowsAsync<RpcException>(() => ReadAsync(oldest - 1));
+        Assert.Equal(StatusCode.OutOfRange, compacted.StatusCode);
+        foreach (var id in (await leases.LeaseLeasesAsync(new())).Leases.Select(each => each.ID).Order())
+        {
+            var lease = await leases.LeaseTimeToLiveAsync(new() { ID = id, Keys = true });
+            seen.Add((id, lease.GrantedTTL, string.Join(' ', lease.Keys.Select(key => key.ToStringUtf8()).Order())));
+        }
+        return seen;
+
+        Task<RangeResponse> ReadAsync(long revision) =>
+            keys.RangeAsync(new() { Key = Unbounded, RangeEnd = Unbounded, Revision = revision }).ResponseAsync;
+    }
+
+    /// <summary>Returns the command's standard error.</summary>
+    private static async Task<string> RestoreAsync(KvTestCluster cluster, string path, int exitCode)
+    {
+        var run = await CliRun.OfAsync(["etcd", "restore", path, "--timeout", "60s"], cluster.ConnectionString);
+        Assert.True(run.ExitCode == exitCode, $"exit code {run.ExitCode}: {run.Error}");
+        return run.Error;
+    }
+
+    /// <summary>From etcd 3.5 on, the commands that work on files belong to etcdutl.</summary>
+    private static async Task EtcdctlAsync(params string[] arguments)
+    {
+        var folder = Path.GetDirectoryName(EtcdProcess.Program)!;
+        var start = arguments[0] == "snapshot" && File.Exists(Path.Combine(folder, "etcdutl"))
+            ? new ProcessStartInfo(Path.Combine(folder, "etcdutl"), arguments)
+            : new ProcessStartInfo(Path.Combine(folder, "etcdctl"),
+                ["--dial-timeout", "60s", "--command-timeout", "60s", .. arguments]);
+        start.RedirectStandardError = start.RedirectStandardOutput = true;
+        start.Environment.Clear();
+        using var process = Process.Start(start)!;
+        var error = await process.StandardError.ReadToEndAsync().WaitAsync(Patiently.Limit);
+        await process.WaitForExitAsync();
+        Assert.True(process.ExitCode == 0, error);
+    }
+
+    private string In(string name) => Path.Combine(_home, name);
+}
