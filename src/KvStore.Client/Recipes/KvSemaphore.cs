@@ -35,6 +35,7 @@ public sealed class KvSemaphore
     private readonly IKvClient _client;
     private readonly TimeProvider _time;
     private readonly SlotHints _hints;
+    private readonly WaiterCount _waiters;
 
     /// <summary>Creates a semaphore.</summary>
     /// <param name="client">The client of the cluster that holds the semaphore.</param>
@@ -51,6 +52,7 @@ public sealed class KvSemaphore
         (_client, _time, Name, Permits) = (client, new RecipeEnvironment(client).Time,
             RecipeNames.Part(name, "semaphore name"), permits);
         _hints = new SlotHints(permits);
+        _waiters = new WaiterCount(client, GateName, _time);
     }
 
     /// <inheritdoc cref="KvSemaphore(IKvClient, string, int)"/>
@@ -138,8 +140,7 @@ public sealed class KvSemaphore
     /// </summary>
     private async Task<bool> HasSparePermitAsync(CancellationToken cancellationToken)
     {
-        var gate = await _client.Locks.DescribeAsync(GateName, 1, cancellationToken).ConfigureAwait(false);
-        var waiters = gate.WaitingCount + (gate.Holder is null ? 0 : 1);
+        var waiters = await _waiters.ReadAsync(cancellationToken).ConfigureAwait(false);
         return waiters == 0 || (waiters < Permits
             && Permits - await CountHeldAsync(cancellationToken).ConfigureAwait(false) > waiters);
     }

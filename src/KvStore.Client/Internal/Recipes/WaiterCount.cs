@@ -1,0 +1,37 @@
+using KvStore.Client.Locks;
+
+namespace KvStore.Client.Internal.Recipes;
+
+/// <summary>Counts the waiters at a semaphore's gate. Concurrent callers share one call. Thread-safe.</summary>
+internal sealed class WaiterCount(IKvClient client, string gateName, TimeProvider time)
+{
+    /// <summary>An older call is not shared, because its result may be outdated and its timeout partly spent.</summary>
+    private static readonly TimeSpan SharedAgeMax = TimeSpan.FromMilliseconds(20);
+
+    private readonly Lock _lock = new();
+    private Task<KvLockDescription>? _call;
+    private long _calledAt;
+
+    /// <summary>Returns the number of claims on the gate, including its holder's.</summary>
+    public async Task<long> ReadAsync(CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        Task<KvLockDescription> call;
+        lock (_lock)
+        {
+            if (_call is not { IsCompleted: false } || time.GetElapsedTime(_calledAt) >= SharedAgeMax)
+            {
+                _calledAt = time.GetTimestamp();
+                _call = client.Locks.DescribeAsync(gateName, 1, CancellationToken.None);
+                _ = ObserveAsync(_call);
+            }
+            call = _call;
+        }
+        var gate = await call.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return gate.WaitingCount + (gate.Holder is null ? 0 : 1);
+    }
+
+    /// <summary>Keeps a failure from being reported as unobserved if all callers have been cancelled.</summary>
+    private static async Task ObserveAsync(Task call) =>
+        await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+}
