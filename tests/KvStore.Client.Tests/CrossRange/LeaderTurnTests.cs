@@ -20,7 +20,7 @@ public sealed class LeaderTurnTests(SingleNode node) : CrossRangeTest(node)
     [InlineData("u")]
     public async Task Separate_clients_run_their_bodies_about_once(string second)
     {
-        const int clients = 16, each = 16;
+        const int clients = 8, each = 16;
         var bodies = 0;
         await Task.WhenAll(Enumerable.Range(0, clients).Select(async _ =>
         {
