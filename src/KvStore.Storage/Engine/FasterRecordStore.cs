@@ -388,14 +388,19 @@ internal sealed class FasterRecordStore : IRecordStore
         try
         {
             using var session = NewSession();
-            var (records, growthMax) = (0, LogBytes + LogBytes / 2);
+            var (records, copiedBytes, growthMax) = (0, 0, LogBytes + LogBytes / 2);
             session.Compact(until, CompactionType.Lookup,
                 new FasterFunctions.Liveness((in RecordId id, ReadOnlySpan<byte> record) =>
             {
                 if (++records % ReclaimStretch == 0 && LogBytes < growthMax) _options.Rest();
                 ObjectDisposedException.ThrowIf(_disposed, this);
                 RequireRead();
-                return isLive(id, record);
+                if (!isLive(id, record)) return false;
+                if ((copiedBytes += record.Length) < _options.PageBytes) return true;
+                // Copies that outran the disk would fill the log's memory, and appends would wait for the whole pass.
+                _pages.WaitForEarlierPages();
+                copiedBytes -= _options.PageBytes;
+                return true;
             }));
             RequireRead();
             return true;

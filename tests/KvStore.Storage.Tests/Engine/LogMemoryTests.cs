@@ -69,6 +69,31 @@ public sealed class LogMemoryTests
         }
     }
 
+    /// <summary>An append waits for the disk once the log's memory is full of unwritten pages.</summary>
+    [Fact]
+    public void A_reclaim_pass_that_is_faster_than_the_disk_leaves_memory_for_appends()
+    {
+        const int MemoryPages = 15, LogPages = 64;
+        using var twins = new StoreTwins("faster");
+        var options = KilledWriter.Options with { MemoryBytes = MemoryPages * PageBytes, Rest = static () => { } };
+        twins.FileSystem.CreateDirectory(twins.Directory);
+        var factory = new FasterRecordStoreFactory(twins.FileSystem, options);
+        using var store = (FasterRecordStore)factory.Open(twins.Directory);
+        for (var revision = 1UL; store.LogEnd < LogPages * PageBytes; revision++)
+            store.Append(new RecordId(new Stay(1), new Revision(revision), 0), new byte[RecordBytes]);
+        using var checkpointed = new SemaphoreSlim(0);
+        Assert.True(store.BeginCheckpoint(default, _ => checkpointed.Release()));
+        checkpointed.Wait();
+
+        var unwrittenMax = 0L;
+        Assert.True(store.Reclaim(store.LogEnd, store.LogBytes, (in RecordId _, ReadOnlySpan<byte> _) =>
+        {
+            unwrittenMax = Math.Max(unwrittenMax, store.LogEnd - store.FlushedAddress);
+            return true;
+        }));
+        Assert.InRange(unwrittenMax / PageBytes, 1, MemoryPages / 2);
+    }
+
     [Fact]
     public void A_closed_store_returns_its_pages_to_the_operating_system()
     {

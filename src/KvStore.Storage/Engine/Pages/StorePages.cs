@@ -18,6 +18,7 @@ internal sealed class StorePages
     /// Pages that were added and are not done with, held ones among them. _lock is pulsed when there are fewer.
     /// </summary>
     private int _underWay;
+    private long _finished;
     private int _heldMax;
     private long _highestAddress;
     private bool _isHurrying;
@@ -102,6 +103,20 @@ internal sealed class StorePages
         }
     }
 
+    /// <summary>
+    /// Returns when the pages that are under way now have been written, except for the newest. Later pages do not
+    /// prolong the wait, so other writers cannot starve the caller.
+    /// </summary>
+    public void WaitForEarlierPages()
+    {
+        lock (_lock)
+        {
+            var wanted = _finished + _underWay - 1;
+            Release(0);
+            while (_finished < wanted) Monitor.Wait(_lock);
+        }
+    }
+
     private void WriteHeld()
     {
         lock (_lock) Release(0);
@@ -121,6 +136,7 @@ internal sealed class StorePages
         lock (_lock)
         {
             _underWay--;
+            _finished++;
             Monitor.PulseAll(_lock);
         }
     }
