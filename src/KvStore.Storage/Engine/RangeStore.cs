@@ -78,8 +78,7 @@ public sealed class RangeStore : RangeReader
         {
             next = _index.FindLive(next, keys.End.Span, entries, out int count);
             foreach (int entry in entries[..count])
-                if (_index.TryGetNewest(new KeyPlace(0, entry), out var version))
-                    bytes += _index.KeyOf(entry).Length + version.ValueLength;
+                bytes += _index.KeyOf(entry).Length + _index.NewestOf(entry).ValueLength;
         }
         return bytes;
     }
@@ -190,17 +189,20 @@ public sealed class RangeStore : RangeReader
         for (byte[]? next = keys.Start.ToArray(); next is not null;)
         {
             next = _index.FindLive(next, keys.End.Span, entries, out int count);
+            if (count == 0) continue;
             _index.Touch(entries[..count]);
-            foreach (int entry in entries[..count])
+            for (int i = 0; i < count; i++)
             {
-                var place = new KeyPlace(0, entry);
-                var key = _index.KeyOf(entry);
-                Invariant.That(TryGetNewest(place, out var before), "a leaf marks only existing keys as live");
-                _index.Add(key, place, tombstone);
-                _tombstones.Add(new RecordId(Stay, revision, tombstone.Sub), key);
-                _written = revision;
-                deleted(key, tombstone.Sub++, before);
+                var key = _index.KeyOf(entries[i]);
+                ref readonly var before = ref _index.NewestOf(entries[i]);
+                Invariant.That(!before.IsTombstone, "a leaf marks only existing keys as live");
+                uint sub = tombstone.Sub + (uint)i;
+                _tombstones.Add(new RecordId(Stay, revision, sub), key);
+                deleted(key, sub, before.State);
             }
+            _index.AddTombstones(entries[..count], tombstone);
+            tombstone.Sub += (uint)count;
+            _written = revision;
             _writesSinceStep += count;
         }
         return (int)(tombstone.Sub - firstSub);

@@ -28,7 +28,7 @@ public sealed class TombstoneBacklog
     internal void Add(in RecordId id, ReadOnlySpan<byte> key)
     {
         int bytes = sizeof(ushort) + key.Length;
-        bool continues = _newest?.End == id;
+        bool continues = _newest is not null && _newest.End == id;
         if (!continues || _newest!.Room < bytes)
             _runs.Enqueue(_newest = new Run(id, Math.Max(bytes, continues ? RunBytes : FirstRunBytes)));
         _newest.Add(key);

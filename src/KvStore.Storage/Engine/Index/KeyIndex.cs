@@ -134,6 +134,9 @@ internal sealed class KeyIndex
     /// <summary>The key of an entry that <see cref="FindLive"/> has returned.</summary>
     public ReadOnlySpan<byte> KeyOf(int entry) => _tables.KeyOf(entry);
 
+    /// <summary>The newest version of such an entry. The caller keeps the index alive while it uses the slot.</summary>
+    public ref readonly VersionSlot NewestOf(int entry) => ref _tables.NewestOf(entry);
+
     /// <summary>The newest version, tombstone or not, published or not.</summary>
     public bool TryGetNewest(in KeyPlace place, out VersionSlot version)
     {
@@ -157,6 +160,21 @@ internal sealed class KeyIndex
         _tables.Journal.Add(slot);
     }
 
+    /// <summary>Adds tombstones with consecutive subs to the entries that one <see cref="FindLive"/> returned.</summary>
+    public void AddTombstones(ReadOnlySpan<int> entries, in VersionSlot first)
+    {
+        for (int i = 0; i < entries.Length; i++)
+        {
+            int slot = _tables.Versions.Allocate();
+            ref var tombstone = ref _tables.Versions[slot];
+            tombstone = first;
+            tombstone.Sub += (uint)i;
+            _tables.Link(entries[i], slot);
+            _tables.Journal.Add(slot);
+        }
+        _tables.Tree.SetDeleted(entries[0], entries[^1], first.Modified);
+    }
+
     /// <summary>
     /// Fetches what the search for each of these hashes will read, one step of all after the other: the processor waits
     /// for memory many times at once instead of one after the other. It changes nothing, and readers may call it.
@@ -166,17 +184,14 @@ internal sealed class KeyIndex
         Span<int> entries = stackalloc int[hashes.Length];
         foreach (ulong hash in hashes) _tables.Map.FetchShard(hash);
         foreach (ulong hash in hashes) _tables.Map.Fetch(hash);
-        for (int i = 0; i < hashes.Length; i++)
-        {
-            if (!_tables.Map.Find(hashes[i]).Next(out entries[i])) continue;
-            CacheLine.Fetch(ref _tables.Entries[entries[i]]);
-        }
+        for (int i = 0; i < hashes.Length; i++) _tables.Map.Find(hashes[i]).Next(out entries[i]);
         Touch(entries);
     }
 
     /// <summary>Fetches the keys and the newest versions of entries.</summary>
     public void Touch(ReadOnlySpan<int> entries)
     {
+        foreach (int entry in entries) CacheLine.Fetch(ref _tables.Entries[entry]);
         foreach (int entry in entries)
         {
             ref var slot = ref _tables.Entries[entry];

@@ -50,6 +50,20 @@ internal sealed class KeyTree(IKeySource keys)
         if (leaf.EmptyFrom != emptyFrom) EmptySubtrees.Refresh(_root, key);
     }
 
+    /// <summary>As <see cref="SetNewest"/> with a tombstone for two entries of one leaf and all between them.</summary>
+    public void SetDeleted(int firstEntry, int lastEntry, ulong revision)
+    {
+        var key = keys.KeyOf(firstEntry);
+        var (leaf, first) = Locate(key, firstEntry);
+        int last = leaf.PositionOf(lastEntry);
+        Invariant.That(last >= first, "the entries are in one leaf, in order");
+        leaf.BeginChange();
+        leaf.Live &= Leaf.BitsBelow(first) | ~Leaf.BitsBelow(last + 1);
+        leaf.LastDeletion = Math.Max(leaf.LastDeletion, revision);
+        leaf.EndChange();
+        if (leaf.Live == 0) EmptySubtrees.Refresh(_root, key);
+    }
+
     public void Remove(ReadOnlySpan<byte> key, int entry)
     {
         var (leaf, at) = Locate(key, entry);
