@@ -9,29 +9,25 @@ namespace KvStore.Node.Apply;
 /// </summary>
 internal sealed class LongApplyPool(IWorkerHost host, NodeFailure failure)
 {
-    private const int WorkersPerPriority = 4;
+    private const int Workers = 4;
 
     private readonly Lock _lock = new();
-    private readonly LongApplyWorker?[] _low = new LongApplyWorker?[WorkersPerPriority];
-    private readonly LongApplyWorker?[] _normal = new LongApplyWorker?[WorkersPerPriority];
+    private readonly LongApplyWorker?[] _workers = new LongApplyWorker?[Workers];
 
     /// <summary>Gives the entries to the least busy worker. Among equals, a group keeps using the same one.</summary>
     public void Post(ReplicaApplier applier, ApplyJob.Committed entries)
     {
-        var isInHandOff = applier.Machine.HandOffs is { Outgoing: not null } or { Incoming: not null };
-        var priority = isInHandOff && host.HasPriorities ? LongApplyPriority.Normal : LongApplyPriority.Low;
-        lock (_lock) WorkerFor(applier.Replica.Group, priority).Post(applier, entries);
+        lock (_lock) WorkerFor(applier.Replica.Group).Post(applier, entries);
     }
 
-    private LongApplyWorker WorkerFor(GroupId group, LongApplyPriority priority)
+    private LongApplyWorker WorkerFor(GroupId group)
     {
-        var workers = priority == LongApplyPriority.Low ? _low : _normal;
-        var chosen = (int)(group.Value % WorkersPerPriority);
-        for (var other = 0; other < WorkersPerPriority; other++)
-            if ((workers[other]?.Pending ?? 0) < (workers[chosen]?.Pending ?? 0)) chosen = other;
-        if (workers[chosen] is { } running) return running;
-        var worker = new LongApplyWorker(chosen, priority, failure);
+        var chosen = (int)(group.Value % Workers);
+        for (var other = 0; other < Workers; other++)
+            if ((_workers[other]?.Pending ?? 0) < (_workers[chosen]?.Pending ?? 0)) chosen = other;
+        if (_workers[chosen] is { } running) return running;
+        var worker = new LongApplyWorker(chosen, failure);
         worker.StartOn(host);
-        return workers[chosen] = worker;
+        return _workers[chosen] = worker;
     }
 }

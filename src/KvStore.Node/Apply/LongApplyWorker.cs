@@ -10,16 +10,12 @@ namespace KvStore.Node.Apply;
 internal sealed class LongApplyWorker : NodeWorker
 {
     private readonly Inbox<(ReplicaApplier Applier, ApplyJob.Committed Entries)> _inbox;
-    private readonly LongApplyPriority _priority;
     private int _pending;
 
-    public LongApplyWorker(int number, LongApplyPriority priority, NodeFailure failure)
-        : base(priority == LongApplyPriority.Low ? $"apply-long-{number}" : $"apply-move-{number}", failure) =>
-        (_priority, _inbox) = (priority, new Inbox<(ReplicaApplier, ApplyJob.Committed)>(this));
+    public LongApplyWorker(int number, NodeFailure failure) : base($"apply-long-{number}", failure) =>
+        _inbox = new Inbox<(ReplicaApplier, ApplyJob.Committed)>(this);
 
     public override WorkerRole Role => WorkerRole.Apply;
-
-    public override bool GivesWay => _priority == LongApplyPriority.Low;
 
     /// <summary>The number of posted jobs that have not finished.</summary>
     public int Pending => Volatile.Read(ref _pending);

@@ -31,9 +31,6 @@ public interface IWorker
 /// <summary>Starts workers; no class in KvStore.Node starts a thread by itself.</summary>
 public interface IWorkerHost
 {
-    /// <summary>Whether a worker that <see cref="IWorker.GivesWay"/> runs at a lower priority.</summary>
-    bool HasPriorities => false;
-
     IWakeup Start(IWorker worker);
     /// <summary>
     /// Does all of them and returns then: side by side in a process, one after the other in simulation. An exception

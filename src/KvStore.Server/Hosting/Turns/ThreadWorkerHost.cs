@@ -10,8 +10,6 @@ internal sealed class ThreadWorkerHost(ITimeSource time) : IWorkerHost
     private readonly List<WorkerThread> _threads = [];
     private volatile bool _stopping;
 
-    public bool HasPriorities => true;
-
     /// <summary>
     /// Called on the thread that took the turn when an exception leaves a worker; the worker runs no more.
     /// </summary>
