@@ -38,6 +38,7 @@ catch (ConfigurationException e)
     return 2;
 }
 
+using var collections = BackgroundCollections.Start();
 using var loggers = ConsoleLogging.Create(settings);
 var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 using var starting = new CancellationTokenSource();

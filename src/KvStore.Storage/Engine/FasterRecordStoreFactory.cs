@@ -6,6 +6,9 @@ namespace KvStore.Storage.Engine;
 /// <summary>Record stores on FASTER, in real directories.</summary>
 public sealed class FasterRecordStoreFactory : IRecordStoreFactory
 {
+    /// <summary>Compacting this much of the oldest generation stops the process for about 40 ms.</summary>
+    private const long CompactedHeapBytesMax = 128 << 20;
+
     private readonly IFileSystem _fileSystem;
     private readonly PageWrites _pages;
     private readonly Lock _lock = new();
@@ -46,14 +49,18 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
     public long? MemoryBytes { get; init; }
 
     /// <summary>
-    /// The collector comes for what was replaced only when much else is made, and then keeps its memory. The pause
-    /// falls on a node that the others have done without.
+    /// Collects the replaced store's index, which an idle node would otherwise keep. Only a blocking collection returns
+    /// all of that memory, so a node with a large heap, which may lead other groups, collects in the background.
     /// </summary>
     public void Replaced()
     {
         if (ForFewRecords == this) return;
         DiskThreads.Queue(static () =>
-            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true));
+        {
+            if (GC.GetGCMemoryInfo().GenerationInfo[GC.MaxGeneration].SizeAfterBytes <= CompactedHeapBytesMax)
+                GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+            else GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+        });
     }
 
     public void ShareAmong(int stores)
