@@ -9,14 +9,17 @@ namespace KvStore.Storage.Engine;
 /// The files of a store's checkpoints. FASTER reports a checkpoint on any thread that reads or appends, so that call
 /// only records it, and <see cref="Commit"/> makes it durable (docs/internals/decisions/record-store.md).
 /// </summary>
-internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory, FasterManifest? current)
+internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory, FasterManifest? current,
+    FasterStoredIndex index)
     : DeviceLogCommitCheckpointManager(new LocalStorageNamedDeviceFactory(),
-        new DefaultCheckpointNamingScheme(directory), removeOutdated: false)
+        new DefaultCheckpointNamingScheme(directory), removeOutdated: false), ICheckpointManager
 {
     private const string LogFolder = "cpr-checkpoints";
 
     private (Guid Token, byte[] Metadata)? _reported;
     private volatile bool _isCommitting;
+    /// <summary>Set only during <see cref="Recover"/>.</summary>
+    private FasterHashImage? _image;
 
     /// <summary>What the next checkpoint stores. Set by the apply thread while none is running.</summary>
     public ReadOnlyMemory<byte> State { get; set; }
@@ -36,9 +39,9 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
 
     /// <summary>Whether FASTER has reported a checkpoint whose log ends at or before this address.</summary>
     public bool EndsBy(long address) =>
-        _reported is var (_, metadata) && FasterMetadata.EndAddressOf(metadata) <= address;
+        _reported is var (_, metadata) && FasterMetadata.ExtentOf(metadata).End <= address;
 
-    /// <summary>Writes the metadata, the state file and the manifest of the reported checkpoint.</summary>
+    /// <summary>Writes the metadata, the index, the state file and the manifest of the reported checkpoint.</summary>
     /// <returns>The address at which the checkpoint's log begins.</returns>
     public long Commit()
     {
@@ -52,19 +55,57 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
                 $"{directory}: the metadata of checkpoint {logToken} failed verification after it was written");
         foreach (var folder in (string[])[$"{LogFolder}/{logToken}", LogFolder])
             fileSystem.SyncDirectory($"{directory}/{folder}");
+        var extent = FasterMetadata.ExtentOf(commitMetadata);
+        index.Commit(logToken, extent);
         SealedFile.Write(fileSystem, directory, FasterManifest.StateFileOf(logToken), State.Span);
         var manifest = new FasterManifest(logToken, HashBuckets, Records, MetadataChecksum(logToken));
         manifest.Write(fileSystem, directory);
         VerifyRead(manifest);
         Current = manifest;
-        DeleteOutdated();
+        DeleteOutdated(extent.Begin);
         _isCommitting = false;
-        return FasterMetadata.BeginAddressOf(commitMetadata);
+        return extent.Begin;
     }
 
-    /// <summary>What FASTER recovers by: <see cref="FasterMetadata.WithHeadAtBegin"/>.</summary>
+    /// <summary>Recovers the log and the hash table of a new store from the manifest's checkpoint.</summary>
+    /// <exception cref="StoreDamagedException">A file is missing or corrupt.</exception>
+    public void Recover(FasterKV<RecordId, SpanByte> store, FasterManifest manifest)
+    {
+        // FASTER believes what its metadata says, whatever it is.
+        if (MetadataChecksum(manifest.Log) != manifest.MetadataChecksum)
+            throw new StoreDamagedException(MetadataPath(manifest.Log),
+                "the file does not match the checksum in MANIFEST");
+        try
+        {
+            // The hash table is filled again, in the size that suits what the log holds now.
+            var extent = FasterMetadata.ExtentOf(base.GetLogCheckpointMetadata(manifest.Log, null, false, -1));
+            _image = index.Recover(manifest.Log, extent, store.IndexSize);
+            store.Recover(_image is null ? Guid.Empty : manifest.Log, manifest.Log);
+        }
+        catch (Exception e) when (e is not StoreDamagedException)
+        {
+            // FASTER has no exception of its own for damage: whatever stops it here means that the files are not what
+            // was written.
+            throw new StoreDamagedException($"{directory}/{LogFolder}/{manifest.Log}",
+                $"the checkpoint cannot be recovered: {e.Message}");
+        }
+        finally
+        {
+            _image?.Dispose();
+        }
+
+        Invariant.That(_image is null or { WasRead: true }, "FASTER recovers from the hash table that it is given");
+        _image = null;
+    }
+
+    byte[] ICheckpointManager.GetIndexCheckpointMetadata(Guid indexToken) => _image!.Metadata(indexToken);
+
+    IDevice ICheckpointManager.GetIndexDevice(Guid indexToken) => _image!;
+
+    /// <summary>What FASTER recovers by: <see cref="FasterMetadata.WithHeadAt"/>.</summary>
     public override byte[] GetLogCheckpointMetadata(Guid logToken, DeltaLog deltaLog, bool scanDelta, long recoverTo) =>
-        FasterMetadata.WithHeadAtBegin(base.GetLogCheckpointMetadata(logToken, deltaLog, scanDelta, recoverTo));
+        FasterMetadata.WithHeadAt(base.GetLogCheckpointMetadata(logToken, deltaLog, scanDelta, recoverTo),
+            index.TailStart);
 
     public string MetadataPath(Guid log) => $"{directory}/{LogFolder}/{log}/info.dat.0";
 
@@ -103,9 +144,11 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
             throw new IOException($"{directory}/{manifest.StateFile} failed verification after it was written");
     }
 
-    /// <summary>Deletes the checkpoints and state files that the manifest does not name.</summary>
-    public void DeleteOutdated()
+    /// <summary>Deletes the checkpoints, state files and index files that the manifest no longer needs.</summary>
+    /// <param name="begin">The address at which the log of the manifest's checkpoint begins.</param>
+    public void DeleteOutdated(long begin)
     {
+        index.DeleteOutdated(Current?.Log, begin);
         if (fileSystem.DirectoryExists($"{directory}/{LogFolder}"))
         {
             foreach (var name in fileSystem.List($"{directory}/{LogFolder}"))

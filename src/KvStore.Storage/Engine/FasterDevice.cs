@@ -42,6 +42,12 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
     /// </summary>
     public string? ReadFailure => _readFailure;
 
+    /// <summary>
+    /// Receives the address and the memory behind each write, before FASTER learns of the write and may reuse its page.
+    /// An exception fails the write.
+    /// </summary>
+    public Action<long, IntPtr>? Written { get; set; }
+
     public override void WriteAsync(IntPtr sourceAddress, int segmentId, ulong destinationAddress, uint numBytesToWrite,
         DeviceIOCompletionCallback callback, object context) =>
         pages.Add(segmentId * SegmentSize + (long)destinationAddress,
@@ -113,6 +119,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
         try
         {
             Open(segment, FileOpen.OpenOrCreate).Write(data, at);
+            Written?.Invoke(segment * SegmentSize + at + length, source + length);
         }
         catch (Exception e)
         {

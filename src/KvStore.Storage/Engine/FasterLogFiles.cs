@@ -19,8 +19,9 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
     private const ulong PreviousAddressMask = (1UL << 48) - 1;
     private const ulong TombstoneBit = 1UL << 55, ValidBit = 1UL << 56, SealedBit = 1UL << 57;
 
-    /// <param name="isSkipped">FASTER's scans ignore the record, normally because another copy replaces it.</param>
-    public delegate void Visitor(long address, in RecordId id, ReadOnlySpan<byte> record, bool isSkipped);
+    private enum Source { Disk, Memory }
+
+    public delegate void Visitor(long address, in RecordId id, StoredRecord record, RecordMark mark);
 
     public long PageEnd(long address) => (address / options.PageBytes + 1) * options.PageBytes;
 
@@ -42,20 +43,44 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
             using (var file = UncachedReads.Open(fileSystem, PathOf(from)))
                 UncachedReads.Fill(file, bytes, from % options.SegmentBytes);
             hasData |= bytes.ContainsAnyExcept((byte)0);
-            for (var at = 0; at < bytes.Length;) at += Check(from + at, bytes[at..], visit);
+            for (var at = 0; at < bytes.Length;) at += Check(from + at, bytes[at..], Source.Disk, visit);
         }
 
         return hasData;
     }
 
-    /// <summary>Checks a span that FASTER's scan has skipped, and collects the intact records in it.</summary>
+    /// <summary>Visits the records in a part of a page in memory, without reading their values.</summary>
+    /// <exception cref="CorruptFileException">A header is corrupt.</exception>
+    public void WalkMemory(long from, ReadOnlySpan<byte> bytes, Visitor visit)
+    {
+        for (var at = 0; at < bytes.Length;) at += Check(from + at, bytes[at..], Source.Memory, visit);
+    }
+
+    /// <summary>Checks a span that FASTER's scan has skipped, and collects the keys of its intact records.</summary>
     /// <exception cref="StoreDamagedException">The span was skipped because it is corrupt.</exception>
-    public void CollectSkipped(long from, long to, List<(RecordId, byte[])> skipped)
+    public void CollectSkipped(long from, long to, List<(RecordId, byte[])> skipped) => WalkAtStart(from, to,
+        (long _, in RecordId id, StoredRecord record, RecordMark _) => skipped.Add((id, record.Key.ToArray())));
+
+    /// <summary>Checks that the files of this span exist and are long enough, without reading them.</summary>
+    /// <exception cref="StoreDamagedException">A file is missing or truncated.</exception>
+    public void RequireFiles(long from, long to)
+    {
+        for (var start = from - from % options.SegmentBytes; start < to; start += options.SegmentBytes)
+        {
+            var (path, length) = (PathOf(start), Math.Min(options.SegmentBytes, to - start));
+            if (!fileSystem.FileExists(path)) throw new StoreDamagedException(path, "the file is missing");
+            using var file = fileSystem.Open(path, FileOpen.ReadOnly);
+            if (file.Length < length) throw new StoreDamagedException(path, $"the file ends before offset {length}");
+        }
+    }
+
+    /// <summary>Does the same as <see cref="Walk"/> for a store that cannot open without these records.</summary>
+    /// <exception cref="StoreDamagedException">A record is corrupt.</exception>
+    public void WalkAtStart(long from, long to, Visitor visit)
     {
         try
         {
-            Walk(from, to, (long _, in RecordId id, ReadOnlySpan<byte> record, bool _) =>
-                skipped.Add((id, record.ToArray())));
+            Walk(from, to, visit);
         }
         catch (CorruptFileException corruption)
         {
@@ -77,7 +102,7 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
     }
 
     /// <returns>The distance to the next record.</returns>
-    private int Check(long address, ReadOnlySpan<byte> bytes, Visitor visit)
+    private int Check(long address, ReadOnlySpan<byte> bytes, Source source, Visitor visit)
     {
         // Zeros fill the end of a page, and space that a writer allocated and gave up.
         var header = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
@@ -88,13 +113,17 @@ internal sealed class FasterLogFiles(IFileSystem fileSystem, string directory, F
         var id = new RecordId(new Stay(BinaryPrimitives.ReadUInt64LittleEndian(bytes[StayAt..])),
             new Revision(BinaryPrimitives.ReadUInt64LittleEndian(bytes[RevisionAt..])),
             BinaryPrimitives.ReadUInt32LittleEndian(bytes[SubAt..]));
-        var record = bytes.Slice(ValueAt, length);
-        var isSkipped = (header & (ValidBit | SealedBit)) != ValidBit;
+        var value = bytes.Slice(ValueAt, length);
+        var mark = (header & ValidBit) == 0 ? RecordMark.Abandoned
+            : (header & SealedBit) != 0 ? RecordMark.Replaced : RecordMark.Current;
+        var isSkipped = mark != RecordMark.Current;
         var previous = (long)(header & PreviousAddressMask);
         if (!isSkipped && ((header & TombstoneBit) != 0 || previous >= address))
             throw Corrupt(address, $"the header of a record is invalid ({header:x16})");
         // A write that FASTER abandoned may be incomplete.
-        if (IsIntact(record, id)) visit(address, id, record, isSkipped);
+        if (StoredRecord.TryView(value, out var record)
+            && ((source == Source.Memory && !isSkipped) || IsIntact(value, id)))
+            visit(address, id, record, mark);
         else if (!isSkipped) throw Corrupt(address, $"the record of revision {id.Revision} fails its checksum");
         return (ValueAt + length + WordBytes - 1) & -WordBytes;
     }

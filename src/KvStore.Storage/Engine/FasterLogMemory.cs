@@ -53,7 +53,13 @@ internal sealed class FasterLogMemory
     /// The filled pages that stay in memory. Beside the page that is being filled, the next one is already there, and
     /// one more is on its way from the oldest place to the newest.
     /// </summary>
-    private int FullPages => _pages == _bufferPages ? _bufferPages - 1 : Math.Max(_pages - 3, 1);
+    private int FullPages => FullPagesOf(_pages, _bufferPages);
+
+    /// <inheritdoc cref="FullPages"/>
+    public static int FullPagesOf(FasterOptions options) => FullPagesOf(PagesOf(options), BufferPagesOf(options));
+
+    private static int FullPagesOf(int pages, int bufferPages) =>
+        pages == bufferPages ? bufferPages - 1 : Math.Max(pages - 3, 1);
 
     /// <summary>
     /// Whole pages, as many as the setting has room for. With three FASTER would write the page before the newest one

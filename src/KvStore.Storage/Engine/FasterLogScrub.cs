@@ -1,4 +1,5 @@
 using FASTER.core;
+using KvStore.Storage.Engine.Index.Stored;
 using KvStore.Storage.Scrubbing;
 
 namespace KvStore.Storage.Engine;
@@ -9,7 +10,7 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 /// <param name="isNeeded">Whether readers may still ask for a record.</param>
 internal sealed class FasterLogScrub(FasterRecordStore store, LogAccessor<RecordId, SpanByte> log, FasterLogFiles files,
-    IsLive isNeeded) : IScrubTarget
+    FasterStoredIndex index, IsLive isNeeded) : IScrubTarget
 {
     public long End => store.FlushedAddress;
 
@@ -45,10 +46,13 @@ internal sealed class FasterLogScrub(FasterRecordStore store, LogAccessor<Record
         // The checksum of a record covers neither its flags nor its stay, so these are compared with the open store.
         Dictionary<Stay, (long Address, RecordId Id)> stays = [];
         List<(long Address, RecordId Id, byte[] Record)> skipped = [];
-        var hasData = files.Walk(from, to, (long address, in RecordId id, ReadOnlySpan<byte> record, bool isSkipped) =>
+        using var block = new IndexBlockWriter();
+        var addToBlock = index.Into(block);
+        var hasData = files.Walk(from, to, (long address, in RecordId id, StoredRecord record, RecordMark mark) =>
         {
-            if (!isSkipped) stays.TryAdd(id.Stay, (address, id));
-            else if (isNeeded(id, record)) skipped.Add((address, id, record.ToArray()));
+            addToBlock(address, id, record, mark);
+            if (mark == RecordMark.Current) stays.TryAdd(id.Stay, (address, id));
+            else if (isNeeded(id, record.Bytes)) skipped.Add((address, id, record.Bytes.ToArray()));
         });
         if (!hasData && files.IsPageStart(from)) throw files.Corrupt(from, "a page holds only zeros");
         foreach (var (address, id) in stays.Values)
@@ -56,5 +60,8 @@ internal sealed class FasterLogScrub(FasterRecordStore store, LogAccessor<Record
         foreach (var (address, id, record) in skipped)
             if ((store.AddressOf(id) ?? address) == address && isNeeded(id, record))
                 throw files.Corrupt(address, $"the only record of revision {id.Revision} is marked as invalid");
+        // Records that were overwritten with zeros look like unused space, and only the index still knows them.
+        if (files.IsPageStart(from) && to == files.PageEnd(from) && index.Contradicts(from, block))
+            throw files.Corrupt(from, "a page has other records than when it was written");
     }
 }

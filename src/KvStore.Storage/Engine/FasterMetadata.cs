@@ -9,25 +9,27 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 internal static class FasterMetadata
 {
-    private const int ChecksumLine = 1, EndLine = 9, HeadLine = 11, BeginLine = 12;
+    private const int ChecksumLine = 1, CutLine = 8, EndLine = 9, HeadLine = 11, BeginLine = 12;
 
-    public static long BeginAddressOf(ReadOnlySpan<byte> metadata) => Number(Lines(metadata)[BeginLine]);
-
-    public static long EndAddressOf(ReadOnlySpan<byte> metadata) => Number(Lines(metadata)[EndLine]);
+    public static FasterCheckpointExtent ExtentOf(ReadOnlySpan<byte> metadata)
+    {
+        var lines = Lines(metadata);
+        return new FasterCheckpointExtent(Number(lines[BeginLine]), Number(lines[CutLine]), Number(lines[EndLine]));
+    }
 
     /// <summary>
     /// FASTER notes the begin address when a checkpoint begins, and the head address later. When a reclaim pass ends in
     /// between, it moves both, and the head that was noted lies far above the begin. Recovery reads pages from the
     /// begin on, takes those below the head for closed, and uses their memory for new pages as it is: what is left of
     /// the old ones gets into the gap at a new page's end, and a later scan takes it for records. With the head at the
-    /// begin, recovery itself moves it to the first page that memory still holds.
+    /// first address that recovery reads, recovery itself moves it to the first page that memory still holds.
     /// </summary>
-    public static byte[] WithHeadAtBegin(ReadOnlySpan<byte> metadata)
+    public static byte[] WithHeadAt(ReadOnlySpan<byte> metadata, long address)
     {
         var lines = Lines(metadata);
-        var (head, begin) = (Number(lines[HeadLine]), Number(lines[BeginLine]));
-        lines[HeadLine] = lines[BeginLine];
-        lines[ChecksumLine] = (Number(lines[ChecksumLine]) ^ head ^ begin).ToString(CultureInfo.InvariantCulture);
+        var head = Number(lines[HeadLine]);
+        lines[HeadLine] = address.ToString(CultureInfo.InvariantCulture);
+        lines[ChecksumLine] = (Number(lines[ChecksumLine]) ^ head ^ address).ToString(CultureInfo.InvariantCulture);
         return Encoding.ASCII.GetBytes(string.Join('\n', lines));
     }
 

@@ -5,6 +5,7 @@ using KvStore.Raft;
 using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
+using Microsoft.Extensions.Logging;
 using Session = FASTER.core.ClientSession<KvStore.Storage.Engine.RecordId, FASTER.core.SpanByte, int, byte[]?, int,
     KvStore.Storage.Engine.FasterFunctions>;
 
@@ -27,6 +28,7 @@ internal sealed class FasterRecordStore : IRecordStore
     private readonly StorePages _pages;
     private readonly FasterDevice _device;
     private readonly FasterLogFiles _files;
+    private readonly FasterStoredIndex _index;
     private readonly List<(RecordId, byte[])> _skipped = [];
     private readonly FasterCheckpoints _checkpoints;
     private readonly FasterKV<RecordId, SpanByte> _store;
@@ -51,7 +53,8 @@ internal sealed class FasterRecordStore : IRecordStore
     private int _reclaiming;
     private volatile bool _disposed;
 
-    private FasterRecordStore(IFileSystem fileSystem, string directory, FasterOptions options, PageWrites pages)
+    private FasterRecordStore(IFileSystem fileSystem, string directory, FasterOptions options, PageWrites pages,
+        ILogger logger)
     {
         (_fileSystem, _directory, _options) = (fileSystem, directory, options);
         var manifest = FasterManifest.Read(fileSystem, directory);
@@ -62,7 +65,8 @@ internal sealed class FasterRecordStore : IRecordStore
         _pages = new StorePages(pages, FasterSizes.HeldPagesMax(options)) { IsHurrying = true };
         _device = new FasterDevice(fileSystem, $"{directory}/{FasterLogFiles.LogName}", _pages);
         _files = new FasterLogFiles(fileSystem, directory, options);
-        _checkpoints = new FasterCheckpoints(fileSystem, Path.GetFullPath(directory), manifest);
+        _index = new FasterStoredIndex(fileSystem, directory, options, _files, logger);
+        _checkpoints = new FasterCheckpoints(fileSystem, Path.GetFullPath(directory), manifest, _index);
         _store = new FasterKV<RecordId, SpanByte>(FasterSizes.BucketsFor(options, manifest),
             new LogSettings
             {
@@ -82,9 +86,10 @@ internal sealed class FasterRecordStore : IRecordStore
             options.CheckpointTimeout);
         try
         {
-            if (manifest is not null) Recover(manifest);
+            if (manifest is not null) _checkpoints.Recover(_store, manifest);
+            _device.Written = (address, memory) => _index.AddWritten(address, memory, _store.Log.SafeReadOnlyAddress);
             _memory = FasterLogMemory.Take(_store, options);
-            _checkpoints.DeleteOutdated();
+            _checkpoints.DeleteOutdated(_store.Log.BeginAddress);
             _files.DeleteBelow(_store.Log.BeginAddress);
             _writer = NewSession();
             _pages.IsHurrying = false;
@@ -97,7 +102,7 @@ internal sealed class FasterRecordStore : IRecordStore
     }
 
     public static FasterRecordStore Open(IFileSystem fileSystem, string directory, FasterOptions options,
-        PageWrites pages) => new(fileSystem, directory, options, pages);
+        PageWrites pages, ILogger logger) => new(fileSystem, directory, options, pages, logger);
 
     public byte[]? RecoveredState { get; }
     public long LogEnd => _store.Log.TailAddress;
@@ -118,12 +123,12 @@ internal sealed class FasterRecordStore : IRecordStore
 
     internal FasterPages LogPages => new(_store);
 
-    public IReadOnlyList<(RecordId Id, byte[] Record)> SkippedRecords => _skipped;
+    public IReadOnlyList<(RecordId Id, byte[] Key)> SkippedRecords => _skipped;
 
     public IScrubTarget ScrubCheckpoint() => new CheckpointScrub(_checkpoints.Verify, _checkpoints.Version,
         () => _disposed);
 
-    public IScrubTarget ScrubRecords(IsLive isNeeded) => new FasterLogScrub(this, _store.Log, _files, isNeeded);
+    public IScrubTarget ScrubRecords(IsLive isNeeded) => new FasterLogScrub(this, _store.Log, _files, _index, isNeeded);
 
     /// <summary>The address of the copy that a read of the record returns. Null if there is none.</summary>
     internal long? AddressOf(in RecordId id)
@@ -141,18 +146,22 @@ internal sealed class FasterRecordStore : IRecordStore
 
     public void ScanRecovered(RecordScan onRecord)
     {
+        _recordCount = _index.Scan(onRecord, _skipped);
         // Up to the tail is safe only while nobody appends.
-        var (next, tail) = (_store.Log.BeginAddress, _store.Log.TailAddress);
+        var (next, tail) = (Math.Max(_index.TailStart, _store.Log.BeginAddress), _store.Log.TailAddress);
         using var records = _store.Log.Scan(next, tail);
-        for (_recordCount = 0; records.GetNext(out _); _recordCount++, next = records.NextAddress)
+        for (; records.GetNext(out _); _recordCount++, next = records.NextAddress)
         {
             if (next < records.CurrentAddress) _files.CollectSkipped(next, records.CurrentAddress, _skipped);
-            onRecord(in records.GetKey(), FasterFunctions.Bytes(ref records.GetValue()));
+            var id = records.GetKey();
+            onRecord(id, RecordHead.Of(StoredRecord.Parse(FasterFunctions.Bytes(ref records.GetValue()), id)));
         }
 
         RequireRead();
         _files.CollectSkipped(next, tail, _skipped);
     }
+
+    public void CompleteRecovery() => _index.CompleteRecovery();
 
     public unsafe void Append(in RecordId id, ReadOnlySpan<byte> record)
     {
@@ -408,27 +417,6 @@ internal sealed class FasterRecordStore : IRecordStore
         catch (ObjectDisposedException) when (_disposed)
         {
             return false;
-        }
-    }
-
-    private void Recover(FasterManifest manifest)
-    {
-        // FASTER believes what its metadata says, whatever it is.
-        if (_checkpoints.MetadataChecksum(manifest.Log) != manifest.MetadataChecksum)
-            throw new StoreDamagedException(_checkpoints.MetadataPath(manifest.Log),
-                "the file does not match the checksum in MANIFEST");
-        try
-        {
-            // Without the index of a checkpoint: the hash table is filled from the log, in the size that suits what the
-            // log holds now.
-            _store.Recover(Guid.Empty, manifest.Log);
-        }
-        catch (Exception e)
-        {
-            // FASTER has no exception of its own for damage: whatever stops it here means that the files are not what
-            // was written.
-            throw new StoreDamagedException($"{_directory}/cpr-checkpoints/{manifest.Log}",
-                $"the checkpoint cannot be recovered: {e.Message}");
         }
     }
 

@@ -1,5 +1,7 @@
 using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Storage.Engine;
 
@@ -26,9 +28,11 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
         ForFewRecords = this;
     }
 
-    public IRecordStore Open(string directory)
+    public IRecordStore Open(string directory) => Open(directory, NullLogger.Instance);
+
+    public IRecordStore Open(string directory, ILogger logger)
     {
-        var store = FasterRecordStore.Open(_fileSystem, directory, _options, _pages);
+        var store = FasterRecordStore.Open(_fileSystem, directory, _options, _pages, logger);
         lock (_lock)
         {
             _opened.RemoveAll(static opened => !opened.TryGetTarget(out _));

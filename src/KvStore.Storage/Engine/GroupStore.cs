@@ -49,7 +49,7 @@ public sealed class GroupStore : IDisposable
     public IScrubTarget? RecordScrub { get; }
 
     /// <summary>
-    /// Opens what the directory's CURRENT names, or creates an empty store. The index is rebuilt by one scan.
+    /// Opens what the directory's CURRENT names, or creates an empty store, and loads the index into memory.
     /// </summary>
     /// <exception cref="IOException">Damage: names file and remedy; only this replica stops.</exception>
     public static GroupStore Open(IFileSystem fileSystem, string directory, IRecordStoreFactory factory, ILogger logger)
@@ -256,12 +256,13 @@ public sealed class GroupStore : IDisposable
         ILogger logger)
     {
         fileSystem.CreateDirectory(directory);
-        var records = factory.Open(directory);
+        var records = factory.Open(directory, logger);
         try
         {
             var state = records.RecoveredState is { } bytes ? Decode(directory, bytes) : null;
             var (backlog, tombstones) = (new CompactionBacklog(), new TombstoneBacklog(records));
             var ranges = Rebuild(directory, records, state?.Ranges ?? [], backlog, tombstones);
+            records.CompleteRecovery();
             return new GroupStore(records, ranges, backlog, tombstones, state?.NodeState, logger,
                 () => CurrentStore.Verify(fileSystem, directory));
         }
@@ -287,9 +288,8 @@ public sealed class GroupStore : IDisposable
     /// <summary>A skipped record that is newer than the newest one of its key was lost, not replaced.</summary>
     private static void RefuseLostRecords(string directory, IRecordStore records, IEnumerable<RangeStore> ranges)
     {
-        foreach (var (id, bytes) in records.SkippedRecords)
+        foreach (var (id, key) in records.SkippedRecords)
         {
-            var key = StoredRecord.Parse(bytes, id).Key;
             foreach (var range in ranges)
                 if (range.Description.LineageOf(id) >= 0 && id.Revision <= range.Revision
                     && range.TryGetNewest(key, out var newest) && newest.Modified < id.Revision)
@@ -303,15 +303,14 @@ public sealed class GroupStore : IDisposable
     {
         var indexes =
             stored.Select(s => (s.Description, Recovery: new IndexRecovery(s.Description.CompactRevision))).ToList();
-        records.ScanRecovered((in RecordId id, ReadOnlySpan<byte> bytes) =>
+        records.ScanRecovered((in RecordId id, in RecordHead record) =>
         {
-            var record = StoredRecord.Parse(bytes, id);
             foreach (var (description, recovery) in indexes)
             {
                 var lineage = description.LineageOf(id);
                 // A record past the description's revision was written after the cut; the Raft log writes it again.
                 if (lineage < 0 || id.Revision > description.Revision || !description.Holds(record.Key)) continue;
-                recovery.Add(record.Key, VersionSlot.Of(record, lineage));
+                recovery.Add(record.Key, VersionSlot.Of(id, record, lineage));
             }
         });
         var ranges = new SortedDictionary<Stay, RangeStore>();

@@ -1,4 +1,5 @@
 using KvStore.Storage.Scrubbing;
+using Microsoft.Extensions.Logging;
 
 namespace KvStore.Storage.Engine;
 
@@ -13,9 +14,18 @@ public interface IRecordStore : IDisposable
     byte[]? RecoveredState { get; }
 
     /// <summary>
-    /// Gives every physical record in log order, dead ones and copies too. Called once, before the first append.
+    /// Gives every physical record in log order, dead ones and copies too, from the stored index where it can.
+    /// Called once, before the first append.
     /// </summary>
     void ScanRecovered(RecordScan onRecord);
+
+    /// <summary>
+    /// Called when the scanned records have proved to match the checkpoint's state. Only then may an index that was
+    /// rebuilt from them be kept for the next start.
+    /// </summary>
+    void CompleteRecovery()
+    {
+    }
 
     void Append(in RecordId id, ReadOnlySpan<byte> record);
 
@@ -75,7 +85,7 @@ public interface IRecordStore : IDisposable
     /// The intact records that <see cref="ScanRecovered"/> left out because the log marks them as replaced or
     /// abandoned. No checksum covers these marks.
     /// </summary>
-    IReadOnlyList<(RecordId Id, byte[] Record)> SkippedRecords => [];
+    IReadOnlyList<(RecordId Id, byte[] Key)> SkippedRecords => [];
 
     /// <summary>Verifies the files of the last checkpoint. Null if the store cannot verify them.</summary>
     IScrubTarget? ScrubCheckpoint() => null;
@@ -88,7 +98,7 @@ public interface IRecordStore : IDisposable
 /// <summary>Whether a record is still reachable: by the index, or newer than its stay's compaction revision.</summary>
 public delegate bool IsLive(in RecordId id, ReadOnlySpan<byte> record);
 
-public delegate void RecordScan(in RecordId id, ReadOnlySpan<byte> record);
+public delegate void RecordScan(in RecordId id, in RecordHead record);
 
 /// <summary>Opens a group's record store. Kept apart so that simulation can put its twin in.</summary>
 public interface IRecordStoreFactory
@@ -96,6 +106,9 @@ public interface IRecordStoreFactory
     /// <summary>Opens what the directory's MANIFEST names, or an empty store when there is none.</summary>
     /// <exception cref="StoreDamagedException">A file is missing or damaged.</exception>
     IRecordStore Open(string directory);
+
+    /// <summary>Opens a store that logs when it has to rebuild its index.</summary>
+    IRecordStore Open(string directory, ILogger logger) => Open(directory);
 
     /// <summary>For stores that hold little: they take the least memory.</summary>
     IRecordStoreFactory ForFewRecords => this;

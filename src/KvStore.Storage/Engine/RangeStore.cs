@@ -220,7 +220,7 @@ public sealed class RangeStore : RangeReader
         Invariant.That(lineage >= 0, "a restored record belongs to the range's lineage");
         Invariant.That(id.Revision >= _written, "records are restored in order");
         _records.Append(id, record);
-        _index.Add(parsed.Key, _index.Find(parsed.Key), VersionSlot.Of(parsed, lineage));
+        _index.Add(parsed.Key, _index.Find(parsed.Key), VersionSlot.Of(id, RecordHead.Of(parsed), lineage));
         _written = id.Revision;
         _writesSinceStep++;
     }

@@ -40,6 +40,7 @@ public readonly ref struct StoredRecord
     public bool IsTombstone => (_bytes[5] & TombstoneFlag) != 0;
     public ReadOnlySpan<byte> Key => _bytes.Slice(HeaderBytes, KeyLength);
     public ReadOnlySpan<byte> Value => _bytes[(HeaderBytes + KeyLength)..^TrailerLength];
+    internal ReadOnlySpan<byte> Bytes => _bytes;
     internal bool HasDeadline => (_bytes[5] & DeadlineFlag) != 0;
     internal ulong LeaseOrDeadline => BinaryPrimitives.ReadUInt64LittleEndian(_bytes[32..]);
     internal int KeyLength => BinaryPrimitives.ReadUInt16LittleEndian(_bytes[6..]);
@@ -77,7 +78,7 @@ public readonly ref struct StoredRecord
 
     /// <summary>Checks length, format and checksum.</summary>
     /// <exception cref="RecordDamagedException">They do not hold.</exception>
-    public static StoredRecord Parse(ReadOnlySpan<byte> bytes, in RecordId id)
+    public static StoredRecord Parse(ReadOnlySpan<byte> bytes, scoped in RecordId id)
     {
         if (bytes.Length < HeaderBytes) throw Damaged(id, $"it is only {bytes.Length} bytes long");
         uint stored = BinaryPrimitives.ReadUInt32LittleEndian(bytes), computed = Crc32C.Of(bytes[4..]);
@@ -91,6 +92,13 @@ public readonly ref struct StoredRecord
         if (record.Modified != id.Revision || record.Sub != id.Sub)
             throw Damaged(id, $"found the record of revision {record.Modified}, sub {record.Sub} in its place");
         return record;
+    }
+
+    /// <summary>Reads a record that has not left memory. Only the length of its key is checked.</summary>
+    internal static bool TryView(ReadOnlySpan<byte> bytes, out StoredRecord record)
+    {
+        record = new StoredRecord(bytes);
+        return bytes.Length >= HeaderBytes && record.ValueLength >= 0;
     }
 
     /// <summary>

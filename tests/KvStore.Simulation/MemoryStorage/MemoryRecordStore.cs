@@ -4,20 +4,26 @@ using System.Globalization;
 using KvStore.Raft;
 using KvStore.Storage;
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Index.Stored;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
+using Microsoft.Extensions.Logging;
 
 namespace KvStore.Simulation.MemoryStorage;
 
 /// <summary>
 /// Records in memory; a checkpoint appends what came since the last one to the file DATA-n and seals n, length and
 /// checksum together with the state in MANIFEST. Bytes beyond that length are of an unfinished checkpoint and are cut
-/// off. After reclaim a checkpoint begins DATA-(n+1), and the old one is deleted behind it.
+/// off. After reclaim a checkpoint begins DATA-(n+1), and the old one is deleted behind it. The stored index
+/// is the product's own, with a fixed number of records as a page and a generation as a file.
 /// </summary>
 internal sealed class MemoryRecordStore : IRecordStore
 {
     private const string DataPrefix = "DATA-", ManifestFile = "MANIFEST";
     private const int RecordHeaderBytes = 24, ManifestHeaderBytes = 20;
+    private const int RecordsPerPage = 64;
+    private const long PagesPerGeneration = 1 << 24;
+    private readonly StoredIndex _index;
     private readonly IFileSystem _fileSystem;
     private readonly string _directory;
     /// <summary>Guards the records, and keeps a checkpoint and a reclaim pass apart.</summary>
@@ -36,9 +42,10 @@ internal sealed class MemoryRecordStore : IRecordStore
     private Exception? _failure;
     private bool _disposed;
 
-    public MemoryRecordStore(IFileSystem fileSystem, string directory)
+    public MemoryRecordStore(IFileSystem fileSystem, string directory, ILogger logger)
     {
         (_fileSystem, _directory) = (fileSystem, directory);
+        _index = new StoredIndex(fileSystem, directory, PagesPerGeneration, reserveBytes: 0, logger);
         fileSystem.CreateDirectory(directory);
         if (SealedFile.Read(fileSystem, directory, ManifestFile) is { } manifest) Load(manifest);
         DeleteOutdated();
@@ -52,7 +59,15 @@ internal sealed class MemoryRecordStore : IRecordStore
 
     public void ScanRecovered(RecordScan onRecord)
     {
-        for (var i = 0; i < _records.Count; i++) onRecord(_records.IdAt(i), _records.RecordAt(i));
+        _index.Read(PageOf(_generation, 0), PageOf(_generation, _records.Count), IndexPage,
+            (long _, int _, in RecordId id, in RecordHead head, bool _) => onRecord(id, head));
+        for (var i = _records.Count - _records.Count % RecordsPerPage; i < _records.Count; i++)
+            onRecord(_records.IdAt(i), HeadAt(i));
+    }
+
+    public void CompleteRecovery()
+    {
+        if (_index.HasNewBlocks) _index.Commit(Name, PageOf(_generation, 0), PageOf(_generation, _records.Count));
     }
 
     public void Append(in RecordId id, ReadOnlySpan<byte> record)
@@ -199,10 +214,39 @@ internal sealed class MemoryRecordStore : IRecordStore
             ArrayPool<byte>.Shared.Return(buffer);
         }
 
+        for (var page = PageOf(generation, from); page < PageOf(generation, _records.Count); page++)
+        {
+            using var block = new IndexBlockWriter();
+            IndexPage(page, block);
+            _index.Add(page, block.Block);
+        }
+
+        var name = NameOf(generation, bytes, checksum);
+        var hasChanged = name != Name;
+        if (hasChanged) _index.Commit(name, PageOf(generation, 0), PageOf(generation, _records.Count));
         WriteManifest(generation, bytes, checksum, state);
         (_generation, _stored, _dataBytes, _dataChecksum) = (generation, _records.Count, bytes, checksum);
-        if (isAnew) DeleteOutdated();
+        if (hasChanged) DeleteOutdated();
     }
+
+    /// <summary>Identifies the records of the last checkpoint.</summary>
+    private string Name => NameOf(_generation, _dataBytes, _dataChecksum);
+
+    private static string NameOf(ulong generation, long bytes, uint checksum) =>
+        string.Create(CultureInfo.InvariantCulture, $"{generation}-{bytes}-{checksum:x8}");
+
+    private static long PageOf(ulong generation, int place) =>
+        (long)generation * PagesPerGeneration + place / RecordsPerPage;
+
+    private void IndexPage(long page, IndexBlockWriter block)
+    {
+        var first = (int)(page % PagesPerGeneration) * RecordsPerPage;
+        for (var i = 0; i < RecordsPerPage; i++)
+            block.Add(i, _records.IdAt(first + i), HeadAt(first + i), isAbandoned: false);
+    }
+
+    private RecordHead HeadAt(int place) =>
+        RecordHead.Of(StoredRecord.Parse(_records.RecordAt(place), _records.IdAt(place)));
 
     private int BytesFrom(int from)
     {
@@ -232,6 +276,7 @@ internal sealed class MemoryRecordStore : IRecordStore
 
     private void DeleteOutdated()
     {
+        _index.DeleteOutdated(Name, PageOf(_generation, 0));
         foreach (var name in _fileSystem.List(_directory))
             if (name.StartsWith(DataPrefix, StringComparison.Ordinal) && $"{_directory}/{name}" != PathOf(_generation))
                 _fileSystem.DeleteFile($"{_directory}/{name}");
@@ -271,6 +316,7 @@ internal sealed class MemoryRecordStore : IRecordStore
         }
 
         _stored = _records.Count;
+        _index.Load(Name);
     }
 
     private void Load(ReadOnlySpan<byte> data)

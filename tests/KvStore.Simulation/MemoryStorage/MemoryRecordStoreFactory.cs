@@ -1,5 +1,7 @@
 using KvStore.Storage.Engine;
 using KvStore.Storage.FileSystem;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace KvStore.Simulation.MemoryStorage;
 
@@ -9,5 +11,7 @@ namespace KvStore.Simulation.MemoryStorage;
 /// </summary>
 public sealed class MemoryRecordStoreFactory(IFileSystem fileSystem) : IRecordStoreFactory
 {
-    public IRecordStore Open(string directory) => new MemoryRecordStore(fileSystem, directory);
+    public IRecordStore Open(string directory) => Open(directory, NullLogger.Instance);
+
+    public IRecordStore Open(string directory, ILogger logger) => new MemoryRecordStore(fileSystem, directory, logger);
 }

@@ -27,6 +27,8 @@ public sealed class EngineCrashTests
             {
                 var survivor = run.FileSystem.CrashClone(seed * 1_000_003 + (ulong)stop);
                 var recovered = run.CheckRecovered(survivor);
+                // The stored index is durable before its checkpoint is, so no crash makes a start rebuild it.
+                Assert.Empty(run.Log.Take());
                 // It crashes again soon after: recovery itself, and the first checkpoint after it, find what the first
                 // crash left.
                 survivor.StopAtOperation = survivor.OperationCount + 1 + (stop * 7 + (long)seed * 5) % 23;
@@ -66,6 +68,8 @@ public sealed class EngineCrashTests
 
         public MemoryFileSystem FileSystem => fileSystem;
 
+        public RecordedLog Log { get; } = new();
+
         /// <summary>True when nothing stopped it.</summary>
         public bool WorkUntilStopped(int steps)
         {
@@ -86,8 +90,7 @@ public sealed class EngineCrashTests
         /// <summary>Opens what a crash left, and compares it with the checkpoints that may be there.</summary>
         public string? CheckRecovered(MemoryFileSystem survivor)
         {
-            using var store =
-                GroupStore.Open(survivor, Directory, new MemoryRecordStoreFactory(survivor), NullLogger.Instance);
+            using var store = GroupStore.Open(survivor, Directory, new MemoryRecordStoreFactory(survivor), Log);
             var state = store.RecoveredState is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;
             Assert.True(state == _completed || (_underWay is not null && state == _underWay),
                 $"recovered '{state}' instead of '{_completed}' or '{_underWay}'");

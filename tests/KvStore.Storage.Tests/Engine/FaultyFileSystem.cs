@@ -17,6 +17,8 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
     public ManualResetEventSlim LogReadsMayEnd { get; } = new(true);
     /// <summary>How often the disk was asked for a part of the record log.</summary>
     public int LogReads;
+    /// <summary>How much of the record log was read, from the disk or from the page cache.</summary>
+    public long LogBytesRead;
     /// <summary>So many of the next reads of the record log that the disk is asked for fail.</summary>
     public int FailingLogReads;
     /// <summary>The free space to report, or null for that of the real disk.</summary>
@@ -57,8 +59,13 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
     {
         public string Path => inner.Path;
         public long Length => inner.Length;
-        public bool TryReadWithoutWaiting(Span<byte> buffer, long offset) =>
-            !faults.NothingIsCached && inner.TryReadWithoutWaiting(buffer, offset);
+        public bool TryReadWithoutWaiting(Span<byte> buffer, long offset)
+        {
+            if (faults.NothingIsCached || !inner.TryReadWithoutWaiting(buffer, offset)) return false;
+            Interlocked.Add(ref faults.LogBytesRead, buffer.Length);
+            return true;
+        }
+
         public void Allocate(long length) => inner.Allocate(length);
         public void Truncate(long length) => inner.Truncate(length);
 
@@ -72,6 +79,7 @@ internal sealed class FaultyFileSystem(IFileSystem inner) : IFileSystem
         {
             faults.PoolThreadWaited |= Thread.CurrentThread.IsThreadPoolThread;
             Interlocked.Increment(ref faults.LogReads);
+            Interlocked.Add(ref faults.LogBytesRead, buffer.Length);
             faults.LogReadsMayEnd.Wait();
             if (Interlocked.Decrement(ref faults.FailingLogReads) >= 0)
                 throw new IOException($"pread of '{Path}' failed: injected (errno 5)");

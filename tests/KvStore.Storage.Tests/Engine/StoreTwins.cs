@@ -11,7 +11,7 @@ internal sealed class StoreTwins : IDisposable
     private readonly FaultyFileSystem? _faulty;
     private readonly MemoryFileSystem? _memory;
 
-    public StoreTwins(string kind)
+    public StoreTwins(string kind, long memoryBytes = 1 << 20)
     {
         if (kind == "faster")
         {
@@ -22,7 +22,7 @@ internal sealed class StoreTwins : IDisposable
                 new FasterRecordStoreFactory(FileSystem,
                     new FasterOptions
                     {
-                        MemoryBytes = 1 << 20, PageBytes = 64 << 10, SegmentBytes = 1 << 20, HashBuckets = 1024,
+                        MemoryBytes = memoryBytes, PageBytes = 64 << 10, SegmentBytes = 1 << 20, HashBuckets = 1024,
                         ReserveBytes = 1,
                     });
         }
@@ -69,6 +69,10 @@ internal sealed class StoreTwins : IDisposable
 
     public int LogReads => _faulty is null ? 0 : Volatile.Read(ref _faulty.LogReads);
 
+    public long LogBytesRead => Volatile.Read(ref _faulty!.LogBytesRead);
+
+    public RecordedLog Log { get; } = new();
+
     /// <summary>Reads of FASTER's log that the disk is asked for wait for it.</summary>
     public ManualResetEventSlim LogReadsMayEnd => _faulty!.LogReadsMayEnd;
 
@@ -90,8 +94,7 @@ internal sealed class StoreTwins : IDisposable
         else _memory!.CapacityBytes = 1 << 30;
     }
 
-    public GroupStore Open() =>
-        GroupStore.Open(FileSystem, Directory, Factory, Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance);
+    public GroupStore Open() => GroupStore.Open(FileSystem, Directory, Factory, Log);
 
     public void Dispose()
     {

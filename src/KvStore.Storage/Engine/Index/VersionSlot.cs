@@ -37,10 +37,10 @@ internal struct VersionSlot
     public readonly KeyState State =>
         new(new Revision(Create), new Revision(Modified), Version, Lease) { Deadline = Deadline };
 
-    public static VersionSlot Of(in StoredRecord record, int lineage) => new()
+    public static VersionSlot Of(in RecordId id, in RecordHead record, int lineage) => new()
     {
-        Modified = record.Modified.Value, Create = record.Create.Value, Version = record.Version,
-        LeaseOrDeadline = record.LeaseOrDeadline, HasDeadline = record.HasDeadline, Sub = record.Sub,
+        Modified = id.Revision.Value, Create = record.Create, Version = record.Version,
+        LeaseOrDeadline = record.LeaseOrDeadline, HasDeadline = record.HasDeadline, Sub = id.Sub,
         LengthAndFlag = (uint)record.ValueLength | (record.IsTombstone ? 0x8000_0000 : 0), Lineage = lineage,
     };
 }

@@ -1,0 +1,142 @@
+using KvStore.Storage.Engine.Index.Stored;
+using KvStore.Storage.FileSystem;
+using KvStore.Storage.Scrubbing;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Storage.Engine;
+
+/// <summary>Keeps the <see cref="StoredIndex"/> of a FASTER log (docs/internals/decisions/stored-index.md).</summary>
+internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory, FasterOptions options,
+    FasterLogFiles files, ILogger logger)
+{
+    /// <summary>Checkpoints may use three quarters of the node's disk reserve, but the index uses none of it.</summary>
+    private const int ReserveFactor = 4;
+
+    private readonly StoredIndex _index = new(fileSystem, directory, options.SegmentBytes / options.PageBytes,
+        ReserveFactor * options.ReserveBytes, logger);
+    /// <summary>The checkpoint that the store was opened from. The log before its begin may hold anything.</summary>
+    private FasterCheckpointExtent _recovered;
+    private Guid _recoveredToken;
+
+    /// <summary>The start reads the log from this address on, and the stored index for everything before it.</summary>
+    public long TailStart { get; private set; }
+
+    /// <summary>Returns the hash table of the log before the tail, or null if the tail is the whole log.</summary>
+    /// <exception cref="StoreDamagedException">A log file is missing, or a page to be indexed is corrupt.</exception>
+    public FasterHashImage? Recover(Guid checkpoint, FasterCheckpointExtent extent, long hashBuckets)
+    {
+        (_recoveredToken, _recovered) = (checkpoint, extent);
+        _index.Load(NameOf(checkpoint));
+        // The tail fills the record memory, as it did before the restart, and includes all that recovery may undo.
+        var tailPage = Math.Min(PageOf(extent.Cut), PageOf(extent.End) - FasterLogMemory.FullPagesOf(options));
+        TailStart = Math.Max(extent.Begin, tailPage * options.PageBytes);
+        if (TailStart == extent.Begin) return null;
+        files.RequireFiles(extent.Begin, TailStart);
+        var image = new FasterHashImage(hashBuckets, TailStart);
+        try
+        {
+            Read((long page, int offset, in RecordId id, in RecordHead _, bool isAbandoned) =>
+            {
+                var address = page * options.PageBytes + offset;
+                if (!isAbandoned && address >= extent.Begin) image.Add(id, address);
+            });
+            return image;
+        }
+        catch
+        {
+            image.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Visits the records before the tail, and collects the abandoned ones.</summary>
+    /// <returns>The number of visited records.</returns>
+    public long Scan(RecordScan onRecord, List<(RecordId, byte[])> abandoned)
+    {
+        var count = 0L;
+        Read((long page, int offset, in RecordId id, in RecordHead head, bool isAbandoned) =>
+        {
+            if (page * options.PageBytes + offset < _recovered.Begin) return;
+            if (isAbandoned)
+            {
+                abandoned.Add((id, head.Key.ToArray()));
+                return;
+            }
+
+            count++;
+            onRecord(id, head);
+        });
+        return count;
+    }
+
+    /// <summary>Indexes the tail's finished pages, which are never written again, and stores all new blocks.</summary>
+    public void CompleteRecovery()
+    {
+        for (var page = PageOf(TailStart); page < PageOf(_recovered.End); page++)
+        {
+            if (_index.Has(page)) continue;
+            using var block = new IndexBlockWriter();
+            IndexFromDisk(page, block);
+            _index.Add(page, block.Block);
+        }
+
+        if (_index.HasNewBlocks) Commit(_recoveredToken, _recovered);
+    }
+
+    /// <summary>Indexes the page that a write has finished, from the memory that it was written from.</summary>
+    /// <param name="endAddress">The address behind the write.</param>
+    /// <param name="end">The memory behind the write.</param>
+    /// <param name="readOnlyAddress">
+    /// The log no longer changes before this address. Writes are rounded up to sectors, so a write can reach the end of
+    /// an unfinished page.
+    /// </param>
+    public unsafe void AddWritten(long endAddress, IntPtr end, long readOnlyAddress)
+    {
+        var page = PageOf(endAddress) - 1;
+        if (endAddress % options.PageBytes != 0 || endAddress > readOnlyAddress || _index.Has(page)) return;
+        var length = (int)Math.Max(endAddress - FirstAddressOf(page), 0);
+        using var block = new IndexBlockWriter();
+        try
+        {
+            files.WalkMemory(endAddress - length, new ReadOnlySpan<byte>((byte*)end - length, length), Into(block));
+        }
+        catch (CorruptFileException corruption)
+        {
+            // The start has read a part of this page from the disk, where the scrubber will find the corruption.
+            StoreLog.PageNotIndexed(logger, corruption.Message);
+            return;
+        }
+
+        _index.Add(page, block.Block);
+    }
+
+    /// <summary>Stores the catalog of a checkpoint. A recovery may still change the pages from its cut on.</summary>
+    public void Commit(Guid checkpoint, FasterCheckpointExtent extent) =>
+        _index.Commit(NameOf(checkpoint), PageOf(extent.Begin), PageOf(extent.Cut));
+
+    public void DeleteOutdated(Guid? checkpoint, long begin) =>
+        _index.DeleteOutdated(checkpoint is { } token ? NameOf(token) : null, PageOf(begin));
+
+    /// <summary>Whether the whole page at this address had other records when it was indexed.</summary>
+    public bool Contradicts(long address, IndexBlockWriter block) => _index.Contradicts(PageOf(address), block.Block);
+
+    /// <summary>Returns a visitor that adds the records of one page to its block.</summary>
+    public FasterLogFiles.Visitor Into(IndexBlockWriter block)
+    {
+        var offsetMask = options.PageBytes - 1;
+        return (long address, in RecordId id, StoredRecord record, RecordMark mark) =>
+            block.Add((int)(address & offsetMask), id, RecordHead.Of(record), mark == RecordMark.Abandoned);
+    }
+
+    private void Read(IndexBlockReader.Visitor visit) =>
+        _index.Read(PageOf(_recovered.Begin), PageOf(TailStart), IndexFromDisk, visit);
+
+    private void IndexFromDisk(long page, IndexBlockWriter block) =>
+        files.WalkAtStart(FirstAddressOf(page), (page + 1) * options.PageBytes, Into(block));
+
+    private long FirstAddressOf(long page) => Math.Max(page * options.PageBytes, _recovered.Begin);
+
+    private long PageOf(long address) => address / options.PageBytes;
+
+    private static string NameOf(Guid checkpoint) => checkpoint.ToString("N");
+}

@@ -1,0 +1,81 @@
+using System.Buffers;
+using System.Runtime.CompilerServices;
+
+namespace KvStore.Storage.Engine.Index.Stored;
+
+/// <summary>
+/// Encodes the records of one log page without their values, each relative to the one before it
+/// (docs/internals/formats/engine.md). Equal pages give equal blocks, which the scrubber relies on.
+/// </summary>
+internal sealed class IndexBlockWriter : IDisposable
+{
+    /// <summary>The flags and ten numbers of at most ten bytes.</summary>
+    private const int FieldBytesMax = 101;
+
+    private byte[] _bytes = ArrayPool<byte>.Shared.Rent(4096);
+    private byte[] _key = [];
+    private int _length, _keyLength, _offset;
+    private ulong _stay, _revision, _lease;
+
+    public ReadOnlySpan<byte> Block => _bytes.AsSpan(0, _length);
+
+    /// <param name="offset">The record's position in its page. It grows from call to call.</param>
+    /// <param name="isAbandoned">See <see cref="RecordMark.Abandoned"/>.</param>
+    public void Add(int offset, in RecordId id, in RecordHead head, bool isAbandoned)
+    {
+        var key = head.Key;
+        if (_bytes.Length - _length < FieldBytesMax + key.Length) Grow(FieldBytesMax + key.Length);
+        var shared = key.CommonPrefixLength(_key.AsSpan(0, _keyLength));
+        var (bytes, at) = (_bytes, _length);
+        bytes[at++] = (byte)((head.IsTombstone ? IndexEntryFlags.Tombstone : 0)
+            | (head.HasDeadline ? IndexEntryFlags.Deadline : 0) | (isAbandoned ? IndexEntryFlags.Abandoned : 0)
+            | (id.Stay.Value != _stay ? IndexEntryFlags.NewStay : 0)
+            | (head.Create != 0 ? IndexEntryFlags.Created : 0));
+        at = Write(bytes, at, (ulong)(offset - _offset));
+        if (id.Stay.Value != _stay) at = Write(bytes, at, id.Stay.Value);
+        at = Write(bytes, at, ZigZag(id.Revision.Value, _revision));
+        at = Write(bytes, at, id.Sub);
+        if (head.Create != 0) at = Write(bytes, at, id.Revision.Value - head.Create);
+        at = Write(bytes, at, head.Version);
+        at = Write(bytes, at, ZigZag(head.LeaseOrDeadline, _lease));
+        at = Write(bytes, at, (ulong)head.ValueLength);
+        at = Write(bytes, at, (ulong)shared);
+        at = Write(bytes, at, (ulong)(key.Length - shared));
+        key[shared..].CopyTo(bytes.AsSpan(at));
+        _length = at + key.Length - shared;
+
+        if (_key.Length < key.Length) _key = new byte[2 * key.Length];
+        key.CopyTo(_key);
+        (_keyLength, _offset) = (key.Length, offset);
+        (_stay, _revision, _lease) = (id.Stay.Value, id.Revision.Value, head.LeaseOrDeadline);
+    }
+
+    public void Dispose()
+    {
+        ArrayPool<byte>.Shared.Return(_bytes);
+        (_bytes, _length) = ([], 0);
+    }
+
+    private static ulong ZigZag(ulong value, ulong previous)
+    {
+        var difference = (long)(value - previous);
+        return (ulong)((difference << 1) ^ (difference >> 63));
+    }
+
+    /// <returns>The position behind the number.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int Write(byte[] bytes, int at, ulong value)
+    {
+        for (; value >= 0x80; value >>= 7) bytes[at++] = (byte)(value | 0x80);
+        bytes[at] = (byte)value;
+        return at + 1;
+    }
+
+    private void Grow(int extraBytes)
+    {
+        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(2 * _bytes.Length, _length + extraBytes));
+        Block.CopyTo(larger);
+        ArrayPool<byte>.Shared.Return(_bytes);
+        _bytes = larger;
+    }
+}
