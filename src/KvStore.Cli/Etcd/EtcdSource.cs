@@ -20,7 +20,8 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
 
     private readonly GrpcChannel[] _channels = [.. endpoints.Select(endpoint => Open(endpoint, tls))];
     private volatile int _current;
-    private volatile string? _token;
+    private readonly SemaphoreSlim _signIn = new(1);
+    private string? _token;
 
     /// <summary>As a key, the lowest key. As the end of an interval, the end of all keys.</summary>
     public static ByteString Unbounded { get; } = ByteString.CopyFrom(0);
@@ -77,6 +78,7 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
     public void Dispose()
     {
         foreach (var channel in _channels) channel.Dispose();
+        _signIn.Dispose();
     }
 
     public static bool IsTransient(RpcException error) =>
@@ -89,14 +91,11 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
         var started = Stopwatch.GetTimestamp();
         for (var attempt = 1; ; attempt++)
         {
-            var (endpoint, hadToken) = (_current, _token is not null);
+            var (endpoint, token) = (_current, Volatile.Read(ref _token));
             var deadline = DateTime.UtcNow + timeout;
             try
             {
-                if (user is var (name, password) && !hadToken)
-                    _token = (await new Auth.AuthClient(_channels[endpoint]).AuthenticateAsync(
-                        new() { Name = name, Password = password.Text }, null, deadline, cancellationToken)
-                        .ConfigureAwait(false)).Token;
+                if (token is null) await SignInAsync(endpoint, deadline, cancellationToken).ConfigureAwait(false);
                 return await send(_channels[endpoint], new CallOptions(Headers(), deadline, cancellationToken))
                     .ConfigureAwait(false);
             }
@@ -107,11 +106,29 @@ internal sealed class EtcdSource(IReadOnlyList<Uri> endpoints, SslClientAuthenti
                 var hasTime = attempt < _channels.Length
                     || (Stopwatch.GetElapsedTime(started) < timeout
                         && e.Status.DebugException?.GetBaseException() is not AuthenticationException);
-                if (hadToken && hasTime && IsTokenOutdated(e)) _token = null;
+                if (token is not null && hasTime && IsTokenOutdated(e))
+                    Interlocked.CompareExchange(ref _token, null, token);
                 else if (hasTime && IsTransient(e)) _current = (endpoint + 1) % _channels.Length;
                 else throw Translate(e, endpoints[endpoint]);
             }
             await Task.Delay(RetryPause, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Concurrent calls share one sign-in, because etcd computes a slow password hash for each.</summary>
+    private async Task SignInAsync(int endpoint, DateTime deadline, CancellationToken cancellationToken)
+    {
+        if (user is not var (name, password)) return;
+        await _signIn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            _token ??= (await new Auth.AuthClient(_channels[endpoint]).AuthenticateAsync(
+                new() { Name = name, Password = password.Text }, null, deadline, cancellationToken)
+                .ConfigureAwait(false)).Token;
+        }
+        finally
+        {
+            _signIn.Release();
         }
     }
 

@@ -9,6 +9,17 @@ namespace KvStore.Etcd.Translation;
 /// </summary>
 internal static class TxnTranslation
 {
+    /// <summary>Whether a read, put or deletion of either branch matches, at any depth.</summary>
+    public static bool Contains(TxnRequest request, Func<RequestOp, bool> matches)
+    {
+        for (var i = 0; i < request.Success.Count + request.Failure.Count; i++)
+        {
+            var operation = i < request.Success.Count ? request.Success[i] : request.Failure[i - request.Success.Count];
+            if (operation.RequestTxn is { } nested ? Contains(nested, matches) : matches(operation)) return true;
+        }
+        return false;
+    }
+
     public static Native.TransactionRequest ToNative(TxnRequest request)
     {
         var native = new Native.TransactionRequest();

@@ -7,16 +7,18 @@ using Native = KvStore.Protocol.V1;
 namespace KvStore.Server.Etcd.Keys;
 
 /// <summary>Runs a Txn that only reads as a series of reads at one revision, without a log entry.</summary>
-/// <param name="revision">A revision that this node has applied.</param>
+/// <param name="revision">A committed revision.</param>
 internal sealed class ReadOnlyTxn(EtcdRanges ranges, EtcdKeyspace keyspace, long revision, ServerCallContext context)
 {
     private long _bytes;
 
-    public static bool OnlyReads(TxnRequest request) => ReadsOf(request).All(read => read is not null);
+    public static bool OnlyReads(TxnRequest request) =>
+        !TxnTranslation.Contains(request, static operation => operation.RequestRange is null);
 
-    /// <summary>As in etcd, a transaction needs the leader unless each of its reads is serializable.</summary>
+    /// <summary>As in etcd, a transaction needs the leader unless each operation is a serializable read.</summary>
     public static Native.Consistency ConsistencyOf(TxnRequest request) =>
-        ReadsOf(request).ToList() is { Count: > 0 } reads && reads.TrueForAll(read => read!.Serializable)
+        request.Success.Count + request.Failure.Count > 0
+        && request.Success.Concat(request.Failure).All(operation => operation.RequestRange is { Serializable: true })
             ? Native.Consistency.Stale : Native.Consistency.Follower;
 
     /// <summary>Returns null if the revision cannot be read any more. The caller then chooses a new one.</summary>
@@ -43,24 +45,36 @@ internal sealed class ReadOnlyTxn(EtcdRanges ranges, EtcdKeyspace keyspace, long
         return response;
     }
 
-    /// <summary>Lists the reads of both branches at any depth, with null in place of each write.</summary>
-    private static IEnumerable<RangeRequest?> ReadsOf(TxnRequest request) => request.Success.Concat(request.Failure)
-        .SelectMany(operation => operation.RequestTxn is { } nested ? ReadsOf(nested) : [operation.RequestRange]);
-
     private async Task<RangeResponse?> TryReadAsync(RangeRequest request)
     {
+        // A local read may complete without looking at the token, and a transaction may have very many of them.
+        context.CancellationToken.ThrowIfCancellationRequested();
         if (request.Revision > revision) throw EtcdError.FutureRevision.ToException();
         var pinned = request.Clone();
         (pinned.Revision, pinned.Serializable) = (request.Revision > 0 ? request.Revision : revision, true);
         try
         {
-            var response = await ranges.ReadAsync(keyspace, pinned, context).ConfigureAwait(false);
+            var response = await ReadAsync(pinned).ConfigureAwait(false);
             response.Header = new ResponseHeader { Revision = revision };
             return response;
         }
         catch (RpcException e) when (request.Revision <= 0 && EtcdRanges.IsCompacted(e))
         {
             return null;
+        }
+    }
+
+    private async Task<RangeResponse> ReadAsync(RangeRequest pinned)
+    {
+        try
+        {
+            return await ranges.ReadAsync(keyspace, pinned, context).ConfigureAwait(false);
+        }
+        catch (RpcException e) when (EtcdErrors.NativeOf(e)?.Code == Native.ErrorCode.FutureRevision)
+        {
+            // Another node has supplied the revision, and this replica has not applied it yet.
+            pinned.Serializable = false;
+            return await ranges.ReadAsync(keyspace, pinned, context).ConfigureAwait(false);
         }
     }
 }

@@ -45,7 +45,12 @@ internal sealed class MethodCounts(IMethod method)
             }),
             Marshallers.Create((response, context) =>
             {
-                Interlocked.Add(ref _sentBytes, ((IMessage)response!).CalculateSize());
-                plain.ResponseMarshaller.ContextualSerializer(response, context);
+                // The generated marshaller would compute the size again, which visits every key of a list.
+                var message = (IMessage)response!;
+                var size = message.CalculateSize();
+                Interlocked.Add(ref _sentBytes, size);
+                context.SetPayloadLength(size);
+                message.WriteTo(context.GetBufferWriter());
+                context.Complete();
             }, plain.ResponseMarshaller.ContextualDeserializer));
 }
