@@ -24,6 +24,7 @@ internal sealed class EtcdError
         new(StatusCode.OutOfRange, "mvcc: required revision is a future revision");
     public static readonly EtcdError LeaseTtlTooLarge = new(StatusCode.OutOfRange, "too large lease TTL");
     public static readonly EtcdError LeaseNotFound = new(StatusCode.NotFound, "requested lease not found");
+    public static readonly EtcdError MemberNotFound = new(StatusCode.NotFound, "member not found");
     public static readonly EtcdError LeaseExists = new(StatusCode.FailedPrecondition, "lease already exists");
     public static readonly EtcdError AuthenticationNotEnabled =
         new(StatusCode.FailedPrecondition, "authentication is not enabled");

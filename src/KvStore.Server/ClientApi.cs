@@ -59,7 +59,7 @@ internal sealed class ClientApi(
         }
         // The watch service and the health service close their streams themselves.
         services.Add(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches))));
-        var etcd = new EtcdApi(options, node, ranges, router, access, counted, disk, stopping);
+        var etcd = new EtcdApi(options, node, ranges, router, access, counted, disk, time, stopping);
         return ([.. services, .. etcd.Services], etcd.Gateway);
     }
 

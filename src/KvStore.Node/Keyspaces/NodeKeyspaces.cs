@@ -92,6 +92,17 @@ public sealed class NodeKeyspaces
         return keyspace;
     }
 
+    /// <summary>Raises or disarms an alarm of the etcd API, and returns when every reachable node knows it.</summary>
+    /// <exception cref="NodeException">The cluster version is too old, or the meta group did not answer.</exception>
+    public async Task SetAlarmAsync(SetSpaceAlarm alarm, MonotonicTime deadline)
+    {
+        if (Map.ClusterVersion is < ClusterVersions.SpaceAlarms and var version)
+            throw Error(NodeErrorCode.FailedPrecondition, $"the cluster version is {version}, but raising an alarm "
+                + $"requires version {ClusterVersions.SpaceAlarms}: run kvctl cluster upgrade");
+        await ChangeAsync(new() { SetSpaceAlarm = alarm }, deadline);
+        await AnnounceAsync(Map);
+    }
+
     /// <summary>Begins a drop unless it has begun already, and waits for its end.</summary>
     /// <param name="drop">The keyspace's id, the request id and the time.</param>
     /// <param name="until">The time at which to stop waiting.</param>

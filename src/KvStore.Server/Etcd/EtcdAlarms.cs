@@ -9,8 +9,8 @@ using KvStore.Server.Routes;
 namespace KvStore.Server.Etcd;
 
 /// <summary>
-/// Derives etcd's alarms from the state of the keyspace's replicas. Alarms are not stored, so each one clears by itself
-/// when its cause is gone.
+/// Derives etcd's alarms from the state of the keyspace's replicas. These are not stored, so each one clears by itself
+/// when its cause is gone. <see cref="ManualAlarms"/> has those that clients raise.
 /// </summary>
 internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router router, EtcdRevisions revisions,
     DiskSpace disk)
@@ -40,7 +40,8 @@ internal sealed class EtcdAlarms(KvNode node, RangeResolver ranges, Router route
     /// because all of them refuse writes.
     /// </summary>
     public IEnumerable<AlarmType> AffectingThisNode(EtcdKeyspace keyspace) =>
-        OfThisNode(keyspace).Union(_space.IsAnyDiskFull(keyspace.Group) ? [AlarmType.Nospace] : []);
+        OfThisNode(keyspace).Union(
+            keyspace.RaisedAlarms.Count > 0 || _space.IsAnyDiskFull(keyspace.Group) ? [AlarmType.Nospace] : []);
 
     /// <summary>
     /// Lists or disarms the alarms of all replicas that respond, or only this node's if another node asks.

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using KvStore.Etcd.V3;
 using KvStore.Node;
+using KvStore.Node.Time;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
 using KvStore.Server.Etcd.Gateway;
@@ -21,7 +22,7 @@ internal sealed class EtcdApi
     /// <param name="native">The native handlers with their authorization, all registered already.</param>
     /// <param name="stopping">Cancelled when the server stops.</param>
     public EtcdApi(KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
-        LocalServices native, DiskSpace disk, CancellationToken stopping)
+        LocalServices native, DiskSpace disk, ITimeSource time, CancellationToken stopping)
     {
         var ports = EtcdPortList.Parse(options.EtcdPorts)!;
         var keyspaces = new EtcdKeyspaces(ranges, ports, access.Gate);
@@ -36,7 +37,8 @@ internal sealed class EtcdApi
         var queues = new ClaimQueues(inner, watches);
         var maintenance = new EtcdMaintenanceService(keyspaces, headers, status, alarms,
             new EtcdHashes(keyspaces, headers, native), new EtcdLeadership(node),
-            new EtcdSnapshots(node, keyspaces, headers, native, access.Gate));
+            new EtcdSnapshots(node, keyspaces, headers, native, access.Gate),
+            new ManualAlarms(node, access.Gate, time));
         // A service needs no guard of its own if it reaches data only through the guarded native handlers.
         ServerServiceDefinition[] services =
         [
@@ -45,7 +47,8 @@ internal sealed class EtcdApi
             inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
                 new EtcdWatchService(node, keyspaces, revisions, headers, access.ForWatches, stopping))))),
             access.Calls.Wrap(relay.WrapStreams(Maintenance.BindService(maintenance))),
-            Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges, ports))),
+            Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges, ports),
+                new MemberRemoval(node, native))),
             Auth.BindService(new EtcdAuthService(keyspaces, headers, access.Gate, options.Tls, native)),
             KvStore.Etcd.V3.Locking.Lock.BindService(new EtcdLockService(queues)),
             KvStore.Etcd.V3.Locking.Election.BindService(new EtcdElectionService(queues, watches)),

@@ -1,13 +1,14 @@
 using Grpc.Core;
 using KvStore.Etcd.V3;
+using KvStore.Raft;
 
 namespace KvStore.Server.Etcd;
 
 /// <summary>
 /// Implements etcdserverpb.Cluster. The member list needs no sign-in, because Patroni reads it before it signs in.
 /// </summary>
-internal sealed class EtcdClusterService(EtcdKeyspaces keyspaces, EtcdHeaders headers, EtcdMembers members)
-    : Cluster.ClusterBase
+internal sealed class EtcdClusterService(EtcdKeyspaces keyspaces, EtcdHeaders headers, EtcdMembers members,
+    MemberRemoval removal) : Cluster.ClusterBase
 {
     public override Task<MemberListResponse> MemberList(MemberListRequest request, ServerCallContext context)
     {
@@ -21,8 +22,17 @@ internal sealed class EtcdClusterService(EtcdKeyspaces keyspaces, EtcdHeaders he
     public override Task<MemberAddResponse> MemberAdd(MemberAddRequest request, ServerCallContext context) =>
         throw Unsupported.Use("node add", context);
 
-    public override Task<MemberRemoveResponse> MemberRemove(MemberRemoveRequest request, ServerCallContext context) =>
-        throw Unsupported.Use("node remove", context);
+    public override async Task<MemberRemoveResponse> MemberRemove(MemberRemoveRequest request,
+        ServerCallContext context)
+    {
+        var keyspace = keyspaces.Of(context);
+        var header = headers.Of(keyspace, revision: 0);
+        await removal.RemoveAsync(new NodeId(request.ID), context).ConfigureAwait(false);
+        return new MemberRemoveResponse
+        {
+            Header = header, Members = { members.Of(keyspace, context).Where(member => member.ID != request.ID) },
+        };
+    }
 
     public override Task<MemberUpdateResponse> MemberUpdate(MemberUpdateRequest request, ServerCallContext context) =>
         throw Unsupported.Because("restart the node with its new addresses, and check 'kvctl node list'", context);

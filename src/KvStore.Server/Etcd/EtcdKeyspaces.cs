@@ -32,7 +32,8 @@ internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, Ac
         var caller = Caller.Of(context);
         var name = NameOf(context, caller);
         var range = ranges.Resolve(name, default, null);
-        return range.IsEtcd ? new EtcdKeyspace(name, range, caller)
+        var alarms = ranges.Map.Find(range.Keyspace)?.SpaceAlarms ?? [];
+        return range.IsEtcd ? new EtcdKeyspace(name, range, caller) { RaisedAlarms = alarms }
             : throw new NodeException(new NodeError(NodeErrorCode.FailedPrecondition,
                 $"the keyspace '{name}' cannot be served through the etcd API, because it was not created with --etcd"));
     }

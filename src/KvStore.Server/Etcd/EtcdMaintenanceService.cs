@@ -6,8 +6,8 @@ namespace KvStore.Server.Etcd;
 
 /// <summary>Implements etcdserverpb.Maintenance.</summary>
 internal sealed class EtcdMaintenanceService(EtcdKeyspaces keyspaces, EtcdHeaders headers, EtcdStatus status,
-    EtcdAlarms alarms, EtcdHashes hashes, EtcdLeadership leadership, EtcdSnapshots snapshots)
-    : Maintenance.MaintenanceBase
+    EtcdAlarms alarms, EtcdHashes hashes, EtcdLeadership leadership, EtcdSnapshots snapshots,
+    ManualAlarms manualAlarms) : Maintenance.MaintenanceBase
 {
     public override Task<StatusResponse> Status(StatusRequest request, ServerCallContext context) =>
         status.ReadAsync(request, context);
@@ -15,16 +15,16 @@ internal sealed class EtcdMaintenanceService(EtcdKeyspaces keyspaces, EtcdHeader
     /// <summary>Deactivating an alarm always succeeds, but an alarm whose cause persists stays active.</summary>
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
     {
-        if (request.Action == AlarmRequest.Types.AlarmAction.Activate)
-            throw Unsupported.Because(
-                "alarms cannot be raised manually; use 'kvctl keyspace quota' to limit writes", context);
         var keyspace = keyspaces.Of(context);
-        var response = new AlarmResponse { Header = headers.Of(keyspace) };
-        var active = await alarms.ServeAsync(request, keyspace, context).ConfigureAwait(false);
-        if (request.Action == AlarmRequest.Types.AlarmAction.Get)
-            response.Alarms.AddRange(
-                active.Where(alarm => request.Alarm == AlarmType.None || alarm.Alarm == request.Alarm));
-        return response;
+        var found = await manualAlarms.ServeAsync(request, keyspace, context).ConfigureAwait(false);
+        if (request.Action != AlarmRequest.Types.AlarmAction.Activate)
+        {
+            var active = await alarms.ServeAsync(request, keyspace, context).ConfigureAwait(false);
+            if (request.Action == AlarmRequest.Types.AlarmAction.Get)
+                found = found.Union(active)
+                    .Where(alarm => request.Alarm == AlarmType.None || alarm.Alarm == request.Alarm);
+        }
+        return new AlarmResponse { Header = headers.Of(keyspace), Alarms = { found } };
     }
 
     /// <summary>The engine reclaims space in the background, so there is nothing to defragment.</summary>

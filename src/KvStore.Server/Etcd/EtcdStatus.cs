@@ -52,8 +52,8 @@ internal sealed class EtcdStatus(KvNode node, EtcdKeyspaces keyspaces, EtcdRevis
             DowngradeInfo = new DowngradeInfo(),
         };
         if (status.Leader == 0) status.Errors.Add(KvStore.Etcd.EtcdError.NoLeader.Status.Detail);
-        if (alarms.OfThisNode(keyspace).Contains(AlarmType.Nospace))
-            status.Errors.Add($"memberID:{node.Id} alarm:NOSPACE ");
+        ulong[] own = alarms.OfThisNode(keyspace).Contains(AlarmType.Nospace) ? [node.Id.Value] : [];
+        status.Errors.Add(keyspace.RaisedAlarms.Union(own).Select(member => $"memberID:{member} alarm:NOSPACE "));
         if (replica.Alarm is { } alarm) status.Errors.Add(alarm);
         return status;
     }

@@ -129,7 +129,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
             var id = new NodeId(request.NodeId);
             if (node.Map is { } known && id > NodeId.None && id <= known.LastNode && known.Find(id) is null)
                 return new RemoveNodeResponse();
-            if (node.Map is { } map && GroupsOn(map, id) is { Count: > 0 } held)
+            if (!request.Drain && node.Map is { } map && GroupsOn(map, id) is { Count: > 0 } held)
             {
                 throw new NodeException(
                     new NodeError(NodeErrorCode.FailedPrecondition,
@@ -168,7 +168,7 @@ internal sealed class MembersService(KvNode node, Router router, ITimeSource tim
     /// Lists the data groups on a node. Every node keeps its replica of the meta group until it is removed, because
     /// that replica delivers the cluster map.
     /// </summary>
-    private static List<GroupId> GroupsOn(ClusterMap map, NodeId id) =>
+    internal static List<GroupId> GroupsOn(ClusterMap map, NodeId id) =>
         [.. map.Groups.Where(group => group.Id != GroupId.Meta
             && group.Replicas.Concat(group.Wanted).Any(replica => replica.Node == id)).Select(group => group.Id)];
 

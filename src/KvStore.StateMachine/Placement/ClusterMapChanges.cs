@@ -48,6 +48,8 @@ internal static class ClusterMapChanges
                 PolicyChanges.PlaceKeyspace(map, command.PlaceKeyspace),
             ChangeClusterMap.ChangeOneofCase.PlaceGroup when map.ClusterVersion >= ClusterVersions.Regions =>
                 PolicyChanges.PlaceGroup(map, command.PlaceGroup),
+            ChangeClusterMap.ChangeOneofCase.SetSpaceAlarm when map.ClusterVersion >= ClusterVersions.SpaceAlarms =>
+                KeyspaceChanges.SetAlarm(map, command.SetSpaceAlarm),
             ChangeClusterMap.ChangeOneofCase.SpreadPrefix => SpreadChanges.Apply(map, command.SpreadPrefix),
             >= ChangeClusterMap.ChangeOneofCase.CreateKeyspace and <= ChangeClusterMap.ChangeOneofCase.ConfirmDrop =>
                 KeyspaceChanges.Apply(map, command),

@@ -103,7 +103,7 @@ internal static class ClusterMapRecords
         SplitAnywhere = keyspace.Colocation == Colocation.Anywhere, Etcd = keyspace.HasOwnGroup,
         SpreadPrefixes = { keyspace.SpreadPrefixes.Select(UnsafeByteOperations.UnsafeWrap) },
         Origin = keyspace.Origin, Quota = keyspace.Quota, Drop = keyspace.Drop,
-        Placement = keyspace.Placement.ToRecord(),
+        Placement = keyspace.Placement.ToRecord(), SpaceAlarms = { keyspace.SpaceAlarms },
     };
 
     private static NodeDescriptor Node(NodeRecord record) =>
@@ -133,7 +133,7 @@ internal static class ClusterMapRecords
             RangeRecords.ColocationOf(record.SplitNever, record.SplitAnywhere))
         {
             SpreadPrefixes = [.. record.SpreadPrefixes.Select(prefix => prefix.Memory)], HasOwnGroup = record.Etcd,
-            Origin = record.Origin, Quota = record.Quota, Drop = record.Drop,
+            Origin = record.Origin, Quota = record.Quota, Drop = record.Drop, SpaceAlarms = [.. record.SpaceAlarms],
             Placement = PlacementPolicy.FromRecord(record.Placement),
         };
 }

@@ -60,6 +60,9 @@ public static class ClusterVersions
     /// <summary>Nodes have regions and can change their zones, and keyspaces have placement policies.</summary>
     public const uint Regions = 4;
 
+    /// <summary>An etcd client can raise the NOSPACE alarm of its keyspace.</summary>
+    public const uint SpaceAlarms = 4;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 4;
 

@@ -12,6 +12,9 @@ internal static class KeyspaceChanges
     /// <summary>How many completed drops the map keeps. Frozen.</summary>
     private const int DroppedMax = 64;
 
+    /// <summary>How many alarms a keyspace can have. Frozen.</summary>
+    private const int AlarmsMax = 64;
+
     private const ulong FirstEpoch = 1;
 
     public static MapChange Apply(ClusterMap map, ChangeClusterMap command)
@@ -34,6 +37,19 @@ internal static class KeyspaceChanges
         keyspace.Drop is not { } drop || map.HandOffs.Any(handOff => handOff.Source.Keyspace == keyspace.Id) ? []
         : [.. map.Ranges.Where(range => range.Keyspace == keyspace.Id).Select(range => range.Group).Distinct()
             .Where(group => !drop.DoneGroups.Contains(group.Value))];
+
+    public static MapChange SetAlarm(ClusterMap map, SetSpaceAlarm alarm)
+    {
+        if (map.Find(new KeyspaceId(alarm.KeyspaceId)) is not { Drop: null } keyspace)
+            return MapChange.Refused($"keyspace {alarm.KeyspaceId} has been dropped");
+        if (keyspace.SpaceAlarms.Contains(alarm.MemberId) == alarm.Raised) return MapChange.None(alarm.KeyspaceId);
+        if (alarm.Raised && keyspace.SpaceAlarms.Count >= AlarmsMax)
+            return MapChange.Refused($"the keyspace already has {AlarmsMax} alarms; disarm them first");
+        var members = alarm.Raised
+            ? keyspace.SpaceAlarms.Append(alarm.MemberId) : keyspace.SpaceAlarms.Except([alarm.MemberId]);
+        return MapChange.To(map.Next(keyspaces: Replace(map, keyspace with { SpaceAlarms = [.. members.Order()] })),
+            alarm.KeyspaceId);
+    }
 
     private static MapChange Create(ClusterMap map, KeyspaceRecord wanted)
     {

@@ -20,6 +20,9 @@ public sealed record KeyspaceDescriptor(KeyspaceId Id, string Name, Colocation C
     /// <summary>Where the keyspace's replicas and leaders belong.</summary>
     public PlacementPolicy Placement { get; init; } = PlacementPolicy.None;
 
+    /// <summary>The member ids for which an etcd client has raised the NOSPACE alarm, in ascending order.</summary>
+    public IReadOnlyList<ulong> SpaceAlarms { get; init; } = [];
+
     /// <summary>The drop that is in progress, or null. The message must not be modified.</summary>
     public KeyspaceDrop? Drop { get; init; }
 

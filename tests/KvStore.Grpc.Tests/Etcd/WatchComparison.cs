@@ -46,8 +46,6 @@ internal sealed class WatchComparison(ChannelBase etcd, ChannelBase kvStore, Sto
             return;
         }
         var (theirs, ours) = (await _theirs.NextControlAsync(), await _ours.NextControlAsync());
-        // etcd leaves the revision of this header at 0.
-        theirs.Header.Revision = ours.Header.Revision;
         findings.Compare(request, Outcome.Of(theirs), Outcome.Of(ours));
     }
 

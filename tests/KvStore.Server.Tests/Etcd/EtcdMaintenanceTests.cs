@@ -65,7 +65,7 @@ public sealed class EtcdMaintenanceTests(SingleNode node) : IClassFixture<Single
     [Fact]
     public async Task Calls_that_are_left_out_name_a_kvctl_command()
     {
-        string[] served = ["MemberList", "Authenticate", "AuthStatus"];
+        string[] served = ["MemberList", "MemberRemove", "Authenticate", "AuthStatus"];
         MethodDescriptor[] leftOut =
         [
             .. Cluster.Descriptor.Methods.Concat(Auth.Descriptor.Methods)

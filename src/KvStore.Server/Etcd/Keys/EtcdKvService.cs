@@ -47,6 +47,7 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
         RequestChecks.Check(request);
         CheckSize(request);
         var keyspace = keyspaces.Of(context);
+        keyspace.RequireNoAlarm();
         if (request.PrevKv || request.IgnoreValue || request.IgnoreLease)
         {
             var transaction = await RunAsync(keyspace, Only(new RequestOp { RequestPut = request }), context)
@@ -104,6 +105,9 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
 
     private async Task<TxnResponse> RunAsync(EtcdKeyspace keyspace, TxnRequest request, ServerCallContext context)
     {
+        if (keyspace.RaisedAlarms.Count > 0
+            && TxnTranslation.Contains(request, static operation => operation.RequestPut is not null))
+            throw EtcdError.NoSpace.ToException();
         var transaction = TxnTranslation.ToNative(request);
         transaction.Keyspace = keyspace.Name;
         var result = await _transaction(transaction, context).ConfigureAwait(false);

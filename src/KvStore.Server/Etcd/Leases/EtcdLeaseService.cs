@@ -32,6 +32,7 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
     {
         if (request.TTL > TtlSecondsMax) throw EtcdError.LeaseTtlTooLarge.ToException();
         var keyspace = keyspaces.Of(context);
+        keyspace.RequireNoAlarm();
         var seconds = Math.Max(request.TTL, TtlSecondsMin);
         var granted = await _grant(new Native.LeaseGrantRequest
         {

@@ -1,12 +1,10 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Grpc.Core;
-using KvStore.Etcd;
 using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Node.Watches;
 using KvStore.Server.Access;
-using KvStore.Server.Watches;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Server.Etcd.Watches;
@@ -146,9 +144,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
 
     private string? RefusalOf(WatchCreateRequest request) =>
         request.WatchId != 0 && _watches.ContainsKey(request.WatchId)
-            ? "mvcc: duplicate watch ID provided on the WatchStream"
-            : _watches.Count >= WatchStream.WatchesMax
-                ? WatchRequests.ReasonOf(EtcdError.TooManyRequests.Status) : null;
+            ? "mvcc: duplicate watch ID provided on the WatchStream" : null;
 
     private long NextId()
     {
@@ -183,7 +179,8 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
         var response = new WatchResponse { WatchId = watch.Id, Canceled = true };
         if (error.CompactRevision is { } compacted) response.CompactRevision = (long)compacted.Next.Value;
         else response.CancelReason = requests.ReasonOf(error) ?? throw new NodeException(error);
-        await SendAsync(response).ConfigureAwait(false);
+        // As in etcd, the cancellation of a compacted watch has no revision in its header.
+        await SendAsync(response, response.CompactRevision > 0 ? 0 : null).ConfigureAwait(false);
     }
 
     private void Remove(EtcdWatch watch)

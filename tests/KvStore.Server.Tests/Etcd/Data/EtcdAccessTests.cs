@@ -55,6 +55,10 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
             etcd.TxnAsync(Put("own/a"), new RequestOp { RequestTxn = new() { Failure = { Put("other") } } }),
             etcd.TxnAsync(new RequestOp { RequestTxn = new() { Success = { Get(Key("blind/a")) } } }),
             etcd.CompactAsync(1),
+            etcd.Cluster.MemberRemoveAsync(new() { ID = 1 }, Patient).ResponseAsync,
+            etcd.Maintenance.AlarmAsync(
+                new() { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace }, Patient)
+                .ResponseAsync,
         ];
         foreach (var call in calls) await DeniedAsync(call);
         Assert.Empty((await etcd.RangeAsync(Folder("own"))).Kvs);

@@ -13,6 +13,7 @@ internal sealed class EtcdCaller(CallInvoker invoker)
     public Lease.LeaseClient Leases { get; } = new(invoker);
 
     public Maintenance.MaintenanceClient Maintenance { get; } = new(invoker);
+    public KvStore.Etcd.V3.Cluster.ClusterClient Cluster { get; } = new(invoker);
 
     /// <summary>A deadline that outlasts a busy machine. Without one, the server allows ten seconds.</summary>
     public static CallOptions Patient => new(deadline: DateTime.UtcNow + Patiently.Limit);

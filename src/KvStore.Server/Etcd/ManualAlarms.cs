@@ -1,0 +1,48 @@
+using Grpc.Core;
+using KvStore.Etcd.V3;
+using KvStore.Node;
+using KvStore.Node.Keyspaces;
+using KvStore.Node.Time;
+using KvStore.Server.Access;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.StateMachine.Protos.Commands;
+using AlarmAction = KvStore.Etcd.V3.AlarmRequest.Types.AlarmAction;
+
+namespace KvStore.Server.Etcd;
+
+/// <summary>
+/// Raises and disarms the NOSPACE alarms that clients ask for. They are stored in the cluster map, from which every
+/// node enforces them.
+/// </summary>
+internal sealed class ManualAlarms(KvNode node, AccessGate gate, ITimeSource time)
+{
+    private readonly NodeKeyspaces _keyspaces = new(node);
+
+    /// <summary>Returns the alarm that the request has raised or disarmed, or all alarms if it only asks.</summary>
+    public async Task<IEnumerable<AlarmMember>> ServeAsync(AlarmRequest request, EtcdKeyspace keyspace,
+        ServerCallContext context)
+    {
+        // A node that collects the alarms of the replicas has served this part itself.
+        if (Router.IsForwarded(context)) return [];
+        if (request.Action == AlarmAction.Get) return keyspace.RaisedAlarms.Select(AlarmOf);
+        var raises = request.Action == AlarmAction.Activate;
+        if (raises && request.Alarm == AlarmType.Corrupt)
+            throw Unsupported.Because("only NOSPACE can be raised; 'kvctl replica verify' finds corruption", context);
+        var disarms = request.Action == AlarmAction.Deactivate && keyspace.RaisedAlarms.Contains(request.MemberID);
+        if (request.Alarm != AlarmType.Nospace || !(raises || disarms)) return [];
+        var demand = new AccessRequest(context.Method, Scope.Cluster) { Subject = $"keyspace {keyspace.Name}" };
+        if (gate.IsOn
+            && await gate.DecideAsync(keyspace.Caller, demand, context.CancellationToken).ConfigureAwait(false)
+                is { } refusal)
+            throw new NodeException(refusal);
+        var alarm = new SetSpaceAlarm
+        {
+            KeyspaceId = keyspace.Range.Keyspace.Value, MemberId = request.MemberID, Raised = raises,
+        };
+        await _keyspaces.SetAlarmAsync(alarm, CallTime.Deadline(context, time)).ConfigureAwait(false);
+        return [AlarmOf(request.MemberID)];
+    }
+
+    private static AlarmMember AlarmOf(ulong member) => new() { MemberID = member, Alarm = AlarmType.Nospace };
+}
