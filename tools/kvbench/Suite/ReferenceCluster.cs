@@ -25,6 +25,8 @@ internal sealed class ReferenceCluster : IDisposable
         }
     }
 
+    public IEnumerable<Process> Nodes() => _nodes;
+
     public TimeSpan CpuTime => _nodes.Aggregate(TimeSpan.Zero, (sum, node) => sum + node.TotalProcessorTime);
 
     /// <summary>Returns etcd's version, or null if only KvStore is to be measured or etcd is not installed.</summary>

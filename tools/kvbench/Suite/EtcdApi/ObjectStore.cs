@@ -99,6 +99,18 @@ internal sealed class ObjectStore : IDisposable
         if (listed != expected) throw new BenchException($"A list returned {listed} objects instead of {expected}.");
     }
 
+    /// <summary>Lists all objects in one response, as an API server does when it fills its cache.</summary>
+    public async Task ListAllAsync(int caller)
+    {
+        var listed = await ClientOf(caller).RangeAsync(
+            new() { Key = ByteString.CopyFromUtf8($"{Root}/"), RangeEnd = ByteString.CopyFromUtf8($"{Root}0") });
+        if (listed.Kvs.Count != Count)
+            throw new BenchException($"A list returned {listed.Kvs.Count} objects instead of {Count}.");
+    }
+
+    public AsyncDuplexStreamingCall<WatchRequest, WatchResponse> OpenWatchStream(int caller) =>
+        new Watch.WatchClient(_channels[caller % _channels.Length]).Watch();
+
     /// <summary>Starts a watch of all later updates with their previous values, at the first endpoint.</summary>
     public Task<UpdateWatch> WatchAsync() => UpdateWatch.StartAsync(_channels[0], new WatchCreateRequest
     {
@@ -148,6 +160,6 @@ internal sealed class ObjectStore : IDisposable
 
     private static string PathOf(int space) => string.Create(CultureInfo.InvariantCulture, $"{Root}/ns-{space:D6}");
 
-    private static ByteString KeyOf(int index) => ByteString.CopyFromUtf8(
+    public static ByteString KeyOf(int index) => ByteString.CopyFromUtf8(
         string.Create(CultureInfo.InvariantCulture, $"{PathOf(index / ObjectsPerNamespace)}/pod-{index:D9}"));
 }
