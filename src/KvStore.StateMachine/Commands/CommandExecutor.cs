@@ -30,7 +30,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         Invariant.That(command.Kind != CommandKind.None, "the command is known to this version");
         if (range.IsMigrating) return MigrationCommands.Closed;
         if (command.Fence.IsPresent && fences.Check(range, command.Fence) is { } refused) return refused;
-        if (command.Kind == CommandKind.Transaction) return transactions.Execute(range, command.Transaction);
+        if (command.Kind == CommandKind.Transaction) return transactions.Execute(range, command);
         if (command.Key.Length is 0 or > CommandLimits.KeyBytesMax || !range.Descriptor.Contains(command.Key)
             || (command.Ttl.IsPresent && command.Ttl.Refusal(command.Lease) is not null))
             return new CommandResult(CommandStatus.InvalidArgument, range.Revision);

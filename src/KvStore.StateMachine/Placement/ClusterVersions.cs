@@ -63,6 +63,9 @@ public static class ClusterVersions
     /// <summary>An etcd client can raise the NOSPACE alarm of its keyspace.</summary>
     public const uint SpaceAlarms = 4;
 
+    /// <summary>The results of a transaction in an etcd keyspace have a higher limit.</summary>
+    public const uint LargeEtcdResults = 4;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 4;
 

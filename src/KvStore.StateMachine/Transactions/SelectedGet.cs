@@ -8,7 +8,7 @@ using SortTarget = KvStore.Storage.Engine.SortTarget;
 namespace KvStore.StateMachine.Transactions;
 
 /// <summary>A get in a transaction that has a revision, a total count, a sort order or revision filters.</summary>
-internal sealed class SelectedGet(TransactionGet get, HostedRange range, TransactionReads reads)
+internal sealed class SelectedGet(TransactionGet get, HostedRange range, TransactionReads reads, int responseBytesMax)
 {
     private readonly KeySelection _selection = SelectionOf(get);
     private readonly Revision? _at = get.Revision == 0 ? null : range.StoredRevision(
@@ -26,7 +26,7 @@ internal sealed class SelectedGet(TransactionGet get, HostedRange range, Transac
         var limit = get.Limit == 0 ? int.MaxValue : (int)Math.Min(get.Limit, int.MaxValue);
         var hasValues = !get.HasEnd || (_selection.SortBy == SortTarget.Value && !get.CountOnly);
         // The page is larger than any result, unless its values serve only for sorting.
-        var page = new SortedPage(_selection, order, limit, 2L * TransactionLimits.ResponseBytesMax);
+        var page = new SortedPage(_selection, order, limit, 2L * responseBytesMax);
         var result = new TransactionGetResult();
         foreach (var entry in Candidates(order, hasValues ? ScanContent.KeysAndValues : ScanContent.KeysOnly))
         {
@@ -38,7 +38,7 @@ internal sealed class SelectedGet(TransactionGet get, HostedRange range, Transac
         }
         if (get.CountOnly) return result;
         var entries = page.TakeEntries();
-        if (page.More && entries.Count < limit) throw TransactionExecutor.TooLarge();
+        if (page.More && entries.Count < limit) throw TransactionExecutor.TooLarge(responseBytesMax);
         foreach (var entry in entries)
             result.Kvs.Add(toProto(hasValues || get.KeysOnly ? entry : Read(entry.Key).First()));
         (result.Count, result.More) = ((ulong)entries.Count, page.More);

@@ -5,6 +5,7 @@ using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Leases;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
+using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
 
 namespace KvStore.StateMachine.Transactions;
 
@@ -15,9 +16,9 @@ namespace KvStore.StateMachine.Transactions;
 internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments leases, PartTable parts,
     GroupTransactionExecutor acrossRanges, EntryContext entry)
 {
-    public CommandResult Execute(HostedRange range, ReadOnlySpan<byte> bytes)
+    public CommandResult Execute(HostedRange range, scoped in CommandView command)
     {
-        var transaction = Transaction.Parser.ParseFrom(bytes);
+        var transaction = Transaction.Parser.ParseFrom(command.Transaction);
         var keyspace = range.Descriptor.Keyspace;
         try
         {
@@ -36,7 +37,8 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
                 parts.ReleaseReservation(transaction.Reservation);
             }
             var response = transaction.AcrossRanges && !TransactionReach.LiesIn(transaction, range.Descriptor)
-                ? acrossRanges.Execute(keyspace, transaction) : ExecuteInRange(range, transaction);
+                ? acrossRanges.Execute(keyspace, transaction)
+                : ExecuteInRange(range, transaction, ResponseBytesMaxOf(range, command));
             return new CommandResult(CommandStatus.Ok, range.Revision)
             {
                 Succeeded = response.Succeeded,
@@ -49,23 +51,28 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
         }
     }
 
-    public static TransactionRefusedException TooLarge() =>
-        TransactionRefusedException.Invalid($"the results take more than {TransactionLimits.ResponseBytesMax} bytes");
+    public static TransactionRefusedException TooLarge(int bytesMax = TransactionLimits.ResponseBytesMax) =>
+        TransactionRefusedException.Invalid($"the results take more than {bytesMax} bytes");
 
-    private TransactionResponse ExecuteInRange(HostedRange range, Transaction transaction)
+    private int ResponseBytesMaxOf(HostedRange range, scoped in CommandView command) =>
+        range.Descriptor.IsEtcd && command.Sequence == 0 && entry.ClusterVersion >= ClusterVersions.LargeEtcdResults
+            ? TransactionLimits.EtcdResponseBytesMax : TransactionLimits.ResponseBytesMax;
+
+    private TransactionResponse ExecuteInRange(HostedRange range, Transaction transaction, int bytesMax)
     {
         var staged = new StagedWrites();
-        var response = Run(range, transaction, staged);
+        var response = Run(range, transaction, staged, bytesMax);
         entry.Keyspaces.RequireRoom(range, staged);
         staged.WriteTo(range, records);
         return response;
     }
 
-    private TransactionResponse Run(HostedRange range, Transaction transaction, StagedWrites staged)
+    private TransactionResponse Run(HostedRange range, Transaction transaction, StagedWrites staged, int bytesMax)
     {
         using var reads = new TransactionReads(range, staged);
         var path = TransactionPath.Choose(transaction, new CompareEvaluation(reads, entry.VersionOverflow));
-        var response = new TransactionRun(range, reads, staged, leases, entry).Execute(transaction, path);
-        return response.CalculateSize() <= TransactionLimits.ResponseBytesMax ? response : throw TooLarge();
+        var response = new TransactionRun(range, reads, staged, leases, entry) { ResponseBytesMax = bytesMax }
+            .Execute(transaction, path);
+        return response.CalculateSize() <= bytesMax ? response : throw TooLarge(bytesMax);
     }
 }

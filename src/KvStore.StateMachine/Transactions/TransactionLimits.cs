@@ -11,6 +11,8 @@ public static class TransactionLimits
     /// Of the serialized response. With its header and the frame around it, it fits in a gRPC message of 4 MiB.
     /// </summary>
     public const int ResponseBytesMax = (4 << 20) - 1024;
+    /// <summary>The limit of the response in an etcd keyspace, unless a session stores it.</summary>
+    public const int EtcdResponseBytesMax = 64 << 20;
     /// <summary>The longest token of a key reservation.</summary>
     public const int ReservationBytesMax = 256;
 }

@@ -23,6 +23,8 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
     private readonly Revision _revision = mode == RunMode.DryRun ? default : range.Revision.Next;
     private long _responseBytes;
 
+    public int ResponseBytesMax { get; init; } = TransactionLimits.ResponseBytesMax;
+
     /// <summary>The room in the lease table that the puts so far need, including that of earlier shares.</summary>
     public long AttachedBytes { get; private set; } = attachedBytes;
 
@@ -86,7 +88,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
     }
 
     private TransactionGetResult GetSelected(TransactionGet get) =>
-        new SelectedGet(get, range, reads).Run(value => ToProto(value, get.KeysOnly));
+        new SelectedGet(get, range, reads, ResponseBytesMax).Run(value => ToProto(value, get.KeysOnly));
 
     private TransactionPutResult Put(TransactionPut put)
     {
@@ -176,7 +178,7 @@ internal sealed class TransactionRun(HostedRange range, TransactionReads reads, 
     {
         _responseBytes += value.Key.Length + (keysOnly ? 0 : value.Value.Length) + BytesPerKeyMax;
         // An estimate from above would refuse what fits; the exact size is checked at the end.
-        if (_responseBytes > 2L * TransactionLimits.ResponseBytesMax) throw TransactionExecutor.TooLarge();
+        if (_responseBytes > 2L * ResponseBytesMax) throw TransactionExecutor.TooLarge(ResponseBytesMax);
         return new Protos.Commands.KeyValue
         {
             Key = UnsafeByteOperations.UnsafeWrap(value.Key),

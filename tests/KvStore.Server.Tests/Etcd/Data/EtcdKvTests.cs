@@ -84,7 +84,7 @@ public sealed class EtcdKvTests(EtcdNode node) : IClassFixture<EtcdNode>
     }
 
     [Fact]
-    public async Task One_response_joins_several_native_pages()
+    public async Task Results_may_exceed_the_native_limit_of_a_message()
     {
         var value = ByteString.CopyFrom(new byte[1_400_000]);
         for (var i = 0; i < 4; i++) await _etcd.PutAsync(new PutRequest { Key = Bytes($"large/{i}"), Value = value });
@@ -95,6 +95,8 @@ public sealed class EtcdKvTests(EtcdNode node) : IClassFixture<EtcdNode>
 
         Assert.Equal((4, 4, false), (all.Kvs.Count, all.Count, all.More));
         Assert.Equal(("large/0 large/1 large/2", 4, true), (KeysOf(some.Kvs), some.Count, some.More));
+        var deleted = await _etcd.DeleteAsync(new() { Key = limited.Key, RangeEnd = limited.RangeEnd, PrevKv = true });
+        Assert.Equal(all.Kvs, deleted.PrevKvs);
     }
 
     [Fact]
