@@ -12,6 +12,8 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
     /// <summary>A response is built in memory, and a keyspace can be much larger than the memory.</summary>
     private const long ResponseBytesMax = 1L << 30;
     private const int EntryOverheadBytes = 64;
+    /// <summary>Each page costs a round trip to the leader. Only the parts of a stream need to be small.</summary>
+    private const uint JoinedPageBytes = 6 << 20, PartBytes = 1 << 20;
 
     private readonly UnaryServerMethod<Native.GetRequest, Native.GetResponse> _get =
         native.Unary<Native.GetRequest, Native.GetResponse>("kvstore.v1.Kv", "Get");
@@ -29,7 +31,8 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
         if (!RangeTranslation.IntervalOf(request).HasEnd)
             yield return await GetAsync(keyspace, request, context).ConfigureAwait(false);
         else
-            await foreach (var part in PagesAsync(keyspace, request, context).ConfigureAwait(false)) yield return part;
+            await foreach (var part in PagesAsync(keyspace, request, PartBytes, context).ConfigureAwait(false))
+                yield return part;
     }
 
     public static bool IsCompacted(RpcException error) =>
@@ -72,7 +75,7 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
     {
         RangeResponse? joined = null;
         long bytes = 0;
-        await foreach (var part in PagesAsync(keyspace, request, context).ConfigureAwait(false))
+        await foreach (var part in PagesAsync(keyspace, request, JoinedPageBytes, context).ConfigureAwait(false))
         {
             foreach (var entry in part.Kvs) bytes += EntryOverheadBytes + entry.Key.Length + entry.Value.Length;
             CheckSize(bytes);
@@ -84,9 +87,10 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
 
     /// <summary>Yields at least one page. Only the last one has the header, the count and <c>more</c>.</summary>
     private async IAsyncEnumerable<RangeResponse> PagesAsync(EtcdKeyspace keyspace, RangeRequest request,
-        ServerCallContext context)
+        uint pageBytes, ServerCallContext context)
     {
         var scan = RangeTranslation.ToScan(request, keyspace.Name);
+        scan.PageBytes = pageBytes;
         var page = await _scan(scan, context).ConfigureAwait(false);
         // Clients watch from the header's revision, so it must be the one that was read unless they chose that.
         var revision = request.Revision > 0 ? page.NewestRevision : page.Header.Revision;

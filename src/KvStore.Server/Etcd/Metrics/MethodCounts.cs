@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Node.Measures;
+using KvStore.Server.Grpc;
 
 namespace KvStore.Server.Etcd.Metrics;
 
@@ -50,7 +51,7 @@ internal sealed class MethodCounts(IMethod method)
                 var size = message.CalculateSize();
                 Interlocked.Add(ref _sentBytes, size);
                 context.SetPayloadLength(size);
-                message.WriteTo(context.GetBufferWriter());
+                message.WriteTo(LargeBufferWriter.For(context.GetBufferWriter(), size));
                 context.Complete();
             }, plain.ResponseMarshaller.ContextualDeserializer));
 }

@@ -84,17 +84,17 @@ public sealed class EtcdKvTests(EtcdNode node) : IClassFixture<EtcdNode>
     }
 
     [Fact]
-    public async Task Results_may_exceed_the_native_limit_of_a_message()
+    public async Task One_response_joins_several_native_pages_and_may_exceed_the_native_limit()
     {
         var value = ByteString.CopyFrom(new byte[1_400_000]);
-        for (var i = 0; i < 4; i++) await _etcd.PutAsync(new PutRequest { Key = Bytes($"large/{i}"), Value = value });
+        for (var i = 0; i < 6; i++) await _etcd.PutAsync(new PutRequest { Key = Bytes($"large/{i}"), Value = value });
         var limited = Folder("large");
-        limited.Limit = 3;
+        limited.Limit = 5;
 
         var (all, some) = (await _etcd.RangeAsync(Folder("large")), await _etcd.RangeAsync(limited));
 
-        Assert.Equal((4, 4, false), (all.Kvs.Count, all.Count, all.More));
-        Assert.Equal(("large/0 large/1 large/2", 4, true), (KeysOf(some.Kvs), some.Count, some.More));
+        Assert.Equal((6, 6, false), (all.Kvs.Count, all.Count, all.More));
+        Assert.Equal(("large/0 large/1 large/2 large/3 large/4", 6, true), (KeysOf(some.Kvs), some.Count, some.More));
         var deleted = await _etcd.DeleteAsync(new() { Key = limited.Key, RangeEnd = limited.RangeEnd, PrevKv = true });
         Assert.Equal(all.Kvs, deleted.PrevKvs);
     }

@@ -1,0 +1,31 @@
+using System.Buffers;
+
+namespace KvStore.Server.Grpc;
+
+/// <summary>
+/// Writes a message of known size into few large buffers. Kestrel otherwise hands out blocks of 4 KiB, and renting,
+/// chaining and returning them takes about a third of the CPU time of a list.
+/// </summary>
+internal sealed class LargeBufferWriter(IBufferWriter<byte> response, int messageBytes) : IBufferWriter<byte>
+{
+    private const int BlockBytes = 4 << 10;
+    /// <summary>The buffers come from the shared array pool, which keeps many of each size.</summary>
+    private const int BufferBytesMax = 2 << 20;
+
+    private int _left = messageBytes;
+
+    public static IBufferWriter<byte> For(IBufferWriter<byte> response, int messageBytes) =>
+        messageBytes <= BlockBytes ? response : new LargeBufferWriter(response, messageBytes);
+
+    public void Advance(int count)
+    {
+        _left -= count;
+        response.Advance(count);
+    }
+
+    public Memory<byte> GetMemory(int sizeHint = 0) => response.GetMemory(Enlarge(sizeHint));
+
+    public Span<byte> GetSpan(int sizeHint = 0) => response.GetSpan(Enlarge(sizeHint));
+
+    private int Enlarge(int sizeHint) => Math.Max(sizeHint, Math.Min(_left, BufferBytesMax));
+}
