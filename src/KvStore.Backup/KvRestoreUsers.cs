@@ -1,6 +1,6 @@
 namespace KvStore.Backup;
 
-/// <summary>Selects whether a restore includes users and roles. They require a cluster with mandatory TLS.</summary>
+/// <summary>Selects whether a restore includes users and roles. The cluster's users require TLS.</summary>
 public enum KvRestoreUsers
 {
     /// <summary>Restores the keys, and then the users if the backup has any.</summary>

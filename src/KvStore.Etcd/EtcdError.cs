@@ -28,6 +28,20 @@ internal sealed class EtcdError
     public static readonly EtcdError LeaseExists = new(StatusCode.FailedPrecondition, "lease already exists");
     public static readonly EtcdError AuthenticationNotEnabled =
         new(StatusCode.FailedPrecondition, "authentication is not enabled");
+    public static readonly EtcdError RootUserMissing = new(StatusCode.FailedPrecondition, "root user does not exist");
+    public static readonly EtcdError RootRoleMissing =
+        new(StatusCode.FailedPrecondition, "root user does not have root role");
+    public static readonly EtcdError UserExists = new(StatusCode.FailedPrecondition, "user name already exists");
+    public static readonly EtcdError UserNotFound = new(StatusCode.FailedPrecondition, "user name not found");
+    public static readonly EtcdError RoleExists = new(StatusCode.FailedPrecondition, "role name already exists");
+    public static readonly EtcdError RoleNotFound = new(StatusCode.FailedPrecondition, "role name not found");
+    public static readonly EtcdError RoleNameEmpty = new(StatusCode.InvalidArgument, "role name is empty");
+    public static readonly EtcdError RoleNotGranted =
+        new(StatusCode.FailedPrecondition, "role is not granted to the user");
+    public static readonly EtcdError PermissionNotGiven = new(StatusCode.InvalidArgument, "permission not given");
+    public static readonly EtcdError PermissionNotGranted =
+        new(StatusCode.FailedPrecondition, "permission is not granted to the role");
+    public static readonly EtcdError InvalidAuthManagement = new(StatusCode.InvalidArgument, "invalid auth management");
     public static readonly EtcdError NotLeader = new(StatusCode.FailedPrecondition, "not leader");
     public static readonly EtcdError BadLeaderTransferee = new(StatusCode.FailedPrecondition, "bad leader transferee");
     public static readonly EtcdError NoSpace = new(StatusCode.ResourceExhausted, "mvcc: database space exceeded");

@@ -77,7 +77,7 @@ internal sealed class ClientApi(
         var sessions = new SessionService(node, ranges, kv, limits, _keyspaces, counts, access.Gate, time);
         var locks = new LockRequests(node, router, access.Claims, time);
         var renewals = new GroupRenewals(node, access.Claims, time);
-        var cluster = new ClusterService(node, ranges, router, options.Tls, time);
+        var cluster = new ClusterService(node, ranges, router, options, time);
         return
         [
             SessionBinding.Bind(kv, sessions),

@@ -155,6 +155,9 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
         if (change.Map is not { } changed) return Unchanged with { Id = change.Number, Response = response };
         Volatile.Write(ref _map, changed);
         hash.Change(EffectKind.MapChanged, changed.Revision, (ulong)command.ChangeCase, change.Number);
+        // A keyspace's users stay until its drop is complete, because they guard the keys that still exist.
+        if (_users.State.EtcdAuth.Any(auth => !HasKeyspace(auth)))
+            SetEtcdAuth(_users.State.EtcdAuth.Where(HasKeyspace));
         return Changed with { Id = change.Number, Response = response };
     }
 
@@ -162,10 +165,27 @@ internal sealed class GroupCommandApplier(GroupId group, RangeTable ranges, Sess
     {
         if (group != GroupId.Meta) return Refused;
         if (command.Revision != _users.State.Revision) return new CommandResult(CommandStatus.Mismatch, default);
+        if (command.EtcdAuth is { } auth)
+        {
+            if (command.EtcdRevision != _users.State.EtcdRevision || !HasKeyspace(auth))
+                return new CommandResult(CommandStatus.Mismatch, default);
+            SetEtcdAuth(_users.State.EtcdAuth.Where(other => other.KeyspaceId != auth.KeyspaceId).Append(auth));
+            return Changed;
+        }
         Volatile.Write(ref _users, _users.After(command));
         var state = _users.State;
         hash.Change(EffectKind.UsersChanged, state.Revision, (ulong)state.Users.Count, (ulong)state.Roles.Count);
         return Changed;
+    }
+
+    private bool HasKeyspace(EtcdAuthRecord auth) => _map?.Find(new KeyspaceId(auth.KeyspaceId))?.Name == auth.Keyspace;
+
+    private void SetEtcdAuth(IEnumerable<EtcdAuthRecord> records)
+    {
+        Volatile.Write(ref _users, _users.WithEtcdAuth(records));
+        var all = _users.State.EtcdAuth;
+        hash.Change(EffectKind.UsersChanged, _users.Version, (ulong)all.Sum(auth => auth.Users.Count),
+            (ulong)all.Sum(auth => auth.Roles.Count));
     }
 
     private CommandResult CreateRange(CreateRange command)

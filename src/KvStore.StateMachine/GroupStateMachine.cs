@@ -199,7 +199,7 @@ public sealed class GroupStateMachine
             Configuration = ConfigurationRecords.ToRecord(Configuration),
             ClusterMap = Map is { } map ? ClusterMapRecords.ToRecord(map) : null,
             SessionBytesMax = _sessions.BytesMax, SessionBase = _groupCommands.SessionBase,
-            Users = Users.IsEmpty ? null : Users.State,
+            Users = Users.Version == 0 ? null : Users.State,
         };
         Span<byte> hashBytes = stackalloc byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(hashBytes, _hash.Value);

@@ -1,5 +1,8 @@
+using Google.Protobuf;
+using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Client;
+using KvStore.Etcd.V3;
 using KvStore.Server.Tests.EndToEnd;
 
 namespace KvStore.Cli.Tests;
@@ -11,7 +14,7 @@ public sealed class EtcdKeyspaceBackupTests(SingleNode source) : IClassFixture<S
 
     public Task InitializeAsync()
     {
-        _target.Options = _target.Options with { Token = "restored" };
+        _target.Options = _target.Options with { Token = "restored", EtcdPasswordsWithoutTls = true };
         return _target.InitializeAsync();
     }
 
@@ -47,6 +50,39 @@ public sealed class EtcdKeyspaceBackupTests(SingleNode source) : IClassFixture<S
             var lease = await after.Leases.InKeyspace(name).TimeToLiveAsync(entry.Lease);
             Assert.InRange(lease.Remaining.TotalHours, hours - 1, hours);
         }
+    }
+
+    [Fact]
+    public async Task A_restore_keeps_the_users_of_an_etcd_keyspace()
+    {
+        var guarded = new SingleNode();
+        guarded.Options = guarded.Options with { EtcdPasswordsWithoutTls = true, EtcdBcryptCost = 4 };
+        try
+        {
+            await guarded.InitializeAsync();
+            await RunAsync(guarded, "keyspace", "create", "blue", "--etcd");
+            using var channel = GrpcChannel.ForAddress(guarded.Endpoint);
+            var auth = new Auth.AuthClient(channel);
+            var lease = await new Lease.LeaseClient(channel).LeaseGrantAsync(new() { TTL = 3600 });
+            await new KV.KVClient(channel).PutAsync(new() { Key = ByteString.CopyFromUtf8("k"), Lease = lease.ID });
+            await auth.UserAddAsync(new() { Name = "root", Password = "secret" });
+            await auth.UserGrantRoleAsync(new() { User = "root", Role = "root" });
+            await auth.AuthEnableAsync(new());
+            await RunAsync(guarded, "backup", "create", _backups);
+        }
+        finally
+        {
+            await guarded.DisposeAsync();
+        }
+        await RunAsync(_target, "restore", _backups);
+
+        using var restored = GrpcChannel.ForAddress(_target.Endpoint);
+        var (keys, read) = (new KV.KVClient(restored), new RangeRequest { Key = ByteString.CopyFromUtf8("k") });
+        var refusal = await Assert.ThrowsAsync<RpcException>(() => keys.RangeAsync(read).ResponseAsync);
+        Assert.Equal("etcdserver: user name is empty", refusal.Status.Detail);
+        var root = await new Auth.AuthClient(restored).AuthenticateAsync(new() { Name = "root", Password = "secret" });
+        var found = await keys.RangeAsync(read, new Metadata { { "token", root.Token } });
+        Assert.NotEqual(0, Assert.Single(found.Kvs).Lease);
     }
 
     private static async Task RunAsync(SingleNode node, params string[] arguments)

@@ -32,5 +32,30 @@ internal sealed class UserCalls(KvClient client)
             (users, options) => send(users, options.WithHeaders([.. options.Headers ?? [], id])), cancellationToken);
     }
 
+    /// <summary>Without TLS, only the users of etcd keyspaces are sent, and only to a cluster that allows it.</summary>
+    public async Task ImportAsync(ExportedUsers request, CancellationToken cancellationToken)
+    {
+        const string Operation = "user.import";
+        if (client.HasTls || !HasOnlyEtcdUsers(request.Content))
+        {
+            await ChangeAsync(Operation, Send, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+        var status = await _calls.CallAsync(Operation, NameOf(Operation), 0, client.Options.Timeout,
+            (invoker, options) =>
+                new Protocol.V1.Cluster.ClusterClient(invoker).StatusAsync(new(), options).ResponseAsync,
+            cancellationToken).ConfigureAwait(false);
+        if (!status.EtcdPasswordsWithoutTls)
+            throw new KvPreconditionFailedException($"{NameOf(Operation)}: this client does not use TLS; the users of "
+                + "etcd keyspaces need Tls = required or EtcdPasswordsWithoutTls = true on all nodes");
+        await CallAsync(Operation, Send, cancellationToken).ConfigureAwait(false);
+
+        AsyncUnaryCall<UsersChanged> Send(UsersClient users, CallOptions options) =>
+            users.ImportAsync(request, options);
+    }
+
+    /// <summary>An export has its fields in order, and those of the cluster's users precede field 7.</summary>
+    private static bool HasOnlyEtcdUsers(Google.Protobuf.ByteString exported) => exported.Span is [7 << 3 | 2, ..];
+
     private static string NameOf(string operation) => operation.Replace('.', ' ');
 }

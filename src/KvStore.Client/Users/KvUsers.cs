@@ -122,8 +122,7 @@ public sealed class KvUsers : IKvUsers
     public Task ImportAsync(ReadOnlyMemory<byte> exported, CancellationToken cancellationToken = default)
     {
         var request = new ExportedUsers { Content = ByteString.CopyFrom(exported.Span) };
-        return _calls.ChangeAsync("user.import", (users, options) => users.ImportAsync(request, options),
-            cancellationToken);
+        return _calls.ImportAsync(request, cancellationToken);
     }
 
     private static AddUserRequest Request(string name, string? password, IEnumerable<string> roles)

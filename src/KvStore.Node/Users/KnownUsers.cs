@@ -27,7 +27,7 @@ internal sealed class KnownUsers(ReplicaRegistry replicas, ReadPath reads, ITime
         get
         {
             if (replicas.View.Find(GroupId.Meta)?.Machine?.Users is { } users
-                && users.State.Revision > _last.State.Revision)
+                && users.Version > _last.Version)
                 return _last = users;
             return _last;
         }

@@ -10,7 +10,9 @@ namespace KvStore.Server.Access;
 /// <summary>
 /// The one place where it is decided whether a caller may (docs/internals/decisions/users.md). Thread-safe.
 /// </summary>
-internal sealed class AccessGate(KnownUsers users, TlsMode tls, FairShares? shares = null, AuditLog? audit = null)
+/// <param name="mayBeEtcd">False only for a keyspace that is known not to be an etcd keyspace.</param>
+internal sealed class AccessGate(KnownUsers users, KvStoreServerOptions options, Func<string, bool> mayBeEtcd,
+    FairShares? shares = null, AuditLog? audit = null)
 {
     private static readonly NodeError
         CutOff = new(NodeErrorCode.Unavailable,
@@ -32,9 +34,11 @@ internal sealed class AccessGate(KnownUsers users, TlsMode tls, FairShares? shar
     public UserTable LastUsers => users.Last;
 
     /// <summary>
-    /// Users come only to a cluster whose nodes all require TLS: such a node has to know, too, that there are none.
+    /// Users come only to a cluster whose nodes all require TLS, and an etcd keyspace is protected only if each node
+    /// requires TLS or allows etcd passwords without it. Such a node has to know, too, that there are no users.
     /// </summary>
-    private bool IsGuarding => tls == TlsMode.Required || !users.Last.IsEmpty;
+    public bool IsGuarding => options.Tls == TlsMode.Required || options.EtcdPasswordsWithoutTls
+        || users.Last is { IsEmpty: false } or { HasEtcdAuth: true };
 
     /// <summary>Null: go on. It refuses only by the newest users, so that a right counts as soon as given.</summary>
     public async ValueTask<NodeError?> DecideAsync(Caller caller, AccessRequest demand,
@@ -67,9 +71,18 @@ internal sealed class AccessGate(KnownUsers users, TlsMode tls, FairShares? shar
     /// Whether a caller may learn a keyspace's revision and size. That takes a permission on one of its keys, or an
     /// admin permission, with which the metrics show the same.
     /// </summary>
-    public bool MayInspect(Caller caller, string keyspace) => users.Last.IsEmpty || caller.Kind == CallerKind.Node
-        || (caller.Kind is CallerKind.Certificate or CallerKind.Token && users.Last.RightsOf(caller.Name) is { } rights
-            && (rights.Admin != AdminRights.None || rights.HasKeysIn(keyspace)));
+    public bool MayInspect(Caller caller, string keyspace)
+    {
+        var known = users.Last;
+        if ((known.IsEmpty && !known.Protects(keyspace)) || caller.Kind == CallerKind.Node) return true;
+        if (EtcdAuthorizer.UserOf(known, caller) is not null) return caller.Keyspace == keyspace;
+        return caller.Kind is CallerKind.Certificate or CallerKind.Token && known.RightsOf(caller.Name) is { } rights
+            && (rights.Admin != AdminRights.None || rights.HasKeysIn(keyspace));
+    }
+
+    /// <summary>Decides by the given users alone, for a caller whom the gate has admitted.</summary>
+    public static NodeError? RefusalBy(UserTable known, Caller caller, AccessRequest demand) => known.IsEmpty
+        ? EtcdAuthorizer.OpenClusterRefusal(known, caller, demand) : Authorizer.Refusal(known, caller, demand);
 
     /// <summary>Why it would be refused by what this node knows, or null. Leaves no trace.</summary>
     public NodeError? Check(Caller caller, AccessRequest demand)
@@ -77,9 +90,20 @@ internal sealed class AccessGate(KnownUsers users, TlsMode tls, FairShares? shar
         if (!IsGuarding) return null;
         var known = users.Recent()
             ?? (caller.Kind == CallerKind.Node || demand.WhenCutOff == WhenCutOff.ByLastUsers ? users.Last : null);
-        if (known is null) return demand.WhenCutOff == WhenCutOff.OwnersOnly ? OwnersOnly : CutOff;
-        if (!known.IsEmpty) return Authorizer.Refusal(known, caller, demand);
-        if (caller.Kind is CallerKind.Certificate or CallerKind.Node || demand.Scope == Scope.Anybody) return null;
+        if (known is null)
+        {
+            // Only the etcd keyspaces of a cluster that accepts plain text can have been closed in the meantime.
+            if (options.Tls != TlsMode.Required && users.Last.IsEmpty
+                && EtcdAuthorizer.FindKeyspace(caller, demand, mayBeEtcd, static (test, name) => test(name)) is null)
+                return null;
+            return demand.WhenCutOff == WhenCutOff.OwnersOnly ? OwnersOnly : CutOff;
+        }
+        var refusal = RefusalBy(known, caller, demand);
+        if (refusal is not null || !known.IsEmpty || options.Tls != TlsMode.Required) return refusal;
+        // On this node, only a caller with a certificate is identified as an etcd user.
+        if (caller.Kind is CallerKind.Certificate or CallerKind.Node or CallerKind.EtcdUser
+            || demand.Scope == Scope.Anybody)
+            return null;
         if (users.Recent() is null) return CutOff;
         // While a cluster changes over to TLS, other nodes still let in callers without it.
         return caller is { IsForwarded: true, Kind: CallerKind.Nobody } ? null : NoCertificate;

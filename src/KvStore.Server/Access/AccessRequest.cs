@@ -15,6 +15,11 @@ internal sealed class AccessRequest(string method, Scope scope)
 
     public WhenCutOff WhenCutOff { get; init; }
 
+    /// <summary>
+    /// The call concerns only the caller's etcd keyspace, so its role root can replace the admin permission.
+    /// </summary>
+    public bool AllowsEtcdRoot { get; init; }
+
     /// <summary>A description of the target of an administrative call, for the audit log.</summary>
     public string Subject { get; set; } = "";
 

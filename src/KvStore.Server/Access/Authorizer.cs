@@ -12,6 +12,10 @@ namespace KvStore.Server.Access;
 /// </summary>
 internal static class Authorizer
 {
+    public static readonly NodeError TokenEnded = new(NodeErrorCode.TokenExpired,
+        "the token has expired, was invalidated by a change to its user, or was issued by another cluster; sign in "
+        + "again");
+
     private static readonly NodeError
         ForeignLock = new(NodeErrorCode.PermissionDenied,
             "the user who granted the lease may not write a lock that the lease claims"),
@@ -19,9 +23,6 @@ internal static class Authorizer
         NotSignedIn = new(NodeErrorCode.Unauthenticated,
             "authentication is required: present a user certificate, or sign in with a user name and password over "
             + "TLS"),
-        TokenEnded = new(NodeErrorCode.TokenExpired,
-            "the token has expired, was invalidated by a change to its user, or was issued by another cluster; sign in "
-            + "again"),
         // The session's cached results belong to another user. On this error the SDK opens a new session.
         ForeignSession = new(NodeErrorCode.SessionExpired,
             "the client session belongs to another user; the write was not applied");
@@ -32,6 +33,7 @@ internal static class Authorizer
         if (demand.Scope == Scope.Nobody) return NoRule;
         if (demand.ClaimUser is { } granter) return ClaimRefusal(users, granter, demand);
         if (demand.Scope == Scope.Anybody || caller.Kind == CallerKind.Node) return null;
+        if (caller.Kind == CallerKind.EtcdUser) return EtcdAuthorizer.UserRefusal(users, caller, demand);
         if (caller.Kind == CallerKind.Nobody) return NotSignedIn;
         if (caller.Kind == CallerKind.BadToken) return TokenEnded;
         var rights = users.RightsOf(caller.Name);
@@ -49,7 +51,7 @@ internal static class Authorizer
     private static NodeError? ClaimRefusal(UserTable users, uint granter, AccessRequest demand) =>
         users.FindUser(granter) is { } user && Refusal(users.RightsOf(user.Name)!, demand) is null ? null : ForeignLock;
 
-    private static NodeError? Refusal(UserRights rights, AccessRequest demand)
+    public static NodeError? Refusal(UserRights rights, AccessRequest demand)
     {
         foreach (ref readonly var key in CollectionsMarshal.AsSpan(demand.Keys))
             if (!rights.May(key.Rights, key.Keyspace, key.Key.Span, key.End))

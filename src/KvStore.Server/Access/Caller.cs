@@ -1,4 +1,5 @@
 using Grpc.Core;
+using KvStore.Server.Accounts;
 
 namespace KvStore.Server.Access;
 
@@ -13,6 +14,18 @@ internal sealed record Caller(CallerKind Kind, string Name, string Address)
 
     /// <summary>Another node has let the call in, and passed it on.</summary>
     public bool IsForwarded { get; init; }
+
+    /// <summary>The keyspace of a call of the etcd API, or null for a native call.</summary>
+    public string? Keyspace { get; init; }
+
+    /// <summary>
+    /// The name of an <see cref="CallerKind.EtcdUser"/> in its keyspace. <see cref="Name"/> is then KEYSPACE/USER,
+    /// which no user of the cluster can be called.
+    /// </summary>
+    public string EtcdName { get; init; } = "";
+
+    /// <summary>Creates the value of <see cref="EtcdTokens.Header"/> for an etcd user's forwarded call.</summary>
+    public Func<string>? Vouch { get; init; }
 
     private static readonly Caller Unasked = new(CallerKind.Nobody, "", "");
 
@@ -30,4 +43,6 @@ internal enum CallerKind
     Node = 3,
     /// <summary>Has shown a token that has ended, or never was one.</summary>
     BadToken = 4,
+    /// <summary>A user of one etcd keyspace, who has no permission outside it.</summary>
+    EtcdUser = 5,
 }

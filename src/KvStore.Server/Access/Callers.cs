@@ -11,7 +11,7 @@ using Microsoft.AspNetCore.Http;
 namespace KvStore.Server.Access;
 
 /// <summary>Finds out who has made a call: by its token if it has one, else by its certificate.</summary>
-internal sealed class Callers(AccessGate gate, Tokens tokens)
+internal sealed class Callers(AccessGate gate, Tokens tokens, EtcdTokens etcdTokens)
 {
     /// <summary>For whom a node passes a call on. It counts from nodes alone.</summary>
     public const string Header = "kvstore-caller";
@@ -28,12 +28,17 @@ internal sealed class Callers(AccessGate gate, Tokens tokens)
     {
         var shown = ByCertificate(http.Connection);
         var headers = http.Request.Headers;
-        // What a node passes on never has the node's own rights.
-        if (shown.Kind == CallerKind.Node && Router.IsForwarded(http))
-            return (Parse(headers[Header].ToString()) ?? new Caller(CallerKind.Nobody, "", shown.Address)) with
-            {
-                IsForwarded = true,
-            };
+        if (Router.IsForwarded(http))
+        {
+            // What a node passes on never has the node's own rights.
+            if (shown.Kind == CallerKind.Node)
+                shown = (Parse(headers[Header].ToString()) ?? new Caller(CallerKind.Nobody, "", shown.Address)) with
+                {
+                    IsForwarded = true,
+                };
+            if (await etcdTokens.ReadForwardedAsync(http, shown).ConfigureAwait(false) is { } user) return user;
+            if (shown.IsForwarded) return shown;
+        }
         var authorization = headers.Authorization.ToString();
         if (!authorization.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) || !http.HasTls()) return shown;
         // The key of tokens comes with the first user, of whom another node may have heard earlier.

@@ -14,7 +14,9 @@ internal static class EtcdRules
         ("etcdserverpb.Maintenance", "Status" or "Alarm") => new(Scope.User, WhenCutOff.ByLastUsers),
         // These calls make a scan, which needs read permission on the whole keyspace.
         ("etcdserverpb.Maintenance", "Hash" or "HashKV" or "Snapshot") => new(Scope.User),
-        ("etcdserverpb.Maintenance", "MoveLeader" or "Defragment") => new(Scope.Cluster),
+        ("etcdserverpb.Maintenance", "Defragment") => new(Scope.Cluster) { AllowsEtcdRoot = true },
+        // The keyspace's group may also hold other keyspaces.
+        ("etcdserverpb.Maintenance", "MoveLeader") => new(Scope.Cluster),
         // This call only answers Unimplemented.
         ("etcdserverpb.Maintenance", "Downgrade") => new(Scope.Anybody, WhenCutOff.ByLastUsers),
         _ => new(Scope.Nobody),

@@ -24,13 +24,14 @@ internal sealed class GuardedCalls(AccessGate gate, Callers callers, RequestDema
         var http = context.GetHttpContext();
         // A native handler may serve a part of an etcd call, whose caller has been identified once for all parts.
         var isPart = context.Method != method.FullName;
-        if (!isPart || http.Features.Get<Caller>() is not { } caller)
+        if (http.Features.Get<Caller>() is not { } caller || (!isPart && caller.Keyspace is null))
             http.Features.Set(caller = await callers.IdentifyAsync(http).ConfigureAwait(false));
         var demand = new AccessRequest(method.FullName, rule.Scope)
         {
             WhenCutOff = rule.WhenCutOff, Bytes = (request as IMessage)?.CalculateSize() ?? 0,
             // A node without a replica relays an etcd call as a whole.
             IsRelayedUnseen = isPart,
+            AllowsEtcdRoot = rule.AllowsEtcdRoot,
         };
         NodeError? mistake = null;
         try

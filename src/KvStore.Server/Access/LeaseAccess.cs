@@ -22,18 +22,22 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     private readonly ConcurrentDictionary<ulong, uint> _users = [];
     private int _known;
 
-    public uint UserOf(ServerCallContext context) => gate.UserIdOf(Caller.Of(context));
+    public uint UserOf(ServerCallContext context) =>
+        EtcdAuthorizer.UserOf(gate.LastUsers, Caller.Of(context))?.Id ?? gate.UserIdOf(Caller.Of(context));
 
     /// <summary>False: the caller may renew and end all leases.</summary>
-    public bool IsLimited(ServerCallContext context) => Lacks(context, Scope.Cluster);
+    public bool IsLimited(ServerCallContext context, LeaseKeyspace? keyspace) =>
+        (keyspace is not null && gate.LastUsers.IsEmpty && gate.IsGuarding) || Lacks(context, Scope.Cluster);
 
     /// <summary>The user to whose leases a list is cut; null: the caller sees all.</summary>
     public uint? ListedUser(ServerCallContext context) =>
-        IsLimited(context) && Lacks(context, Scope.Backups) ? UserOf(context) : null;
+        Lacks(context, Scope.Cluster)
+        && Lacks(context, new AccessRequest(context.Method, Scope.Backups) { AllowsEtcdRoot = true })
+            ? UserOf(context) : null;
 
     public bool MaySee(ServerCallContext context, LeaseKey key) =>
-        gate.LastUsers.IsEmpty || !Lacks(context,
-            new AccessRequest(context.Method, Scope.Keys)
+        !gate.IsGuarding || !Lacks(context,
+            new AccessRequest("/kvstore.v1.Kv/Get", Scope.Keys)
             {
                 Keys = { new KeyDemand("get", KeyRights.Read, key.Keyspace, key.Key.Memory) },
             });
@@ -54,14 +58,16 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         {
             // A migrated lease has no granter, so only this check keeps the users of other keyspaces away from it.
             if (keyspace is not null && new AccessRequest(method, Scope.Keys) { Keyspace = keyspace.Name } is var inside
-                && Lacks(context, inside)
+                && gate.Check(caller, inside) is not null
                 && await gate.DecideAsync(caller, inside, cancellationToken).ConfigureAwait(false) is { } outsider)
                 return outsider;
+            if (!Lacks(context, Scope.Cluster)) return null;
             if (await FindGranterAsync(context, new LeaseId(lease), keyspace).ConfigureAwait(false) is not { } user)
                 return LeaseService.NotFound(lease).Error;
             // Who held it before the cluster had users goes on.
             if (user == 0 && use == LeaseUse.Renew) return null;
-            var demand = new AccessRequest(method, Scope.Keys) { LeaseUser = user, Operations = 0 };
+            var demand =
+                new AccessRequest(method, Scope.Keys) { LeaseUser = user, Keyspace = keyspace?.Name, Operations = 0 };
             return await gate.DecideAsync(caller, demand, cancellationToken).ConfigureAwait(false);
         }
         catch (NodeException e)
@@ -86,11 +92,11 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
     }
 
     private bool Lacks(ServerCallContext context, Scope scope) =>
-        !gate.LastUsers.IsEmpty && Lacks(context, new AccessRequest(context.Method, scope));
+        gate.IsGuarding && Lacks(context, new AccessRequest(context.Method, scope));
 
     /// <summary>Of a call that the gate has let in.</summary>
     private bool Lacks(ServerCallContext context, AccessRequest demand) =>
-        Authorizer.Refusal(gate.LastUsers, Caller.Of(context), demand) is not null;
+        AccessGate.RefusalBy(gate.LastUsers, Caller.Of(context), demand) is not null;
 
     /// <summary>Null: there is no such lease.</summary>
     private async Task<uint?> FindUserAsync(ServerCallContext context, LeaseId lease, LeaseKeyspace? keyspace)

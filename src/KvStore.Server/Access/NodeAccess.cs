@@ -15,20 +15,24 @@ internal sealed class NodeAccess : IDisposable
     private readonly RangeResolver _ranges;
     private readonly RunningCalls _running;
 
-    public NodeAccess(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time,
+    public NodeAccess(KvNode node, RangeResolver ranges, Router router, KvStoreServerOptions options, ITimeSource time,
         FairShares shares, AuditLog? audit, TimeProvider wallClock)
     {
-        Gate = new AccessGate(node.Users, tls, shares, audit);
+        Gate = new AccessGate(node.Users, options, name => node.Map?.FindKeyspace(name) is not { IsEtcd: false },
+            shares, audit);
         (_ranges, _running) = (ranges, new RunningCalls(node.Users));
         var (tokens, passwords) = (new Tokens(wallClock), new Passwords());
-        var (callers, signIns) = (new Callers(Gate, tokens), new SignIns(Gate, node.Users, passwords));
+        EtcdTokens = new EtcdTokens(Gate, tokens, options);
+        var (callers, signIns) = (new Callers(Gate, tokens, EtcdTokens), new SignIns(Gate, node.Users, passwords));
         Callers = callers;
         Calls = new GuardedCalls(Gate, callers, new RequestDemands(ranges), _running);
         Leases = new LeaseAccess(node, router, Gate);
         Claims = new ClaimAccess(node, router, Gate, Leases);
         Metrics = new MetricsAccess(Gate, callers, signIns);
-        Users = new UsersService(node, Gate, new UserChanges(node, ranges, router, tls, time), passwords, signIns,
-            tokens);
+        var changes = new UserChanges(node, ranges, router, options.Tls, time);
+        EtcdAccounts = new EtcdAccounts(node, ranges, Gate, changes, options);
+        Passwords = passwords;
+        Users = new UsersService(node, Gate, changes, passwords, signIns, tokens, EtcdAccounts);
     }
 
     public AccessGate Gate { get; }
@@ -38,6 +42,9 @@ internal sealed class NodeAccess : IDisposable
     public ClaimAccess Claims { get; }
     public MetricsAccess Metrics { get; }
     public UsersService Users { get; }
+    public EtcdAccounts EtcdAccounts { get; }
+    public EtcdTokens EtcdTokens { get; }
+    public Passwords Passwords { get; }
 
     /// <summary>Null: the gate is off.</summary>
     public WatchAccess? ForWatches(ServerCallContext context) =>

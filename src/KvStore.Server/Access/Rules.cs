@@ -42,4 +42,7 @@ internal readonly record struct Rule(Scope Scope, WhenCutOff WhenCutOff = WhenCu
 {
     /// <summary>A unary call that lasts as long as its caller likes.</summary>
     public bool Waits { get; init; }
+
+    /// <inheritdoc cref="AccessRequest.AllowsEtcdRoot"/>
+    public bool AllowsEtcdRoot { get; init; }
 }

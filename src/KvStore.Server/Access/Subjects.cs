@@ -17,6 +17,7 @@ internal static class Subjects
         UserRoleRequest r => $"{r.User}, role {r.Role}",
         Role r => string.Join(", ", r.Permissions.Select(Of).Prepend(r.Name))
             + (r.Admin == 0 ? "" : $", admin on {(AdminRights)r.Admin}"),
+        EtcdAuth r => $"keyspace {r.Keyspace}",
         AddNodeRequest r => $"node at {r.PeerAddress}",
         DrainNodeRequest r => $"node {r.NodeId}",
         UndrainNodeRequest r => $"node {r.NodeId}",

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Konscious.Security.Cryptography;
 using KvStore.Node;
@@ -8,13 +9,15 @@ using KvStore.StateMachine.Protos.Commands;
 namespace KvStore.Server.Accounts;
 
 /// <summary>
-/// Argon2id, few at once and with a short queue, so that a crowd that signs in takes neither the processors nor the
-/// memory of a node. Thread-safe.
+/// Argon2id, and bcrypt for the users of etcd keyspaces, few at once and with a short queue, so that a crowd that signs
+/// in takes neither the processors nor the memory of a node. Thread-safe.
 /// </summary>
 /// <param name="turns">As many as may hash at once.</param>
-internal sealed class Passwords(SemaphoreSlim turns)
+internal sealed partial class Passwords(SemaphoreSlim turns)
 {
     public const int LengthMin = 8, LengthMax = 1024, WaitingMax = 16;
+    /// <summary>The highest cost takes about a second, during which the hash occupies a turn.</summary>
+    public const int BcryptCostMin = 4, BcryptCostMax = 14;
     private const int SaltBytes = 16, HashBytes = 32, MemoryKibibytes = 19 << 10, Passes = 2;
 
     /// <summary>Stands in where there is none, so that the time taken tells nothing.</summary>
@@ -49,6 +52,33 @@ internal sealed class Passwords(SemaphoreSlim turns)
         record ??= Unmatched;
         var hash = await DeriveAsync(password, record, cancellationToken).ConfigureAwait(false);
         return CryptographicOperations.FixedTimeEquals(hash, record.Hash.Span);
+    }
+
+    /// <summary>Matches a bcrypt hash with a cost from <see cref="BcryptCostMin"/> to the maximum.</summary>
+    [GeneratedRegex(@"^\$2[abxy]\$(0[4-9]|1[0-4])\$[./A-Za-z0-9]{53}\z")]
+    public static partial Regex UsableBcrypt();
+
+    /// <exception cref="NodeException">Too many hashes are queued.</exception>
+    public Task<string> HashBcryptAsync(string password, int cost, CancellationToken cancellationToken) =>
+        InTurnAsync(() => BCrypt.Net.BCrypt.HashPassword(password, cost), cancellationToken);
+
+    /// <exception cref="NodeException">Too many hashes are queued.</exception>
+    public async Task<bool> MatchesBcryptAsync(string password, string hash, CancellationToken cancellationToken) =>
+        hash.Length > 0
+        && await InTurnAsync(() => BCrypt.Net.BCrypt.Verify(password, hash), cancellationToken).ConfigureAwait(false);
+
+    private async Task<T> InTurnAsync<T>(Func<T> hash, CancellationToken cancellationToken)
+    {
+        await TakeTurnAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            // The calling thread may be one that serves connections.
+            return await Task.Run(hash, cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            turns.Release();
+        }
     }
 
     private static PasswordRecord Unhashed() => new()

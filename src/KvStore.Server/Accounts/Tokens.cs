@@ -20,25 +20,31 @@ internal sealed class Tokens(TimeProvider time)
     /// <summary>Another one each time that a password is set.</summary>
     public static ulong StampOf(PasswordRecord password) => BinaryPrimitives.ReadUInt64LittleEndian(password.Salt.Span);
 
-    public string Make(string name, ulong stamp, UserTable users)
+    public string Make(string name, ulong stamp, UserTable users) => Make(name, stamp, users.State.TokenKey.Span);
+
+    public string Make(string name, ulong stamp, ReadOnlySpan<byte> key)
     {
         Span<byte> token = [.. new byte[NameAt], .. Encoding.UTF8.GetBytes(name)];
         BinaryPrimitives.WriteInt64LittleEndian(token[EndAt..], (time.GetUtcNow() + Life).ToUnixTimeSeconds());
         BinaryPrimitives.WriteUInt64LittleEndian(token[StampAt..], stamp);
-        HMACSHA256.HashData(users.State.TokenKey.Span, token[EndAt..], token[..EndAt]);
+        HMACSHA256.HashData(key, token[EndAt..], token[..EndAt]);
         return Base64Url.EncodeToString(token);
     }
 
     /// <summary>Null: it has ended, or this cluster has not made it.</summary>
-    public (string Name, ulong Stamp)? Read(ReadOnlySpan<char> text, UserTable users)
+    public (string Name, ulong Stamp)? Read(ReadOnlySpan<char> text, UserTable users) =>
+        Read(text, users.State.TokenKey.Span);
+
+    /// <summary>Returns null if the key is empty, did not make the token, or the token has expired.</summary>
+    public (string Name, ulong Stamp)? Read(ReadOnlySpan<char> text, ReadOnlySpan<byte> key)
     {
-        Span<byte> token = stackalloc byte[NameAt + UserRules.NameLengthMax];
-        if (users.IsEmpty
+        Span<byte> token = stackalloc byte[NameAt + EtcdAuthRules.NameBytesMax];
+        if (key.IsEmpty
             || Base64Url.DecodeFromChars(text, token, out _, out var length) != System.Buffers.OperationStatus.Done
             || length <= NameAt)
             return null;
         Span<byte> expected = stackalloc byte[EndAt];
-        HMACSHA256.HashData(users.State.TokenKey.Span, token[EndAt..length], expected);
+        HMACSHA256.HashData(key, token[EndAt..length], expected);
         if (!CryptographicOperations.FixedTimeEquals(expected, token[..EndAt])
             || BinaryPrimitives.ReadInt64LittleEndian(token[EndAt..]) <= time.GetUtcNow().ToUnixTimeSeconds())
             return null;

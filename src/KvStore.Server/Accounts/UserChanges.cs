@@ -57,7 +57,8 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
         ulong.TryParse(context.RequestHeaders.GetValue(IdHeader) ?? "0", CultureInfo.InvariantCulture, out var id)
             ? id : throw UserRules.Invalid($"{IdHeader}: expected a decimal number below 2^64");
 
-    private Task<bool> TryProposeAsync(ChangeUsers change, ServerCallContext context)
+    /// <summary>Returns false if another change came first.</summary>
+    public Task<bool> TryProposeAsync(ChangeUsers change, ServerCallContext context)
     {
         var done = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = change }, CallTime.Deadline(context, time),
@@ -77,30 +78,36 @@ internal sealed class UserChanges(KvNode node, RangeResolver ranges, Router rout
         if (map.ClusterVersion < ClusterVersions.Users)
             throw UserRules.Impossible(
                 $"users require cluster version {ClusterVersions.Users}; run kvctl cluster upgrade");
-        if (tls != TlsMode.Required) throw TakesPlainText(node.Id);
-        await Task.WhenAll(map.Nodes.Where(other => other.Id != node.Id).Select(other => AskAsync(other.Id)))
-            .ConfigureAwait(false);
+        const string Rule = "users can be created only when all nodes have Tls = required";
+        if (tls != TlsMode.Required) throw TakesPlainText(Rule, node.Id);
+        await RequireOfOthersAsync(static status => status.RequiresTls, Rule, context).ConfigureAwait(false);
+    }
+
+    /// <summary>Asks every other node whether its treatment of plain text satisfies a rule.</summary>
+    /// <exception cref="NodeException">A node does not satisfy the rule, or does not respond.</exception>
+    public Task RequireOfOthersAsync(Func<StatusResponse, bool> satisfies, string rule, ServerCallContext context)
+    {
+        return Task.WhenAll(ranges.Map.Nodes.Where(other => other.Id != node.Id).Select(other => AskAsync(other.Id)));
 
         async Task AskAsync(NodeId other)
         {
             try
             {
-                var status = await new Cluster.ClusterClient(router.ChannelTo(other) ?? throw Silent(other))
+                var status = await new Cluster.ClusterClient(router.ChannelTo(other) ?? throw Silent(rule, other))
                     .StatusAsync(new StatusRequest(), deadline: DateTime.UtcNow + NodePatience,
                         cancellationToken: context.CancellationToken).ResponseAsync.ConfigureAwait(false);
-                if (!status.RequiresTls) throw TakesPlainText(other);
+                if (!satisfies(status)) throw TakesPlainText(rule, other);
             }
             catch (RpcException)
             {
-                throw Silent(other);
+                throw Silent(rule, other);
             }
         }
     }
 
-    private static NodeException TakesPlainText(NodeId id) =>
-        UserRules.Impossible(
-            $"users can be created only when all nodes have Tls = required, but node {id} accepts plain text");
+    public static NodeException TakesPlainText(string rule, NodeId id) =>
+        UserRules.Impossible($"{rule}, but node {id} accepts plain text");
 
-    private static NodeException Silent(NodeId id) => new(new NodeError(NodeErrorCode.Unavailable,
-        $"users can be created only when all nodes have Tls = required, but node {id} did not respond to the check"));
+    private static NodeException Silent(string rule, NodeId id) =>
+        new(new NodeError(NodeErrorCode.Unavailable, $"{rule}, but node {id} did not respond to the check"));
 }

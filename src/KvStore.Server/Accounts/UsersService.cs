@@ -13,7 +13,7 @@ namespace KvStore.Server.Accounts;
 
 /// <summary>kvstore.v1.Users. No call is passed on: a password stays on the node that was called.</summary>
 internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges changes, Passwords passwords,
-    SignIns signIns, Tokens tokens) : Users.UsersBase
+    SignIns signIns, Tokens tokens, EtcdAccounts etcd) : Users.UsersBase
 {
     public override Task<SignInResponse> SignIn(SignInRequest request, ServerCallContext context) =>
         AnswerAsync(async () =>
@@ -44,12 +44,31 @@ internal sealed class UsersService(KvNode node, AccessGate gate, UserChanges cha
     public override Task<ExportedUsers> Export(ExportUsersRequest request, ServerCallContext context) =>
         ReadAsync(context, users => new ExportedUsers
         {
-            Content = new UsersState { Users = { users.State.Users }, Roles = { users.State.Roles } }.ToByteString(),
+            Content = new UsersState
+            {
+                Users = { users.State.Users }, Roles = { users.State.Roles },
+                EtcdAuth = { users.State.EtcdAuth.Select(EtcdAuthRecords.Exported) },
+            }.ToByteString(),
         });
 
+    /// <summary>The cluster's users come last, because they may lock the caller out.</summary>
     public override Task<UsersChanged> Import(ExportedUsers request, ServerCallContext context) =>
-        request.Content.IsEmpty ? Task.FromResult(new UsersChanged())
-            : ChangeAsync(context, edits => edits.Import(Saved(request), gate.UserIdOf(Caller.Of(context))));
+        AnswerAsync(async () =>
+        {
+            var saved = Saved(request);
+            foreach (var auth in saved.EtcdAuth)
+                await etcd.ImportIfExistsAsync(auth, context).ConfigureAwait(false);
+            if (request.Content.IsEmpty || saved is { EtcdAuth.Count: > 0, Users.Count: 0 }) return new UsersChanged();
+            return await ChangeAsync(context, edits => edits.Import(saved, gate.UserIdOf(Caller.Of(context))))
+                .ConfigureAwait(false);
+        });
+
+    public override Task<UsersChanged> ImportEtcdAuth(EtcdAuth request, ServerCallContext context) =>
+        AnswerAsync(async () =>
+        {
+            await etcd.ImportAsync(EtcdAuthRecords.Of(request), context).ConfigureAwait(false);
+            return new UsersChanged();
+        });
 
     public override async Task<UsersChanged> Initialize(AddUserRequest request, ServerCallContext context)
     {

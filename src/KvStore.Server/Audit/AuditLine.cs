@@ -46,6 +46,7 @@ internal readonly record struct AuditLine(Caller Caller, AccessRequest Request, 
         CallerKind.Certificate => "certificate",
         CallerKind.Token => "password",
         CallerKind.Node => "node",
+        CallerKind.EtcdUser => "etcd",
         _ => "nothing",
     };
 

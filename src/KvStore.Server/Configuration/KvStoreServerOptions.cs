@@ -38,6 +38,16 @@ public sealed record KvStoreServerOptions
         AllowedText = "comma-separated `KEYSPACE=PORT`")]
     public string EtcdPorts { get; init; } = "";
 
+    /// <summary>Whether the users of etcd keyspaces may send passwords and tokens without TLS.</summary>
+    [Setting("Allows the users of etcd keyspaces to send passwords and tokens in plain text, as etcd does. Set it on "
+        + "all nodes or on none. The node then refuses calls to etcd keyspaces while it cannot reach the meta group.")]
+    public bool EtcdPasswordsWithoutTls { get; init; }
+
+    /// <summary>The bcrypt cost of new passwords of the users of etcd keyspaces.</summary>
+    [Setting("The bcrypt cost of new passwords of the users of etcd keyspaces.", Min = Accounts.Passwords.BcryptCostMin,
+        Max = Accounts.Passwords.BcryptCostMax)]
+    public int EtcdBcryptCost { get; init; } = 10;
+
     /// <summary>The address at which other nodes reach this node.</summary>
     [Setting("The address at which other nodes reach this node.")]
     public string PeerAddress { get; init; } = "127.0.0.1:7201";

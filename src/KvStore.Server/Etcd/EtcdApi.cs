@@ -4,6 +4,7 @@ using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Server.Access;
 using KvStore.Server.Configuration;
+using KvStore.Server.Etcd.Authentication;
 using KvStore.Server.Etcd.Gateway;
 using KvStore.Server.Etcd.Keys;
 using KvStore.Server.Etcd.Leases;
@@ -39,6 +40,9 @@ internal sealed class EtcdApi
             new EtcdHashes(keyspaces, headers, native), new EtcdLeadership(node),
             new EtcdSnapshots(node, keyspaces, headers, native, access.Gate),
             new ManualAlarms(node, access.Gate, time));
+        var callers = new EtcdCallers(access.Gate, access.Callers, access.EtcdTokens, keyspaces);
+        var passwords =
+            new EtcdPasswords(access.Gate, access.Passwords, access.EtcdTokens, native, options.EtcdBcryptCost);
         // A service needs no guard of its own if it reaches data only through the guarded native handlers.
         ServerServiceDefinition[] services =
         [
@@ -49,7 +53,7 @@ internal sealed class EtcdApi
             access.Calls.Wrap(relay.WrapStreams(Maintenance.BindService(maintenance))),
             Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges, ports),
                 new MemberRemoval(node, native))),
-            Auth.BindService(new EtcdAuthService(keyspaces, headers, access.Gate, options.Tls, native)),
+            Auth.BindService(new EtcdAuthService(keyspaces, headers, access.Gate, access.EtcdAccounts, passwords)),
             KvStore.Etcd.V3.Locking.Lock.BindService(new EtcdLockService(queues)),
             KvStore.Etcd.V3.Locking.Election.BindService(new EtcdElectionService(queues, watches)),
         ];
@@ -57,9 +61,9 @@ internal sealed class EtcdApi
         Services =
         [
             .. services.Select(service =>
-                EtcdCalls.Wrap(StreamsEndWithServer.Wrap(UnservableCalls.Wrap(service), stopping), access, calls)),
+                EtcdCalls.Wrap(StreamsEndWithServer.Wrap(UnservableCalls.Wrap(service), stopping), callers, calls)),
         ];
-        var methods = new GatewayMethods(Services, new GatewayAdmission(access.Gate, access.Callers));
+        var methods = new GatewayMethods(Services, new GatewayAdmission(access.Gate, callers));
         Gateway = new JsonGateway(methods, new EtcdProbes(node, keyspaces, alarms),
             new EtcdMetrics(node, keyspaces, revisions, alarms, disk, calls));
     }

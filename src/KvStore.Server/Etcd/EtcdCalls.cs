@@ -1,9 +1,7 @@
 using Grpc.Core;
 using KvStore.Node;
-using KvStore.Server.Access;
 using KvStore.Server.Etcd.Metrics;
 using KvStore.Server.Grpc;
-using Microsoft.AspNetCore.Http;
 
 namespace KvStore.Server.Etcd;
 
@@ -11,16 +9,14 @@ namespace KvStore.Server.Etcd;
 /// The outermost layer of every etcd service. It identifies the caller before the handler runs, because the keyspace
 /// and the relay depend on the caller, it translates the handler's errors, and it counts the call.
 /// </summary>
-internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, NodeAccess access, CallMetrics metrics)
+internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, EtcdCallers callers, CallMetrics metrics)
     : PassingBinder(builder)
 {
-    private const string TokenHeader = "token";
-    private const string Bearer = "Bearer ";
-
-    public static ServerServiceDefinition Wrap(ServerServiceDefinition service, NodeAccess access, CallMetrics metrics)
+    public static ServerServiceDefinition Wrap(ServerServiceDefinition service, EtcdCallers callers,
+        CallMetrics metrics)
     {
         var builder = ServerServiceDefinition.CreateBuilder();
-        service.BindService(new EtcdCalls(builder, access, metrics));
+        service.BindService(new EtcdCalls(builder, callers, metrics));
         return builder.Build();
     }
 
@@ -33,8 +29,7 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, NodeAcc
             var (began, code) = (counts.Begin(), StatusCode.OK);
             try
             {
-                if (access.Gate.IsOn)
-                    await IdentifyAsync(access.Callers, context.GetHttpContext()).ConfigureAwait(false);
+                await callers.IdentifyAsync(context).ConfigureAwait(false);
                 return await handler!(request, context).ConfigureAwait(false);
             }
             catch (Exception e) when (Translate(e, context, out code) is { } translated)
@@ -72,7 +67,7 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, NodeAcc
         var (began, code) = (counts.Begin(), StatusCode.OK);
         try
         {
-            if (access.Gate.IsOn) await IdentifyAsync(access.Callers, context.GetHttpContext()).ConfigureAwait(false);
+            await callers.IdentifyAsync(context).ConfigureAwait(false);
             await run().ConfigureAwait(false);
         }
         catch (Exception e) when (Translate(e, context, out code) is { } translated)
@@ -97,16 +92,5 @@ internal sealed class EtcdCalls(ServerServiceDefinition.Builder builder, NodeAcc
         code = translated?.StatusCode
             ?? (failure is OperationCanceledException or IOException ? StatusCode.Cancelled : StatusCode.Unknown);
         return translated == failure ? null : translated;
-    }
-
-    /// <summary>etcd clients send a bare token. The native handlers expect a bearer token.</summary>
-    public static async ValueTask IdentifyAsync(Callers callers, HttpContext http)
-    {
-        var headers = http.Request.Headers;
-        var token = headers[TokenHeader].ToString() is { Length: > 0 } given ? given : headers.Authorization.ToString();
-        if (token.Length > 0)
-            headers.Authorization =
-                token.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) ? token : Bearer + token;
-        http.Features.Set(await callers.IdentifyAsync(http).ConfigureAwait(false));
     }
 }

@@ -38,8 +38,10 @@ internal sealed class EtcdKeyspaces(RangeResolver ranges, EtcdPortList ports, Ac
                 $"the keyspace '{name}' cannot be served through the etcd API, because it was not created with --etcd"));
     }
 
-    private string NameOf(ServerCallContext context, Caller caller)
+    /// <exception cref="NodeException">The caller's permissions leave the choice open.</exception>
+    public string NameOf(ServerCallContext context, Caller caller)
     {
+        if (caller is { Kind: CallerKind.EtcdUser, Keyspace: { } own }) return own;
         var http = context.GetHttpContext();
         return Router.IsForwarded(http) && http.Request.Headers[RelayHeader].ToString() is { Length: > 0 } relayed
             ? relayed : ports.KeyspaceOn(http.Connection.LocalPort) ?? NameOfUser(caller) ?? Default;

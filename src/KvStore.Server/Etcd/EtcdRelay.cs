@@ -53,10 +53,11 @@ internal sealed class EtcdRelay(KvNode node, Router router, EtcdKeyspaces keyspa
 
     /// <summary>
     /// In a cluster without users, the serving node accepts a forwarded anonymous caller, because the first node may
-    /// still allow plain text. Only this node can therefore enforce its requirement of a client certificate.
+    /// still allow plain text. Only this node can therefore enforce its requirement of a client certificate. Without
+    /// TLS, the serving node also cannot learn that the caller's token was invalid.
     /// </summary>
     private ValueTask RefuseAnonymousAsync(ServerCallContext context) =>
-        Caller.Of(context) is { Kind: CallerKind.Nobody } caller
+        Caller.Of(context) is { Kind: CallerKind.Nobody or CallerKind.BadToken } caller
             ? gate.RequireUserAsync(caller, context.Method, WhenCutOff.Unavailable, context.CancellationToken)
             : ValueTask.CompletedTask;
 

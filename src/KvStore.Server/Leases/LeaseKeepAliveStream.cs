@@ -81,7 +81,7 @@ internal sealed class LeaseKeepAliveStream(GroupRenewals renewals, RangeResolver
         {
             return new LeaseKeepAliveResponse { Error = Errors.ToProto(e.Error) };
         }
-        IEnumerable<ulong> allowed = access.IsLimited(context)
+        IEnumerable<ulong> allowed = access.IsLimited(context, keyspace)
             ? await OwnAsync(request, keyspace, response).ConfigureAwait(false) : request.Leases;
         var parts = allowed.GroupBy(lease => keyspace?.Group ?? new LeaseId(lease).Owner)
             .Select(part => renewals.RenewAsync(part.Key, [.. part], context, keyspace));

@@ -68,7 +68,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         try
         {
             var keyspace = LeaseKeyspace.Find(ranges, request.Keyspace);
-            if (access.IsLimited(context)
+            if (access.IsLimited(context, keyspace)
                 && await access.RefusalAsync(context, request.Lease, LeaseUse.Revoke, keyspace)
                     .ConfigureAwait(false) is { } error)
                 throw new NodeException(error);

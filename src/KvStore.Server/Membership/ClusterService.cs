@@ -17,8 +17,8 @@ namespace KvStore.Server.Membership;
 /// <summary>
 /// Implements kvstore.v1.Cluster: the cluster map, node status, verification and leadership transfer.
 /// </summary>
-internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router router, TlsMode tls, ITimeSource time)
-    : V1.Cluster.ClusterBase
+internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router router, KvStoreServerOptions options,
+    ITimeSource time) : V1.Cluster.ClusterBase
 {
     /// <summary>
     /// Shorter than a client's timeout for the map. After it, the client gets this node's last map, which lists other
@@ -113,7 +113,8 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             UptimeMs = (ulong)(time.Now - _started).TotalMilliseconds,
             ClusterId = Convert.ToHexStringLower(status.ClusterId.Span),
             NewestClusterVersion = StateMachine.Placement.ClusterVersions.Newest,
-            RequiresTls = tls == TlsMode.Required,
+            RequiresTls = options.Tls == TlsMode.Required,
+            EtcdPasswordsWithoutTls = options.EtcdPasswordsWithoutTls,
         };
         foreach (var peer in node.RoundTrips.Peers)
             answer.RoundTripMicroseconds[peer.Node.Value] = (ulong)peer.Smoothed.TotalMicroseconds;

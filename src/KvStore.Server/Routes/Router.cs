@@ -122,6 +122,7 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     {
         var headers = new Metadata { { Header, "1" } };
         if (Caller.Of(context) is { Address.Length: > 0 } caller) headers.Add(Callers.Header, Callers.TextOf(caller));
+        if (Caller.Of(context).Vouch is { } vouch) headers.Add(Accounts.EtcdTokens.Header, vouch());
         if (Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } span } activity)
         {
             headers.Add("traceparent", span);

@@ -55,7 +55,7 @@ internal sealed class FairShares(ITimeSource time)
         or "/kvstore.v1.Election/Resign";
 
     private ShareAccount? AccountOf(Caller caller) =>
-        caller is { Kind: CallerKind.Certificate or CallerKind.Token, IsForwarded: false }
+        caller is { Kind: CallerKind.Certificate or CallerKind.Token or CallerKind.EtcdUser, IsForwarded: false }
             ? _plan?.AccountOf(caller.Name) : null;
 
     private sealed class Plan(Share usual, Dictionary<string, Share> own, ITimeSource time)

@@ -12,9 +12,11 @@ internal static class UserGap
     /// <summary>Part of the replicated behaviour: do not change.</summary>
     private const uint Size = 100_000;
 
-    public static UserTable After(UserTable users) => users.IsEmpty ? users
+    public static UserTable After(UserTable users) => users.Version == 0 ? users
         : new UserTable(new UsersState(users.State)
         {
-            Revision = users.State.Revision + Size, LastUserId = users.State.LastUserId + Size,
+            Revision = users.IsEmpty ? 0 : users.State.Revision + Size,
+            LastUserId = users.IsEmpty ? 0 : users.State.LastUserId + Size,
+            EtcdRevision = users.State.EtcdRevision == 0 ? 0 : users.State.EtcdRevision + Size,
         });
 }

@@ -26,8 +26,16 @@ internal sealed class UserTable(UsersState state)
     private readonly Dictionary<string, RoleRecord> _roles = state.Roles.ToDictionary(role => role.Name);
     /// <summary>Worked out by who asks first, not in apply.</summary>
     private readonly ConcurrentDictionary<string, UserRights> _rights = [];
+    private readonly Dictionary<string, EtcdAuthTable> _etcd =
+        state.EtcdAuth.ToDictionary(auth => auth.Keyspace, auth => new EtcdAuthTable(auth));
 
     public UsersState State => state;
+
+    /// <summary>Grows with every change, including those of the users of etcd keyspaces.</summary>
+    public ulong Version => state.Revision + state.EtcdRevision;
+
+    /// <summary>Whether some etcd keyspace has authentication enabled.</summary>
+    public bool HasEtcdAuth { get; } = state.EtcdAuth.Any(auth => auth.Enabled);
 
     /// <summary>The cluster has never had a user. Once false, false at all later revisions.</summary>
     public bool IsEmpty => state.Revision == 0;
@@ -46,12 +54,28 @@ internal sealed class UserTable(UsersState state)
         return _rights[name] = new UserRights(user, [.. user.Roles.Select(FindRole).OfType<RoleRecord>()]);
     }
 
+    /// <summary>Returns the users and roles of an etcd keyspace, or null if it has never had any.</summary>
+    public EtcdAuthTable? EtcdAuthOf(string? keyspace) => keyspace is null ? null : _etcd.GetValueOrDefault(keyspace);
+
+    /// <summary>Whether the keyspace is an etcd keyspace with authentication enabled.</summary>
+    public bool Protects(string? keyspace) => EtcdAuthOf(keyspace) is { Record.Enabled: true };
+
+    /// <summary>Returns the table with these records of etcd keyspaces instead of the current ones.</summary>
+    public UserTable WithEtcdAuth(IEnumerable<EtcdAuthRecord> records)
+    {
+        var next = new UsersState(state) { EtcdRevision = state.EtcdRevision + 1 };
+        next.EtcdAuth.Clear();
+        next.EtcdAuth.AddRange(records.OrderBy(auth => auth.KeyspaceId));
+        return new UserTable(next);
+    }
+
     /// <summary>The next revision.</summary>
     public UserTable After(ChangeUsers change)
     {
         var next = new UsersState
         {
             Revision = state.Revision + 1, LastUserId = state.LastUserId,
+            EtcdAuth = { state.EtcdAuth }, EtcdRevision = state.EtcdRevision,
             TokenKey = IsEmpty ? change.TokenKey : state.TokenKey,
             ChangeIds = { state.ChangeIds.Append(change.ChangeId).TakeLast(ChangeIdsKept) },
         };

@@ -26,7 +26,7 @@ internal sealed class NodeServer : ServiceBinderBase, IDisposable
     {
         var (options, ranges) = (new KvStoreServerOptions(), new RangeResolver(node));
         _router = new Router(node, clock, tls: null, static _ => false) { Timers = time };
-        _access = new NodeAccess(node, ranges, _router, options.Tls, clock, new FairShares(clock), audit: null, time);
+        _access = new NodeAccess(node, ranges, _router, options, clock, new FairShares(clock), audit: null, time);
         var api = new ClientApi(options, node, ranges, _router, _access, new OperationCounts(),
             new SlowCalls(NullLogger.Instance), clock);
         var disk = new DiskSpace(static () => long.MaxValue, Reserve: 0);

@@ -65,11 +65,9 @@ public sealed class EtcdMaintenanceTests(SingleNode node) : IClassFixture<Single
     [Fact]
     public async Task Calls_that_are_left_out_name_a_kvctl_command()
     {
-        string[] served = ["MemberList", "MemberRemove", "Authenticate", "AuthStatus"];
         MethodDescriptor[] leftOut =
         [
-            .. Cluster.Descriptor.Methods.Concat(Auth.Descriptor.Methods)
-                .Where(method => !served.Contains(method.Name)),
+            .. Cluster.Descriptor.Methods.Where(method => method.Name is not ("MemberList" or "MemberRemove")),
             .. KvStore.Etcd.V3.Maintenance.Descriptor.Methods.Where(method => method.Name is "Downgrade"),
         ];
         var bytes = Marshallers.Create(message => message, message => message);

@@ -63,6 +63,6 @@ expect '(, 3\.6\.0, .*){3}' endpoint status
   { echo "the hashes of the three nodes differ"; exit 1; }
 expect '^$' alarm list
 expect '(Finished defragmenting.*){3}' defrag
-expect "use 'kvctl user list' instead" user list
+expect "Role reader created" role add reader
 
 echo "keys, transactions, watches, leases, locks, elections, maintenance"

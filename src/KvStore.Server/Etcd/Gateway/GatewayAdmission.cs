@@ -7,7 +7,7 @@ namespace KvStore.Server.Etcd.Gateway;
 /// <summary>
 /// Authenticates a gateway request before its body is read, because parsing JSON costs far more than sending it.
 /// </summary>
-internal sealed class GatewayAdmission(AccessGate gate, Callers callers)
+internal sealed class GatewayAdmission(AccessGate gate, EtcdCallers callers)
 {
     /// <summary>Leaves room for gRPC's limit of 4 MiB in base64.</summary>
     private const int BodyBytesMax = 6 << 20;
@@ -24,7 +24,7 @@ internal sealed class GatewayAdmission(AccessGate gate, Callers callers)
         if (!gate.IsOn) return BodyBytesMax;
         try
         {
-            await EtcdCalls.IdentifyAsync(callers, call.GetHttpContext()).ConfigureAwait(false);
+            await callers.IdentifyAsync(call).ConfigureAwait(false);
             await gate.RequireUserAsync(Caller.Of(call), call.Method, rule.WhenCutOff, call.CancellationToken)
                 .ConfigureAwait(false);
             return BodyBytesMax;

@@ -1,0 +1,56 @@
+using System.Runtime.InteropServices;
+using KvStore.Node;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Access;
+
+/// <summary>Applies the users and roles that belong to single etcd keyspaces (docs/internals/etcd.md).</summary>
+internal static class EtcdAuthorizer
+{
+    /// <summary>Returns the caller's record, or null unless it is a valid user of a protected keyspace.</summary>
+    public static EtcdUserRecord? UserOf(UserTable users, Caller caller) =>
+        caller.Kind == CallerKind.EtcdUser && users.EtcdAuthOf(caller.Keyspace) is { Record.Enabled: true } auth
+        && auth.FindUser(caller.EtcdName) is { } user && user.Stamp == caller.Stamp ? user : null;
+
+    /// <summary>Returns the reason for denying an etcd user's request, or null if it is allowed.</summary>
+    public static NodeError? UserRefusal(UserTable users, Caller caller, AccessRequest demand)
+    {
+        if (UserOf(users, caller) is not { } user) return Authorizer.TokenEnded;
+        var isForRoot = demand.AllowsEtcdRoot || (demand.LeaseUser is not null && demand.Keyspace == caller.Keyspace);
+        return isForRoot && user.Roles.Contains(EtcdAuthTable.Root) ? null
+            : Authorizer.Refusal(users.EtcdAuthOf(caller.Keyspace)!.RightsOf(user), demand);
+    }
+
+    /// <summary>Decides in a cluster without users, where only the protected etcd keyspaces are closed.</summary>
+    public static NodeError? OpenClusterRefusal(UserTable users, Caller caller, AccessRequest demand)
+    {
+        if (!users.HasEtcdAuth || demand.Scope == Scope.Anybody || caller.Kind == CallerKind.Node) return null;
+        if (caller.Kind == CallerKind.EtcdUser && users.Protects(caller.Keyspace))
+            return Authorizer.Refusal(users, caller, demand);
+        if (FindKeyspace(caller, demand, users, static (table, name) => table.Protects(name)) is not { } keyspace)
+            return null;
+        return caller.Kind == CallerKind.BadToken ? Authorizer.TokenEnded : new NodeError(
+            caller.Kind == CallerKind.Nobody ? NodeErrorCode.Unauthenticated : NodeErrorCode.PermissionDenied,
+            $"the keyspace '{keyspace}' has etcd authentication enabled; sign in as one of its users through the etcd "
+            + "API, or create users of the cluster with kvctl user init");
+    }
+
+    /// <summary>Returns the first matching keyspace that the request would need an etcd user for, or null.</summary>
+    public static string? FindKeyspace<T>(Caller caller, AccessRequest demand, T state, Func<T, string, bool> matches)
+    {
+        if (caller.Keyspace is { } called)
+        {
+            if (matches(state, called)) return called;
+        }
+        else if (IsPartOfBackup(demand.Method)) return null;
+        if (demand.Keyspace is { } named && matches(state, named)) return named;
+        foreach (ref readonly var key in CollectionsMarshal.AsSpan(demand.Keys))
+            if (matches(state, key.Keyspace)) return key.Keyspace;
+        return null;
+    }
+
+    /// <summary>A backup needs these native calls, which return revisions and TTLs, but no protected keys.</summary>
+    private static bool IsPartOfBackup(string method) => method is "/kvstore.v1.Kv/Snapshot"
+        or "/kvstore.v1.Kv/HoldSnapshot" or "/kvstore.v1.Kv/DescribeHistory" or "/kvstore.v1.Lease/TimeToLive";
+}

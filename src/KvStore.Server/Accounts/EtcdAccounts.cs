@@ -1,0 +1,98 @@
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Server.Access;
+using KvStore.Server.Configuration;
+using KvStore.Server.Routes;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.StateMachine.Users;
+
+namespace KvStore.Server.Accounts;
+
+/// <summary>Reads and changes the users and roles of etcd keyspaces, which the meta group stores.</summary>
+internal sealed class EtcdAccounts(KvNode node, RangeResolver ranges, AccessGate gate, UserChanges changes,
+    KvStoreServerOptions options)
+{
+    /// <summary>Returns the current record, which must not be modified. It checks no permissions.</summary>
+    /// <exception cref="NodeException">The meta group does not answer.</exception>
+    public async Task<EtcdAuthRecord> ReadAsync(string keyspace, CancellationToken cancellationToken) =>
+        RecordOf(await node.Users.ReadAsync(cancellationToken).ConfigureAwait(false), keyspace);
+
+    /// <summary>Skips the record of a keyspace that this cluster does not have.</summary>
+    public async Task ImportIfExistsAsync(EtcdAuthRecord saved, ServerCallContext context)
+    {
+        // The keyspace may have been created a moment ago through another node.
+        await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
+        if (ranges.Map.FindKeyspace(saved.Keyspace) is not null)
+            await ImportAsync(saved, context).ConfigureAwait(false);
+    }
+
+    public Task ImportAsync(EtcdAuthRecord saved, ServerCallContext context) =>
+        ChangeAsync(saved.Keyspace, context, auth =>
+        {
+            auth.Users.Clear();
+            auth.Roles.Clear();
+            auth.MergeFrom(EtcdAuthRecords.Exported(saved));
+            auth.Enabled = saved.Enabled;
+        });
+
+    /// <summary>Edits a copy of the keyspace's record and proposes it, again if another change came first.</summary>
+    /// <exception cref="NodeException">Nothing has changed, unless the outcome is reported as unknown.</exception>
+    public async Task ChangeAsync(string keyspace, ServerCallContext context, Action<EtcdAuthRecord> edit)
+    {
+        var caller = Caller.Of(context);
+        var demand = new AccessRequest(context.Method, Scope.Users)
+        {
+            AllowsEtcdRoot = caller.Keyspace == keyspace,
+        };
+        while (true)
+        {
+            var users = await node.Users.ReadAsync(context.CancellationToken).ConfigureAwait(false);
+            // The caller needs the permission in the very state that is changed.
+            if (AccessGate.RefusalBy(users, caller, demand) is { } refusal) throw new NodeException(refusal);
+            var before = RecordOf(users, keyspace);
+            var after = new EtcdAuthRecord(before) { KeyspaceId = IdOf(keyspace) };
+            edit(after);
+            if (after.Equals(before)) break;
+            if (after.Enabled && !before.Enabled)
+                after.TokenKey = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(Tokens.KeyBytes));
+            EtcdAuthRecords.Complete(after, before);
+            EtcdAuthRules.Check(after, users);
+            if (after.Enabled && !before.Enabled) await RequireGuardingNodesAsync(context).ConfigureAwait(false);
+            var change = new ChangeUsers
+            {
+                Revision = users.State.Revision, EtcdRevision = users.State.EtcdRevision, EtcdAuth = after,
+            };
+            if (await changes.TryProposeAsync(change, context).ConfigureAwait(false)) break;
+        }
+        // This node enforces the change from the response on.
+        await gate.RefreshAsync(context.CancellationToken).ConfigureAwait(false);
+    }
+
+    private static EtcdAuthRecord RecordOf(UserTable users, string keyspace) =>
+        users.EtcdAuthOf(keyspace)?.Record ?? new EtcdAuthRecord { Keyspace = keyspace, Revision = 1 };
+
+    private ulong IdOf(string keyspace)
+    {
+        var map = ranges.Map;
+        if (map.ClusterVersion < ClusterVersions.EtcdAuth)
+            throw UserRules.Impossible($"the cluster version is {map.ClusterVersion}, but the users of etcd keyspaces "
+                + $"require version {ClusterVersions.EtcdAuth}: run kvctl cluster upgrade");
+        var found = map.FindKeyspace(keyspace) ?? throw UserRules.Missing("keyspace", keyspace);
+        return found.IsEtcd ? found.Id.Value
+            : throw UserRules.Impossible($"the keyspace '{keyspace}' was not created with --etcd");
+    }
+
+    /// <summary>Any other node would keep serving the keyspace for as long as it is cut off from this change.</summary>
+    private Task RequireGuardingNodesAsync(ServerCallContext context)
+    {
+        const string Rule = "etcd authentication can be enabled only when every node has Tls = required or "
+            + "EtcdPasswordsWithoutTls = true";
+        if (options.Tls != TlsMode.Required && !options.EtcdPasswordsWithoutTls)
+            throw UserChanges.TakesPlainText(Rule, node.Id);
+        return changes.RequireOfOthersAsync(static status => status.RequiresTls || status.EtcdPasswordsWithoutTls, Rule,
+            context);
+    }
+}

@@ -1,0 +1,70 @@
+using KvStore.Server.Access;
+using KvStore.Server.Configuration;
+using KvStore.Server.Tls;
+using Microsoft.AspNetCore.Http;
+
+namespace KvStore.Server.Accounts;
+
+/// <summary>
+/// Makes and reads the tokens of etcd users. Each keyspace signs with its own key, so a token is valid in no other
+/// keyspace, and never as a token of the cluster's users.
+/// </summary>
+internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOptions options)
+{
+    /// <summary>Distinguishes these tokens from those of the cluster's users, which contain no dot.</summary>
+    public const string Prefix = "etcd.";
+
+    /// <summary>
+    /// Holds KEYSPACE,TOKEN in a forwarded call. Without TLS, a node cannot prove that it is one, so it presents a new
+    /// token of the user instead. The client's own token could expire during a stream.
+    /// </summary>
+    public const string Header = "kvstore-etcd-user";
+
+    /// <summary>Whether passwords and tokens may arrive on this connection.</summary>
+    public bool Accepts(HttpContext http) => http.HasTls() || options.EtcdPasswordsWithoutTls;
+
+    public string Make(Caller user) => Prefix + tokens.Make(user.EtcdName, user.Stamp, KeyOf(user.Keyspace!));
+
+    /// <summary>Returns the caller as a user of the keyspace.</summary>
+    public Caller As(Caller shown, string keyspace, string name, ulong stamp)
+    {
+        var user = shown with
+        {
+            Kind = CallerKind.EtcdUser, Name = $"{keyspace}/{name}", Keyspace = keyspace, EtcdName = name,
+            Stamp = stamp,
+        };
+        return user with { Vouch = () => $"{Uri.EscapeDataString(keyspace)},{Make(user)}" };
+    }
+
+    /// <summary>Returns the caller that the token proves. An invalid token counts only where one is needed.</summary>
+    /// <param name="shown">The caller according to the connection.</param>
+    public async ValueTask<Caller> ReadAsync(string token, string keyspace, Caller shown, HttpContext http)
+    {
+        // A cluster that requires TLS and has no users admits only callers with a certificate.
+        if (options.Tls == TlsMode.Required && shown is { Kind: CallerKind.Nobody, IsForwarded: false })
+        {
+            if (gate.LastUsers.IsEmpty) await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
+            if (gate.LastUsers.IsEmpty) return shown;
+        }
+        if (Read() is { } user) return user;
+        // Authentication may have been enabled a moment ago through another node.
+        await gate.RefreshAsync(http.RequestAborted).ConfigureAwait(false);
+        return Read() ?? (gate.LastUsers is { IsEmpty: true } users && !users.Protects(keyspace)
+            && shown.Kind != CallerKind.EtcdUser ? shown : shown with { Kind = CallerKind.BadToken, Name = "" });
+
+        Caller? Read() => token.StartsWith(Prefix, StringComparison.Ordinal)
+            && tokens.Read(token.AsSpan(Prefix.Length), KeyOf(keyspace)) is var (name, stamp)
+                ? As(shown, keyspace, name, stamp) : null;
+    }
+
+    /// <summary>Returns the caller that <see cref="Header"/> proves, or null if the header does not apply.</summary>
+    public async ValueTask<Caller?> ReadForwardedAsync(HttpContext http, Caller shown)
+    {
+        var mayBeNode = shown.IsForwarded || (options.EtcdPasswordsWithoutTls && options.Tls != TlsMode.Required);
+        return mayBeNode && http.Request.Headers[Header].ToString().Split(',') is [var keyspace, var token]
+            ? await ReadAsync(token, Uri.UnescapeDataString(keyspace), shown, http).ConfigureAwait(false) : null;
+    }
+
+    private ReadOnlySpan<byte> KeyOf(string keyspace) =>
+        gate.LastUsers.EtcdAuthOf(keyspace) is { } auth ? auth.Record.TokenKey.Span : [];
+}

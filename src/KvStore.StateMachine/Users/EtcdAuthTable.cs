@@ -1,0 +1,56 @@
+using System.Collections.Concurrent;
+using Google.Protobuf;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.StateMachine.Users;
+
+/// <summary>The users and roles of one etcd keyspace. Neither the table nor its record is ever changed.</summary>
+internal sealed class EtcdAuthTable(EtcdAuthRecord record)
+{
+    /// <summary>The name of etcd's administrator, and of the role that has every permission in the keyspace.</summary>
+    public const string Root = "root";
+
+    private readonly Dictionary<string, EtcdUserRecord> _users = record.Users.ToDictionary(user => user.Name);
+    private readonly ConcurrentDictionary<string, UserRights> _rights = [];
+
+    public EtcdAuthRecord Record => record;
+
+    public EtcdUserRecord? FindUser(string name) => _users.GetValueOrDefault(name);
+
+    /// <summary>Returns permissions that name only this keyspace, and include no admin permission.</summary>
+    public UserRights RightsOf(EtcdUserRecord user) =>
+        _rights.GetOrAdd(user.Name, static (_, given) => given.Table.Derive(given.User), (Table: this, User: user));
+
+    /// <summary>Whether the permission covers at least one key.</summary>
+    public static bool HasKeys(EtcdPermissionRecord permission) => permission.RangeEnd.Span switch
+    {
+        [] => !permission.Key.IsEmpty,
+        [0] => true,
+        var end => permission.Key.Span.SequenceCompareTo(end) < 0,
+    };
+
+    private UserRights Derive(EtcdUserRecord user)
+    {
+        var all = new RoleRecord();
+        if (user.Roles.Contains(Root))
+            all.Permissions.Add(
+                new PermissionRecord { Keyspace = record.Keyspace, Rights = (uint)KeyRights.ReadWrite });
+        all.Permissions.AddRange(record.Roles.Where(role => user.Roles.Contains(role.Name))
+            .SelectMany(role => role.Permissions).Where(HasKeys).Select(ToNative));
+        return new UserRights(new UserRecord { Name = user.Name, Id = user.Id }, [all]);
+    }
+
+    private PermissionRecord ToNative(EtcdPermissionRecord permission) => new()
+    {
+        Keyspace = record.Keyspace,
+        Rights = (uint)(permission.Type switch { 0 => KeyRights.Read, 1 => KeyRights.Write, _ => KeyRights.ReadWrite }),
+        // No key is empty, so an interval from the zero byte starts at the beginning of the keyspace.
+        Start = permission.Key.Span is [0] ? ByteString.Empty : permission.Key,
+        End = permission.RangeEnd.Span switch
+        {
+            [] => ByteString.CopyFrom([.. permission.Key.Span, 0]),
+            [0] => ByteString.Empty,
+            _ => permission.RangeEnd,
+        },
+    };
+}
