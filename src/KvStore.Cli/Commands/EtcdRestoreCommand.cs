@@ -9,7 +9,7 @@ namespace KvStore.Cli.Commands;
 internal static class EtcdRestoreCommand
 {
     private const string Does = """
-        Loads an etcd snapshot into an empty keyspace with its revisions, history and leases, but without its users and roles. Default keyspace: etcd.
+        Loads an etcd snapshot into an empty keyspace with its revisions, history, leases, users and roles. Default keyspace: etcd.
 
         The whole file is verified first. The keyspace is closed to clients while it is loaded. Repeating an interrupted command resumes it, and `kvctl etcd migrate --abandon` discards it.
         """;
@@ -20,13 +20,18 @@ internal static class EtcdRestoreCommand
         {
             Description = "A file from `etcdctl snapshot save`, or member/snap/db of a stopped etcd",
         };
+        var skipUsers = new Option<bool>("--skip-users")
+        {
+            Description = "Do not load the snapshot's users and roles, which would replace those of the keyspace",
+        };
         var command = CommandBuilder.New("restore", Does, "kvctl etcd restore snapshot.db");
         command.Add(path);
-        return builder.Runs(command, (parsed, context, token) =>
-            RunAsync(parsed.GetRequiredValue(path), EtcdCommand.KeyspaceOf(parsed, context), context, token));
+        command.Add(skipUsers);
+        return builder.Runs(command, (parsed, context, token) => RunAsync(parsed.GetRequiredValue(path),
+            EtcdCommand.KeyspaceOf(parsed, context), parsed.GetValue(skipUsers), context, token));
     }
 
-    private static async Task<ExitCode> RunAsync(string path, string keyspace, CommandContext context,
+    private static async Task<ExitCode> RunAsync(string path, string keyspace, bool skipsUsers, CommandContext context,
         CancellationToken token)
     {
         Waiting.Silenced = true;
@@ -38,13 +43,16 @@ internal static class EtcdRestoreCommand
             if (!file.HasChecksum)
                 reporter.WriteLine($"warning: '{path}' has no checksum, so only its structure was verified");
             await using var client = await context.ConnectAsync(token).ConfigureAwait(false);
-            var status = await new SnapshotRestore(file, client.Cluster.Migrations, reporter).RunAsync(keyspace, token)
+            var saved = file.Content.Accounts;
+            var loaded = skipsUsers ? SnapshotAccounts.None : saved;
+            var status = await new SnapshotRestore(file, loaded, client, reporter).RunAsync(keyspace, token)
                 .ConfigureAwait(false);
-            if (file.Users + file.Roles > 0)
-                reporter.WriteLine($"warning: the snapshot's {file.Users} users and {file.Roles} roles were not "
-                    + "loaded, so their permissions do not protect the keyspace; create them again");
+            if (skipsUsers && !saved.IsEmpty)
+                reporter.WriteLine($"warning: the snapshot's {saved.Users.Count} users and {saved.Roles.Count} roles "
+                    + "were not loaded, so their permissions do not protect the keyspace");
             context.Print(CommandResult.One(("keyspace", keyspace), ("revision", status.Revision),
-                ("keys", status.Keys), ("leases", (long)file.Content.Leases.Count)));
+                ("keys", status.Keys), ("leases", (long)file.Content.Leases.Count),
+                ("users", (long)loaded.Users.Count), ("roles", (long)loaded.Roles.Count)));
             return ExitCode.Ok;
         }
         catch (InvalidDataException e)

@@ -8,36 +8,42 @@ namespace KvStore.Cli.Etcd;
 /// Loads a snapshot file as a migration whose source is named after the file's hash, so that only the same content can
 /// resume it.
 /// </summary>
-internal sealed class SnapshotRestore(SnapshotFile file, KvMigrations migrations, MigrationReporter reporter)
+/// <param name="accounts">The users and roles to load. If there are none, the keyspace keeps its own.</param>
+internal sealed class SnapshotRestore(SnapshotFile file, SnapshotAccounts accounts, KvClient client,
+    MigrationReporter reporter)
 {
     private readonly SnapshotContent _content = file.Content;
+    private readonly KvMigrations _migrations = client.Cluster.Migrations;
 
     internal static string SourceOf(SnapshotFile file) => $"snapshot-{file.Hash[..32]}";
 
     public async Task<KvMigrationStatus> RunAsync(string keyspace, CancellationToken cancellationToken)
     {
-        var status = await migrations.DescribeAsync(keyspace, cancellationToken).ConfigureAwait(false);
+        var status = await _migrations.DescribeAsync(keyspace, cancellationToken).ConfigureAwait(false);
         if (status.IsCompleted && status.Source == SourceOf(file) && status.Keys > 0)
         {
             reporter.WriteLine($"this file has already been restored into keyspace '{keyspace}', so nothing was "
                 + "changed; later writes have not been undone");
             return status;
         }
-        status = await migrations.BeginAsync(keyspace, SourceOf(file), (ulong)Math.Max(_content.Compaction, 1),
+        status = await _migrations.BeginAsync(keyspace, SourceOf(file), (ulong)Math.Max(_content.Compaction, 1),
             cancellationToken).ConfigureAwait(false);
         if (status.Source != SourceOf(file))
             throw new CommandException(ExitCode.Error, $"keyspace '{keyspace}' is being loaded from another source, "
                 + $"{status.Source}. Finish that first, or discard it with 'kvctl etcd migrate --abandon'.");
         try
         {
-            return await migrations.CompleteAsync(await LoadAsync(status, cancellationToken).ConfigureAwait(false),
+            status = await LoadAsync(status, cancellationToken).ConfigureAwait(false);
+            // The keyspace must not open before its users protect it.
+            if (!accounts.IsEmpty) await LoadAccountsAsync(keyspace, cancellationToken).ConfigureAwait(false);
+            return await _migrations.CompleteAsync(status,
                 _content.Leases.ToDictionary(lease => new KvLeaseId((ulong)lease.Id), lease => lease.Ttl),
                 cancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is KvInvalidArgumentException or KvPreconditionFailedException)
         {
             // A repetition would be refused at the same place.
-            await migrations.AbandonAsync(status, cancellationToken).ConfigureAwait(false);
+            await _migrations.AbandonAsync(status, cancellationToken).ConfigureAwait(false);
             throw new CommandException(ExitCode.Error,
                 $"{e.Message.TrimEnd('.')}. The restore has been abandoned, and its keys have been discarded.");
         }
@@ -49,9 +55,24 @@ internal sealed class SnapshotRestore(SnapshotFile file, KvMigrations migrations
         }
     }
 
+    private async Task LoadAccountsAsync(string keyspace, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await client.Users.ImportEtcdAuthAsync(accounts.ToImport(keyspace), cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (KvException e) when (!e.IsTransient)
+        {
+            throw new CommandException(ExitCode.Error, "the keys are loaded, but the users and roles were refused: "
+                + $"{e.Message.TrimEnd('.')}. The keyspace stays closed. Correct the cause and repeat the command, "
+                + "repeat it with --skip-users, or discard the keys with 'kvctl etcd migrate --abandon'.");
+        }
+    }
+
     private async Task<KvMigrationStatus> LoadAsync(KvMigrationStatus status, CancellationToken cancellationToken)
     {
-        var (loader, shown) = (new RecordLoader(migrations, status), status);
+        var (loader, shown) = (new RecordLoader(_migrations, status), status);
         foreach (var record in _content.Records.Where(each => (ulong)each.ModRevision > status.Revision))
         {
             await loader.AddAsync(record, cancellationToken).ConfigureAwait(false);

@@ -32,13 +32,23 @@ internal sealed class UserCalls(KvClient client)
             (users, options) => send(users, options.WithHeaders([.. options.Headers ?? [], id])), cancellationToken);
     }
 
-    /// <summary>Without TLS, only the users of etcd keyspaces are sent, and only to a cluster that allows it.</summary>
-    public async Task ImportAsync(ExportedUsers request, CancellationToken cancellationToken)
+    public Task ImportAsync(ExportedUsers request, CancellationToken cancellationToken)
+    {
+        return HasOnlyEtcdUsers(request.Content)
+            ? ImportEtcdAsync(Send, cancellationToken) : ChangeAsync("user.import", Send, cancellationToken);
+
+        AsyncUnaryCall<UsersChanged> Send(UsersClient users, CallOptions options) =>
+            users.ImportAsync(request, options);
+    }
+
+    /// <summary>Without TLS, the users of etcd keyspaces are sent only to a cluster that allows it.</summary>
+    public async Task ImportEtcdAsync(Func<UsersClient, CallOptions, AsyncUnaryCall<UsersChanged>> send,
+        CancellationToken cancellationToken)
     {
         const string Operation = "user.import";
-        if (client.HasTls || !HasOnlyEtcdUsers(request.Content))
+        if (client.HasTls)
         {
-            await ChangeAsync(Operation, Send, cancellationToken).ConfigureAwait(false);
+            await ChangeAsync(Operation, send, cancellationToken).ConfigureAwait(false);
             return;
         }
         var status = await _calls.CallAsync(Operation, NameOf(Operation), 0, client.Options.Timeout,
@@ -48,10 +58,7 @@ internal sealed class UserCalls(KvClient client)
         if (!status.EtcdPasswordsWithoutTls)
             throw new KvPreconditionFailedException($"{NameOf(Operation)}: this client does not use TLS; the users of "
                 + "etcd keyspaces need Tls = required or EtcdPasswordsWithoutTls = true on all nodes");
-        await CallAsync(Operation, Send, cancellationToken).ConfigureAwait(false);
-
-        AsyncUnaryCall<UsersChanged> Send(UsersClient users, CallOptions options) =>
-            users.ImportAsync(request, options);
+        await CallAsync(Operation, send, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>An export has its fields in order, and those of the cluster's users precede field 7.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client.Internal;
@@ -123,6 +124,20 @@ public sealed class KvUsers : IKvUsers
     {
         var request = new ExportedUsers { Content = ByteString.CopyFrom(exported.Span) };
         return _calls.ImportAsync(request, cancellationToken);
+    }
+
+    /// <summary>
+    /// Replaces all users and roles of an etcd keyspace, for <c>kvctl etcd restore</c>. The call is idempotent, and
+    /// requires <see cref="KvAdmin.Users"/>.
+    /// </summary>
+    /// <param name="auth">A serialized <c>kvstore.v1.EtcdAuth</c> message.</param>
+    /// <param name="cancellationToken">Cancels the call, which may still take effect.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task ImportEtcdAuthAsync(ReadOnlyMemory<byte> auth, CancellationToken cancellationToken = default)
+    {
+        var request = EtcdAuth.Parser.ParseFrom(auth.Span);
+        return _calls.ImportEtcdAsync((users, options) => users.ImportEtcdAuthAsync(request, options),
+            cancellationToken);
     }
 
     private static AddUserRequest Request(string name, string? password, IEnumerable<string> roles)

@@ -10,4 +10,7 @@ namespace KvStore.Etcd.Snapshots;
 /// </param>
 /// <param name="Leases">The leases in any order.</param>
 internal sealed record SnapshotContent(long Revision, long Compaction, IEnumerable<KeyValue> Records,
-    IReadOnlyList<StoredLease> Leases);
+    IReadOnlyList<StoredLease> Leases)
+{
+    public SnapshotAccounts Accounts { get; init; } = SnapshotAccounts.None;
+}

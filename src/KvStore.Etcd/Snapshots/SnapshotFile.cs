@@ -43,9 +43,7 @@ internal sealed class SnapshotFile
             revision = Math.Max(revision, record.ModRevision);
         }
         Content = new SnapshotContent(revision, _compaction, Records(),
-            [.. Required(SnapshotSchema.Leases).Select(ToLease)]);
-        Users = _database.Bucket(SnapshotSchema.Users)?.Count() ?? 0;
-        Roles = _database.Bucket(SnapshotSchema.Roles)?.Count() ?? 0;
+            [.. Required(SnapshotSchema.Leases).Select(ToLease)]) { Accounts = ReadAccounts() };
     }
 
     public SnapshotContent Content { get; }
@@ -54,8 +52,6 @@ internal sealed class SnapshotFile
     public string Hash { get; }
 
     public bool HasChecksum { get; }
-    public int Users { get; }
-    public int Roles { get; }
 
     private byte[] VerifyHash(Stream file, long length, CancellationToken cancellationToken)
     {
@@ -99,6 +95,23 @@ internal sealed class SnapshotFile
                 throw Corrupted($"a write of revision {revision} has an invalid key, revision or version");
             yield return isDeletion ? new KeyValue { Key = record.Key, ModRevision = revision } : record;
         }
+    }
+
+    private SnapshotAccounts ReadAccounts()
+    {
+        var (isEnabled, revision) = (false, 1UL);
+        foreach (var (key, value, _) in Required(SnapshotSchema.Auth))
+        {
+            if (key.Span.SequenceEqual(SnapshotSchema.AuthEnabled))
+                isEnabled = value.Span is [(0 or 1) and var flag]
+                    ? flag == 1 : throw Corrupted("authentication is neither enabled nor disabled");
+            if (key.Span.SequenceEqual(SnapshotSchema.AuthRevision))
+                revision = value.Length == sizeof(ulong) ? BinaryPrimitives.ReadUInt64BigEndian(value.Span)
+                    : throw Corrupted("the revision of the users is malformed");
+        }
+        return new SnapshotAccounts(isEnabled, revision,
+            [.. Required(SnapshotSchema.Users).Select(entry => Parse(StoredUser.Parser, entry, "a user"))],
+            [.. Required(SnapshotSchema.Roles).Select(entry => Parse(StoredRole.Parser, entry, "a role"))]);
     }
 
     private static StoredLease ToLease(BoltEntry entry) =>

@@ -6,18 +6,21 @@ namespace KvStore.Etcd.Snapshots;
 internal static class SnapshotSchema
 {
     public static readonly byte[] Keys = [.. "key"u8], Leases = [.. "lease"u8], Meta = [.. "meta"u8],
-        Users = [.. "authUsers"u8], Roles = [.. "authRoles"u8];
+        Auth = [.. "auth"u8], Users = [.. "authUsers"u8], Roles = [.. "authRoles"u8];
 
     /// <summary>The buckets of a new etcd, in key order.</summary>
     public static readonly byte[][] Buckets =
     [
-        [.. "alarm"u8], [.. "auth"u8], Roles, Users, [.. "cluster"u8], Keys, Leases, [.. "members"u8],
-        [.. "members_removed"u8], Meta,
+        [.. "alarm"u8], Auth, Roles, Users, [.. "cluster"u8], Keys, Leases, [.. "members"u8], [.. "members_removed"u8],
+        Meta,
     ];
 
     /// <summary>Keys of the bucket <see cref="Meta"/>.</summary>
     public static readonly byte[] FinishedCompaction = [.. "finishedCompactRev"u8],
         ScheduledCompaction = [.. "scheduledCompactRev"u8], StorageVersion = [.. "storageVersion"u8];
+
+    /// <summary>Keys of the bucket <see cref="Auth"/>.</summary>
+    public static readonly byte[] AuthEnabled = [.. "authEnabled"u8], AuthRevision = [.. "authRevision"u8];
 
     private const int RevisionBytes = 17;
     private const byte Separator = (byte)'_', Tombstone = (byte)'t';

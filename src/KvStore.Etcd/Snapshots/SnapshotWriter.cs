@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using System.Text;
 using Google.Protobuf;
 using KvStore.Etcd.V3;
 using static KvStore.Etcd.Snapshots.SnapshotSchema;
@@ -14,6 +15,9 @@ namespace KvStore.Etcd.Snapshots;
 internal sealed class SnapshotWriter(SnapshotContent content)
 {
     private const int BlobBytes = 256 << 10;
+
+    private static readonly Comparer<BoltEntry> ByKey =
+        Comparer<BoltEntry>.Create((one, other) => one.Key.Span.SequenceCompareTo(other.Key.Span));
 
     private ulong _root, _pages;
 
@@ -52,7 +56,7 @@ internal sealed class SnapshotWriter(SnapshotContent content)
         var newest = 1L;
         foreach (var name in Buckets)
         {
-            foreach (var entry in name == Keys ? Records() : name == Leases ? Granted() : name == Meta ? Limits() : [])
+            foreach (var entry in name == Keys ? Records() : name == Meta ? Limits() : Unsorted(name).Order(ByKey))
             {
                 writer.Add(entry);
                 if (buffer.Length < BlobBytes) continue;
@@ -82,13 +86,24 @@ internal sealed class SnapshotWriter(SnapshotContent content)
                 ? [new(FinishedCompaction, RevisionKey(oldest)), new(ScheduledCompaction, RevisionKey(oldest))] : [];
     }
 
-    private IEnumerable<BoltEntry> Granted()
+    /// <summary>Returns the entries of a bucket whose content is in memory.</summary>
+    private IEnumerable<BoltEntry> Unsorted(byte[] bucket)
     {
-        foreach (var lease in content.Leases.OrderBy(each => (ulong)each.Id))
-        {
-            var key = new byte[sizeof(long)];
-            BinaryPrimitives.WriteInt64BigEndian(key, lease.Id);
-            yield return new BoltEntry(key, lease.ToByteArray());
-        }
+        var accounts = content.Accounts;
+        if (bucket == Leases) return content.Leases.Select(lease => Entry(BigEndian((ulong)lease.Id), lease));
+        if (bucket == Users) return accounts.Users.Select(user => Entry(Encoding.UTF8.GetBytes(user.Name), user));
+        if (bucket == Roles) return accounts.Roles.Select(role => Entry(Encoding.UTF8.GetBytes(role.Name), role));
+        byte[] enabled = [accounts.IsEnabled ? (byte)1 : (byte)0];
+        return bucket == SnapshotSchema.Auth
+            ? [new(AuthEnabled, enabled), new(AuthRevision, BigEndian(accounts.Revision))] : [];
+    }
+
+    private static BoltEntry Entry(byte[] key, IMessage value) => new(key, value.ToByteArray());
+
+    private static byte[] BigEndian(ulong number)
+    {
+        var bytes = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64BigEndian(bytes, number);
+        return bytes;
     }
 }

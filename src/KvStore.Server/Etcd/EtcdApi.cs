@@ -38,7 +38,7 @@ internal sealed class EtcdApi
         var queues = new ClaimQueues(inner, watches);
         var maintenance = new EtcdMaintenanceService(keyspaces, headers, status, alarms,
             new EtcdHashes(keyspaces, headers, native), new EtcdLeadership(node),
-            new EtcdSnapshots(node, keyspaces, headers, native, access.Gate),
+            new EtcdSnapshots(node, keyspaces, headers, native, access.Gate, access.EtcdAccounts),
             new ManualAlarms(node, access.Gate, time));
         var callers = new EtcdCallers(access.Gate, access.Callers, access.EtcdTokens, keyspaces);
         var passwords =

@@ -5,6 +5,7 @@ using KvStore.Etcd.Snapshots;
 using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Server.Access;
+using KvStore.Server.Accounts;
 using KvStore.Server.Grpc;
 using Native = KvStore.Protocol.V1;
 using RecordId = KvStore.Storage.Engine.RecordId;
@@ -14,7 +15,7 @@ namespace KvStore.Server.Etcd;
 
 /// <summary>Streams a keyspace from this node's replica as a snapshot file that etcd can restore.</summary>
 internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHeaders headers, LocalServices native,
-    AccessGate gate)
+    AccessGate gate, EtcdAccounts accounts)
 {
     /// <summary>A client that reads nothing for this long loses its snapshot, so that history can be freed.</summary>
     private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(60);
@@ -26,13 +27,14 @@ internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHe
         await native.Unary<Native.ScanRequest, Native.ScanResponse>("kvstore.v1.Kv", "Scan")(
             new() { Keyspace = keyspace.Name, Consistency = Native.Consistency.Follower, Limit = 1 }, context)
             .ConfigureAwait(false);
+        var saved = await ReadAccountsAsync(keyspace, context).ConfigureAwait(false);
         using var pinned = await node.Reads.PinHistoryAsync(keyspace.Route, cancellationToken).ConfigureAwait(false);
         var leases = pinned.Leases.Select(lease => new StoredLease
         {
             Id = (long)lease.Id.Value, Ttl = Math.Max(1, (long)Math.Ceiling(lease.TimeToLive.TotalSeconds)),
         });
         var content = new SnapshotContent((long)pinned.Revision.Value, (long)pinned.Oldest.Value,
-            pinned.Records().Select(each => ToEtcd(each.Id, each.Record)), [.. leases]);
+            pinned.Records().Select(each => ToEtcd(each.Id, each.Record)), [.. leases]) { Accounts = saved };
         var header = headers.Of(keyspace, content.Revision);
         try
         {
@@ -48,6 +50,36 @@ internal sealed class EtcdSnapshots(KvNode node, EtcdKeyspaces keyspaces, EtcdHe
         {
             throw EtcdError.TimedOut.ToException();
         }
+    }
+
+    /// <summary>Password hashes are revealed only to the keyspace's root and to a backup administrator.</summary>
+    private async Task<SnapshotAccounts> ReadAccountsAsync(EtcdKeyspace keyspace, ServerCallContext context)
+    {
+        var auth = await accounts.ReadAsync(keyspace.Name, context.CancellationToken).ConfigureAwait(false);
+        var users = auth.Users.Select(user => new StoredUser
+        {
+            Name = user.Name, PasswordHash = user.PasswordHash, Roles = { user.Roles },
+            Options = new() { NoPassword = user.NoPassword },
+        });
+        var roles = auth.Roles.Select(role => new StoredRole
+        {
+            Name = role.Name,
+            Permissions =
+            {
+                role.Permissions.Select(each => new Permission
+                {
+                    PermType = (Permission.Types.Type)each.Type, Key = each.Key, RangeEnd = each.RangeEnd,
+                }),
+            },
+        });
+        var saved = new SnapshotAccounts(auth.Enabled, auth.Revision, [.. users], [.. roles]);
+        if (saved.IsEmpty) return saved;
+        var demand = new AccessRequest(context.Method, Scope.Backups)
+        {
+            AllowsEtcdRoot = true, IsRelayedUnseen = true, Operations = 0,
+        };
+        return await gate.DecideAsync(keyspace.Caller, demand, context.CancellationToken).ConfigureAwait(false)
+            is { } refusal ? throw new NodeException(refusal) : saved;
     }
 
     /// <summary>Version 0 means a deletion, so a version that wrapped under an earlier release becomes 1.</summary>

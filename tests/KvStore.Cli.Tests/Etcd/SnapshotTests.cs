@@ -26,21 +26,16 @@ public sealed class SnapshotTests : IDisposable
         var oldest = await scene.PutAsync("compacted");
         await scene.Source.CompactAsync(new() { Revision = oldest });
         await WriteAsync(scene.Etcd.Channel, lease: 20);
-        await EtcdctlAsync("--endpoints", scene.Etcd.Endpoint, "role", "add", "reader");
         await EtcdctlAsync("--endpoints", scene.Etcd.Endpoint, "snapshot", "save", In("etcd.db"));
 
-        var restored = await RestoreAsync(scene.Cluster, In("etcd.db"), exitCode: 0);
-        Assert.Contains("0 users and 1 roles were not loaded", restored);
+        await RestoreAsync(scene.Cluster, In("etcd.db"), exitCode: 0);
         await AssertSameAsync(scene.Etcd.Channel, scene.Target, oldest);
         Assert.Contains("cannot be read", await RestoreAsync(scene.Cluster, In("first/member/snap/db"), exitCode: 2));
 
         await WriteAsync(scene.Etcd.Channel, lease: 30);
         await WriteAsync(scene.Target, lease: 30);
         await EtcdctlAsync("--endpoints", scene.Cluster.Endpoints[0], "snapshot", "save", In("kvstore.db"));
-        await EtcdctlAsync("snapshot", "status", In("kvstore.db"));
-        await EtcdctlAsync("snapshot", "restore", In("kvstore.db"), "--data-dir", In("second"), "--initial-cluster",
-            $"default={scene.Etcd.Endpoint}", "--initial-advertise-peer-urls", scene.Etcd.Endpoint);
-        await using (var second = await EtcdProcess.StartAsync("--data-dir", In("second")))
+        await using (var second = await StartEtcdAsync(In("kvstore.db"), scene.Etcd.Endpoint))
         {
             await AssertSameAsync(scene.Target, second.Channel, oldest);
             // A compaction makes bbolt rebalance the pages that KvStore wrote.
@@ -56,6 +51,44 @@ public sealed class SnapshotTests : IDisposable
         using var target = EtcdProcess.Connect(last.Endpoints[0]);
         Assert.Contains("has no checksum", await RestoreAsync(last, In("second/member/snap/db"), exitCode: 0));
         await AssertSameAsync(scene.Etcd.Channel, target, oldest);
+    }
+
+    [EtcdFact]
+    public async Task Users_and_roles_go_from_etcd_to_KvStore_and_back()
+    {
+        await using var scene = await StartAsync(nodes: 1, "--bcrypt-cost", "4");
+        var auth = new Auth.AuthClient(scene.Etcd.Channel);
+        await scene.PutAsync("k");
+        await auth.UserAddAsync(new() { Name = "certified", Options = new() { NoPassword = true } });
+        foreach (var name in (string[])["root", "reader"])
+        {
+            await auth.RoleAddAsync(new() { Name = name });
+            await auth.UserAddAsync(new() { Name = name, Password = name, Options = new() });
+            await auth.UserGrantRoleAsync(new() { User = name, Role = name });
+        }
+        await auth.RoleGrantPermissionAsync(
+            new() { Name = "reader", Perm = new() { Key = Unbounded, RangeEnd = Unbounded } });
+        await auth.AuthEnableAsync(new());
+        await EtcdctlAsync("--endpoints", scene.Etcd.Endpoint, "--user", "root:root", "snapshot", "save", In("a.db"));
+
+        Assert.Contains("stays closed", await RestoreAsync(scene.Cluster, In("a.db"), exitCode: 1));
+        Assert.Contains("3 users and 2 roles were not loaded",
+            await RestoreAsync(scene.Cluster, In("a.db"), exitCode: 0, "--skip-users"));
+
+        await using var guarded = await KvTestCluster.StartAsync(
+            new KvTestClusterOptions { ConfigureNode = node => node with { EtcdPasswordsWithoutTls = true } });
+        using var target = EtcdProcess.Connect(guarded.Endpoints[0]);
+        await RestoreAsync(guarded, In("a.db"), exitCode: 0);
+        var expected = await ObserveUsersAsync(scene.Etcd.Channel);
+        Assert.Equal(expected, await ObserveUsersAsync(target));
+
+        var reader = await SignInAsync(target, "reader");
+        using var denied = new Maintenance.MaintenanceClient(target).Snapshot(new(), reader);
+        Assert.Equal(StatusCode.PermissionDenied,
+            (await Assert.ThrowsAsync<RpcException>(() => denied.ResponseStream.MoveNext())).StatusCode);
+        await EtcdctlAsync("--endpoints", guarded.Endpoints[0], "--user", "root:root", "snapshot", "save", In("b.db"));
+        await using var second = await StartEtcdAsync(In("b.db"), scene.Etcd.Endpoint);
+        Assert.Equal(expected, await ObserveUsersAsync(second.Channel));
     }
 
     [Fact]
@@ -133,10 +166,42 @@ public sealed class SnapshotTests : IDisposable
             keys.RangeAsync(new() { Key = Unbounded, RangeEnd = Unbounded, Revision = revision }).ResponseAsync;
     }
 
-    /// <summary>Returns the command's standard error.</summary>
-    private static async Task<string> RestoreAsync(KvTestCluster cluster, string path, int exitCode)
+    /// <summary>Returns the users and roles, and what a reader and an anonymous caller can do.</summary>
+    private static async Task<List<object>> ObserveUsersAsync(GrpcChannel channel)
     {
-        var run = await CliRun.OfAsync(["etcd", "restore", path, "--timeout", "60s"], cluster.ConnectionString);
+        var (auth, keys) = (new Auth.AuthClient(channel), new KV.KVClient(channel));
+        var (root, reader) = (await SignInAsync(channel, "root"), await SignInAsync(channel, "reader"));
+        List<object> seen = [.. (await keys.RangeAsync(new() { Key = Bytes("k") }, reader)).Kvs];
+        foreach (var caller in (Metadata[])[reader, []])
+            seen.Add((await Assert.ThrowsAsync<RpcException>(
+                () => keys.PutAsync(new() { Key = Bytes("k") }, caller).ResponseAsync)).Status.Detail);
+        foreach (var name in (await auth.UserListAsync(new(), root)).Users)
+            seen.AddRange([name, .. (await auth.UserGetAsync(new() { Name = name }, root)).Roles]);
+        seen.AddRange((await auth.RoleListAsync(new(), root)).Roles);
+        return [.. seen, .. (await auth.RoleGetAsync(new() { Role = "reader" }, root)).Perm];
+    }
+
+    private static async Task<Metadata> SignInAsync(GrpcChannel channel, string name)
+    {
+        var signedIn = await new Auth.AuthClient(channel).AuthenticateAsync(new() { Name = name, Password = name });
+        return new Metadata { { "token", signedIn.Token } };
+    }
+
+    /// <param name="peer">A URL of this test for the only member, which never contacts itself.</param>
+    private async Task<EtcdProcess> StartEtcdAsync(string snapshot, string peer)
+    {
+        await EtcdctlAsync("snapshot", "status", snapshot);
+        await EtcdctlAsync("snapshot", "restore", snapshot, "--data-dir", In("second"), "--initial-cluster",
+            $"default={peer}", "--initial-advertise-peer-urls", peer);
+        return await EtcdProcess.StartAsync("--data-dir", In("second"));
+    }
+
+    /// <summary>Returns the command's standard error.</summary>
+    private static async Task<string> RestoreAsync(KvTestCluster cluster, string path, int exitCode,
+        params string[] options)
+    {
+        var run =
+            await CliRun.OfAsync(["etcd", "restore", path, "--timeout", "60s", .. options], cluster.ConnectionString);
         Assert.True(run.ExitCode == exitCode, $"exit code {run.ExitCode}: {run.Error}");
         return run.Error;
     }
