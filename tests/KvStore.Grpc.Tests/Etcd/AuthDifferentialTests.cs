@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using Grpc.Core;
 using KvStore.Etcd.V3;
 using KvStore.Server.Tests.EndToEnd;
 using Xunit.Abstractions;
