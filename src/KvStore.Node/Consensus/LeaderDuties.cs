@@ -33,6 +33,8 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
 
     public void Run(RaftNode raft, ProposalQueue proposals, MonotonicTime now)
     {
+        // A former leader would otherwise keep the indexes of ranges that have moved or that a snapshot has replaced.
+        if (raft.Role != RaftRole.Leader) _complete = default;
         if (now < _next || raft.Role != RaftRole.Leader || replica.Machine is not { } machine) return;
         _next = now + Interval;
         if (replica.Group == GroupId.Meta && machine.Map is null && services.Options.Founders.Count > 0
