@@ -36,7 +36,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private GroupStore _store = store;
     private GroupStateMachine _machine = machine;
     private StateMachine.Placement.ClusterMap? _map;
-    private ulong _usersRevision;
+    private ulong _usersVersion;
     private ulong _lastHandOff;
     private IReadOnlyList<PendingRemoval> _removals = [];
     private long _bytesSinceCheckpoint;
@@ -195,10 +195,10 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             // A node that starts without a quorum reports the ranges in its checkpoint to a recovery.
             if (services.Options.CheckpointsEachMap) WantCheckpoint();
         }
-        if (_machine.Users.State.Revision > _usersRevision)
+        if (_machine.Users.Version > _usersVersion)
         {
             // A node that starts without a quorum authorizes status calls with the users in its checkpoint.
-            _usersRevision = _machine.Users.State.Revision;
+            _usersVersion = _machine.Users.Version;
             WantCheckpoint();
         }
         foreach (var (node, report) in _reports) services.Frames.To(node).Hashes.Add(report);

@@ -37,6 +37,25 @@ public sealed class WithdrawalTests
         Assert.False(cluster.Nodes[0].Node.Users.Last.IsEmpty);
     }
 
+    [Fact]
+    public void A_node_that_starts_without_a_quorum_knows_that_an_etcd_keyspace_is_protected()
+    {
+        using var cluster = VirtualCluster.Started(seed: 1);
+        cluster.RunFor(Bound);
+        var first = cluster.Nodes[0].Node;
+        var auth = new EtcdAuthRecord
+        {
+            Keyspace = "etcd", KeyspaceId = first.Map!.FindKeyspace("etcd")!.Id.Value, Enabled = true,
+        };
+        first.Writes.Propose(GroupId.Meta, new GroupCommand { ChangeUsers = new ChangeUsers { EtcdAuth = auth } },
+            cluster.SoonEnough, CallRetry.WhenRefused, (_, _, _) => { });
+        cluster.RunFor(Bound);
+        Assert.True(first.Users.Last.Protects("etcd"));
+        foreach (var node in cluster.Nodes) node.Crash();
+        cluster.Nodes[0].Start();
+        Assert.True(cluster.Nodes[0].Node.Users.Last.Protects("etcd"));
+    }
+
     private static List<string> Run(ulong seed, Func<KvNode, UserTable?> usersOf)
     {
         using var cluster = VirtualCluster.Started(seed, configure: options => options with
