@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 
 namespace KvStore.Server.Health;
 
@@ -20,4 +21,11 @@ internal static class GrpcHealth
         services.Configure<HealthCheckPublisherOptions>(
             publisher => (publisher.Delay, publisher.Period) = (TimeSpan.Zero, WatchPeriod));
     }
+
+    /// <summary>
+    /// Returns the service that polls the node's health. Disposing its host does not stop its timer, which would keep
+    /// the node in memory for the life of the process.
+    /// </summary>
+    public static IHostedService PublisherOf(IServiceProvider services) => services.GetServices<IHostedService>()
+        .Single(service => service.GetType().Assembly == typeof(HealthCheckService).Assembly);
 }

@@ -39,7 +39,8 @@ public sealed class LimitsPageTests
         yield return ("Size of a request, batch or transaction", Size(CommandLimits.BatchBytesMax), Invalid);
         var rest = CommandLimits.BatchBytesMax - TransactionLimits.ResponseBytesMax;
         yield return ("Size of a transaction's response",
-            $"{Size(CommandLimits.BatchBytesMax)} minus {Size(rest)}", Invalid);
+            $"{Size(CommandLimits.BatchBytesMax)} minus {Size(rest)}, or "
+            + $"{Size(TransactionLimits.EtcdResponseBytesMax)} through the etcd API", Invalid);
         yield return ("Keys examined by a transaction", Count(TransactionLimits.KeysVisitedMax), Invalid);
         yield return ("Nesting depth of transactions", $"{TransactionLimits.DepthMax} levels", Invalid);
         yield return ("History retention",
