@@ -66,12 +66,18 @@ while read -r example; do
     "kvctl elect leader "*) interrupted "kvctl elect scheduler somebody" run "$example" ;;
     "kvctl elect "* | "kvctl backup run "*) interrupted "$example" true ;;
     "kvctl cert create ca"*) run "rm -rf certs"; run "$example" ;;
+    "kvctl etcd restore "*)
+      command -v etcdctl >/dev/null || { echo "skipped $example: etcdctl is not installed"; continue; }
+      anew; run "etcdctl --endpoints 127.0.0.1:$base_port snapshot save snapshot.db"; run "$example" ;;
     "kvctl cluster recover "*) run "kvctl local kill 2 && kvctl local kill 3"; run "$example"; run "kvctl local up" ;;
     "kvctl node drain 2") run "kvctl local add"; run "$example" ;;
     "kvctl node remove "*) run "kvctl node drain 2"; run "$example" ;;
     "kvctl node add "*) run "${example%% 127*} 127.0.0.1:$((base_port + 3)) 127.0.0.1:$((base_port + 103))"; run "kvctl node remove 4"; anew ;;
     "kvctl node replace "*) anew; run "kvctl local kill 2 && rm -r .kvstore/node-2 && kvctl local restart 2"; run "$example" ;;
     "kvctl keyspace quota "* | "kvctl keyspace drop "*) run "kvctl keyspace create orders --if-not-exists"; run "$example"; [[ $example != *drop* ]] || anew ;;
+    "kvctl keyspace place "*)
+      run "kvctl local down --wipe && kvctl local up --regions eu,us,ap && kvctl keyspace create orders"
+      run "$example"; anew ;;
     "kvctl range merge "*) anew; run "kvctl range split order/ && kvctl range move 7 1 && kvctl range move 8 1"; run "$example" ;;
     "kvctl replica "* | "kvctl transfer "*) anew; run "$example" ;;
     "kvctl local "*) run "kvctl local up"; run "$example"; [ "$example" != "kvctl local pause 1" ] || run "kvctl local resume 1" ;;
