@@ -82,11 +82,10 @@ internal sealed record HotKeyLoad(Func<int, ValueTask> Call, Func<Task<long>>? C
         });
     }
 
-    /// <summary>The first letters put the two keys into different groups of a new cluster.</summary>
     private static HotKeyLoad Increments(HotKeySetup setup,
         Func<IKvTransactionContext, KvBytes, KvBytes, Task> body)
     {
-        KvBytes first = $"b-{setup.Name}", second = $"j-{setup.Name}";
+        KvBytes first = $"b-{setup.Name}", second = $"{setup.SecondPrefix}{setup.Name}";
         var client = setup.PerClient(client => client);
         return new(
             caller => new(client(caller).RunAsync(tx => body(tx, first, second), setup.RunOptions, setup.Cancellation)),

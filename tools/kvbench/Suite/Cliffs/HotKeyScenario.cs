@@ -24,18 +24,7 @@ internal sealed record HotKeyScenario(string Description, int Callers, int Speed
 
     public static HotKeyScenario[] Of(CliffRow row) => row switch
     {
-        CliffRow.Counters =>
-        [
-            new("callers read and increment the same two keys", 64, 5, HotKeyLoad.ReadingIncrements)
-            {
-                CanShareCommits = true, TailMax = 5,
-                OnEtcd = (etcd, name) => new(_ => etcd.IncrementAsync([$"b-{name}", $"j-{name}"], eventPrefix: null)),
-            },
-            new("callers blindly increment the same two keys", 64, 20, HotKeyLoad.BlindIncrements)
-            {
-                CanShareCommits = true, TailMax = 5,
-            },
-        ],
+        CliffRow.Counters => [.. Counters("one group", "b+"), .. Counters("two groups", "j-")],
         CliffRow.Stream =>
         [
             new("callers append to one event stream", 32, 10, HotKeyLoad.Appends)
@@ -49,4 +38,19 @@ internal sealed record HotKeyScenario(string Description, int Callers, int Speed
         CliffRow.Semaphore => [new("callers on one semaphore with 32 permits", 32, 8, HotKeyLoad.SemaphoreSlots)],
         _ => throw new ArgumentOutOfRangeException(nameof(row), row, "The row has no hot keys."),
     };
+
+    private static HotKeyScenario[] Counters(string groups, string secondPrefix) =>
+    [
+        new($"callers read and increment two keys in {groups}", 64, 5,
+            setup => HotKeyLoad.ReadingIncrements(setup with { SecondPrefix = secondPrefix }))
+        {
+            CanShareCommits = true, TailMax = 5,
+            OnEtcd = (etcd, name) => new(_ => etcd.IncrementAsync([$"b-{name}", $"j-{name}"], eventPrefix: null)),
+        },
+        new($"callers blindly increment two keys in {groups}", 64, 20,
+            setup => HotKeyLoad.BlindIncrements(setup with { SecondPrefix = secondPrefix }))
+        {
+            CanShareCommits = true, TailMax = 5,
+        },
+    ];
 }

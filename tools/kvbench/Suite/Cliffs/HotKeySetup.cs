@@ -9,6 +9,9 @@ namespace KvStore.Bench.Suite.Cliffs;
 internal sealed record HotKeySetup(KvClient[] Clients, int Callers, KvRunOptions? RunOptions, string Name,
     double Seconds, CancellationToken Cancellation)
 {
+    /// <summary>The prefix of the second counter. Its first letter selects the group in a new cluster.</summary>
+    public string SecondPrefix { get; init; } = "b+";
+
     /// <summary>Creates one handle per client, and returns a function that finds a caller's handle.</summary>
     public Func<int, T> PerClient<T>(Func<KvClient, T> create)
     {
