@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using KvStore.Bench.Suite.Cliffs;
 using KvStore.Bench.Suite.EtcdApi;
+using KvStore.Bench.Suite.Large;
 using KvStore.Bench.Suite.Production;
 using KvStore.Bench.Suite.Regions;
 using KvStore.Bench.Suite.Scale;
@@ -53,6 +54,9 @@ internal static class BenchSuite
             case SuiteKind.Regions:
                 new RegionBench(workspace, options.Regions!).RunAsync(output).GetAwaiter().GetResult();
                 break;
+            case SuiteKind.Large:
+                new LargeBench(workspace, options.Large!).RunAsync(output).GetAwaiter().GetResult();
+                break;
             case SuiteKind.EtcdApi:
                 new EtcdApiComparison(workspace).RunAsync(output).GetAwaiter().GetResult();
                 break;
@@ -60,7 +64,6 @@ internal static class BenchSuite
                 new CompactionBench(workspace, options.EtcdApi!).RunAsync(output).GetAwaiter().GetResult();
                 break;
             case SuiteKind.Tls: new TlsComparison(workspace).Run(output); break;
-            case SuiteKind.Restart: RestartBench.Run(workspace, output); break;
             case SuiteKind.Checkout: new CheckoutComparison(workspace, new(options.OtherCheckout!)).Run(output); break;
         }
 

@@ -6,6 +6,8 @@ internal sealed record Checkout(string Root)
     /// <summary>As in <c>tools/lib.sh</c>, this selects the output of <c>dotnet build</c>.</summary>
     private static readonly bool UsesSolution = Environment.GetEnvironmentVariable("KV_PROGRAMS") == "solution";
 
+    public string Name => Path.GetFileName(Path.TrimEndingDirectorySeparator(Root));
+
     public string Server => Program("src", "KvStore.Server", "KvStore.Server");
 
     public string Kvctl => Program("src", "KvStore.Cli", "kvctl");

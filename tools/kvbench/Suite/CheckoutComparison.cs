@@ -9,7 +9,7 @@ namespace KvStore.Bench.Suite;
 /// </summary>
 internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
 {
-    private const double RatioMax = 1.05;
+    public const double RatioMax = 1.05;
     private readonly SuiteOptions _options = workspace.Options;
 
     /// <summary>Microseconds of CPU time per operation.</summary>
@@ -30,8 +30,21 @@ internal sealed class CheckoutComparison(Workspace workspace, Checkout other)
                 + $"checkout, but it is higher for: {string.Join(", ", regressions)}.");
     }
 
+    /// <summary>Measures the rows of a <see cref="TargetTable"/> against the checkout of <c>--against</c>.</summary>
+    public static List<TargetResult> AgainstTarget(Workspace workspace, int pairs, double ratioMax)
+    {
+        var target = $"at most {ratioMax:N2} times";
+        if (workspace.Options.OtherCheckout is not { } root)
+            return [new("CPU time per operation", "not measured without --against", null, target, null)];
+        using var paired = workspace.With(workspace.Options with { Rounds = pairs });
+        var other = new Checkout(root);
+        return new CheckoutComparison(paired, other).Compare(Console.Error).ConvertAll(load =>
+            new TargetResult($"CPU time per {load.Name.Replace("session", "SDK", StringComparison.Ordinal)}",
+                $"{load.Ratio:N2} times that of {other.Name}", null, target, load.Ratio <= ratioMax));
+    }
+
     /// <summary>Prints the table, and returns each load's CPU time as a multiple of the other checkout's.</summary>
-    public List<(string Name, double Ratio)> Compare(TextWriter output)
+    private List<(string Name, double Ratio)> Compare(TextWriter output)
     {
         using var ourCluster = LocalCluster.Start(workspace, workspace.Checkout, _options.BasePort);
         using var otherCluster = LocalCluster.Start(workspace, other, _options.SecondPort);

@@ -9,7 +9,6 @@ internal sealed class LocalCluster : IDisposable
 {
     private const int TransferAttemptsMax = 20;
     private readonly Checkout _checkout;
-    private readonly string _directory;
     private readonly string[] _access;
     private readonly KvClientOptions _clientOptions;
     private readonly Dictionary<string, object> _settings;
@@ -18,11 +17,11 @@ internal sealed class LocalCluster : IDisposable
         Dictionary<string, object> settings)
     {
         (_checkout, _settings, BasePort) = (checkout, settings, port);
-        _directory = workspace.PathOf($"kvstore-{port}");
+        DataDirectory = workspace.PathOf($"kvstore-{port}");
         string[] endpoints = ["--endpoints", Workspace.Endpoints(port)];
-        _access = secure ? ["--profile", $"{_directory}/profile.json"] : endpoints;
+        _access = secure ? ["--profile", $"{DataDirectory}/profile.json"] : endpoints;
         Endpoints = Workspace.Endpoints(port).Split(',');
-        Certificates = new LocalCertificates($"{_directory}/certs");
+        Certificates = new LocalCertificates($"{DataDirectory}/certs");
         LoadArguments =
             secure ? [.. endpoints, "--ca", Certificates.Authority, "--cert", Certificates.Client] : endpoints;
         _clientOptions = !secure ? new() : new()
@@ -33,6 +32,8 @@ internal sealed class LocalCluster : IDisposable
     }
 
     public int BasePort { get; }
+
+    public string DataDirectory { get; }
 
     public string[] Endpoints { get; }
 
@@ -87,7 +88,7 @@ internal sealed class LocalCluster : IDisposable
 
     public void Local(params object[] arguments)
     {
-        var command = new Command(_checkout.Kvctl, ["local", .. arguments, "--directory", _directory])
+        var command = new Command(_checkout.Kvctl, ["local", .. arguments, "--directory", DataDirectory])
         {
             Variables = { ["KVSTORE_SERVER"] = _checkout.Server },
         };
@@ -96,12 +97,12 @@ internal sealed class LocalCluster : IDisposable
     }
 
     public IEnumerable<Process> Nodes() =>
-        JsonNode.Parse(File.ReadAllText($"{_directory}/cluster.json"))!["Nodes"]!.AsArray()
+        JsonNode.Parse(File.ReadAllText($"{DataDirectory}/cluster.json"))!["Nodes"]!.AsArray()
             .Select(node => Process.GetProcessById((int)node!["ProcessId"]!));
 
     public void Dispose()
     {
-        if (Directory.Exists(_directory)) Local("down", "--wipe");
+        if (Directory.Exists(DataDirectory)) Local("down", "--wipe");
     }
 
     public Command Kvctl(params object[] arguments) => new(_checkout.Kvctl, [.. _access, .. arguments]);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using KvStore.Bench.Suite.Cliffs;
 using KvStore.Bench.Suite.EtcdApi;
+using KvStore.Bench.Suite.Large;
 using KvStore.Bench.Suite.Regions;
 using KvStore.Bench.Suite.Scale;
 using KvStore.Bench.Suite.Ycsb;
@@ -24,10 +25,10 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
         tools/bench --against DIR|COMMIT             compares CPU time per operation with another checkout or commit,
                                                      and exits with code 1 if it is more than 1.05 times as high
         tools/bench --secure [--clients 1000]        compares a cluster with TLS and users with a plain one
-        tools/bench --restart                        measures a node's restart time and memory use
         tools/bench --scale                          measures moves, growth and balancing, in about 20 minutes
         tools/bench --cliffs [--quick]               measures hot keys, queues, many ranges, deleted keys and pauses
         tools/bench --regions [--quick]              measures clusters in three regions that are 60 ms apart
+        tools/bench --large [--quick]                measures memory, restarts and transfers with large data
         tools/bench --api etcd [--ours-only]         compares the etcd API with etcd under Kubernetes' load
         tools/bench --api etcd --compaction          measures the pauses of one large node during a compaction
 
@@ -35,7 +36,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
                                       --transactions, or 11 with --against)
           --seconds N                 duration of one measurement (default 3, or 2 with --transactions and --against)
           --callers "1 64 256"        concurrent calls (default "64 256" with --secure, "128" with --against)
-          --keys N                    distinct keys (default 10000, or 1000000 with --restart)
+          --keys N                    distinct keys (default 10000)
           --leaders one|two|spread    how many nodes lead groups (default one, as after the first start)
           --ours-only                 does not start etcd
           --etcd FILE                 the etcd program (default etcd on the PATH)
@@ -55,17 +56,19 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
         {RegionOptions.Usage}
 
+        {LargeOptions.Usage}
+
         {EtcdApiOptions.Usage}
         """;
 
     private static readonly string[] Switches =
     [
-        "--secure", "--restart", "--transactions", "--scale", "--compaction", "--ours-only", "--sweep", "--production",
+        "--secure", "--large", "--transactions", "--scale", "--compaction", "--ours-only", "--sweep", "--production",
         "--cliffs", "--regions", "--quick",
     ];
 
     private static readonly string[] Benchmarks =
-        ["--secure", "--restart", "--transactions", "--scale", "--api", "--peer", "--production"];
+        ["--secure", "--transactions", "--scale", "--api", "--peer", "--production"];
 
     /// <summary>Null unless the kind is <see cref="SuiteKind.Scale"/>.</summary>
     public ScaleOptions? Scale { get; init; }
@@ -75,6 +78,9 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
 
     /// <summary>Null unless the kind is <see cref="SuiteKind.Regions"/>.</summary>
     public RegionOptions? Regions { get; init; }
+
+    /// <summary>Null unless the kind is <see cref="SuiteKind.Large"/>.</summary>
+    public LargeOptions? Large { get; init; }
 
     /// <summary>The etcd program, or null to search the <c>PATH</c>.</summary>
     public string? EtcdProgram { get; init; }
@@ -98,7 +104,7 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
     public int DotNextPort => BasePort + 60;
 
     public double WarmUpSeconds =>
-        Kind is SuiteKind.Tls or SuiteKind.Transactions or SuiteKind.Checkout or SuiteKind.Cliffs
+        Kind is SuiteKind.Tls or SuiteKind.Transactions or SuiteKind.Checkout or SuiteKind.Cliffs or SuiteKind.Large
             || IsProductionSetup(Kind) ? 1 : 3;
 
     /// <summary>The options with which a plain run measures the production table and the YCSB workloads.</summary>
@@ -115,13 +121,15 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             [.. args.Where(argument => !Switches.Contains(argument))],
             "tools/bench --help");
         var other = arguments.Take("against");
-        var cliffs = Selects(args, "--cliffs", "--regions") ? CliffOptions.Take(arguments, args) : null;
-        var regions = Selects(args, "--regions", "--against") ? RegionOptions.Take(arguments, args) : null;
-        if (cliffs is null && regions is null && args.Contains("--quick"))
-            throw new UsageException("--quick needs --cliffs or --regions");
+        var cliffs = Selects(args, "--cliffs", "--regions", "--large") ? CliffOptions.Take(arguments, args) : null;
+        var regions = Selects(args, "--regions", "--against", "--large") ? RegionOptions.Take(arguments, args) : null;
+        var large = Selects(args, "--large", "--cliffs", "--regions") ? LargeOptions.Take(arguments, args) : null;
+        if (cliffs is null && regions is null && large is null && args.Contains("--quick"))
+            throw new UsageException("--quick needs --cliffs, --regions or --large");
         var kind = cliffs is not null ? SuiteKind.Cliffs : regions is not null ? SuiteKind.Regions
+            : large is not null ? SuiteKind.Large
             : (ProductionKind(args) ?? EtcdApiOptions.TakeKind(arguments, args)) is { } named ? named
-            : args.Contains("--secure") ? SuiteKind.Tls : args.Contains("--restart") ? SuiteKind.Restart
+            : args.Contains("--secure") ? SuiteKind.Tls
             : args.Contains("--transactions") ? SuiteKind.Transactions : args.Contains("--scale") ? SuiteKind.Scale
             : other is null ? SuiteKind.Etcd : SuiteKind.Checkout;
         var callers = arguments.Take("callers")
@@ -138,12 +146,12 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             SuiteKind.Transactions or SuiteKind.EtcdApi or SuiteKind.Ycsb or SuiteKind.Production => 2,
             SuiteKind.Checkout => 2, SuiteKind.Sweep => 5, SuiteKind.EtcdCompaction => 30, _ => 3,
         };
-        var keys = kind switch { SuiteKind.Restart => 1_000_000, SuiteKind.Scale => 2_000_000, _ => 10_000 };
+        var keys = kind == SuiteKind.Scale ? 2_000_000 : 10_000;
         var peer = arguments.Take("peer");
         if (peer is not (null or "dotnext")) throw new UsageException($"--peer is '{peer}'; expected dotnext");
         var options = new SuiteOptions(kind,
-            Rounds: cliffs?.Rounds ?? (int)arguments.Take("rounds", rounds, 1, 1000),
-            Seconds: cliffs?.Seconds ?? arguments.Take("seconds", seconds, 0.1, 3600),
+            Rounds: cliffs?.Rounds ?? large?.Rounds ?? (int)arguments.Take("rounds", rounds, 1, 1000),
+            Seconds: cliffs?.Seconds ?? large?.Seconds ?? arguments.Take("seconds", seconds, 0.1, 3600),
             Callers: [.. callers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(CallerCount)],
             Keys: (int)arguments.Take("keys", keys, 1, 100_000_000),
             Clients: (int)arguments.Take("clients", 1000, 1, 20_000),
@@ -153,22 +161,22 @@ internal sealed record SuiteOptions(SuiteKind Kind, int Rounds, double Seconds, 
             OtherCheckout: other is null ? null : Path.GetFullPath(other))
         {
             Scale = kind == SuiteKind.Scale ? ScaleOptions.Take(arguments) : null,
-            Cliffs = cliffs, Regions = regions, EtcdProgram = arguments.Take("etcd"),
+            Cliffs = cliffs, Regions = regions, Large = large, EtcdProgram = arguments.Take("etcd"),
             EtcdApi = kind is SuiteKind.EtcdApi or SuiteKind.EtcdCompaction ? EtcdApiOptions.Take(arguments) : null,
             Ycsb = kind is SuiteKind.Ycsb or SuiteKind.Sweep ? YcsbOptions.Take(arguments, kind) : null,
             BulkMebibytes = kind is SuiteKind.Production or SuiteKind.Etcd
-                ? (int)arguments.Take("mebibytes", 128, 1, 4096) : 0,
+                ? (int)arguments.Take("mebibytes", 128, 1, 4096) : large?.Mebibytes ?? 0,
             BasePort = (int)arguments.Take("base-port", 7601, 1024, 65_000),
         };
         arguments.End();
         return options;
     }
 
-    /// <exception cref="UsageException">The benchmark is combined with another one, or with that option.</exception>
-    private static bool Selects(string[] args, string benchmark, string excluded)
+    /// <exception cref="UsageException">The benchmark is combined with another one, or those options.</exception>
+    private static bool Selects(string[] args, string benchmark, params string[] excluded)
     {
         if (!args.Contains(benchmark)) return false;
-        string[] others = [.. Benchmarks, "--sweep", "--workload", "--compaction", excluded];
+        string[] others = [.. Benchmarks, "--sweep", "--workload", "--compaction", .. excluded];
         if (args.Intersect(others).FirstOrDefault() is { } other)
             throw new UsageException($"{benchmark} cannot be combined with {other}");
         return true;

@@ -27,7 +27,7 @@ internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
     {
         CliffRow.Ranges => [await MeasureManyRangesAsync()],
         CliffRow.Puts => MeasurePuts(),
-        CliffRow.Cpu => MeasureCpuTime(),
+        CliffRow.Cpu => CheckoutComparison.AgainstTarget(workspace, cliffs.Pairs, ratioMax: 1),
         CliffRow.Deleted => await new DeletedKeysBench(workspace, cliffs.DeletedKeys).RunAsync(WithEtcd),
         CliffRow.Pauses => [await new PauseBench(workspace, cliffs).RunAsync(WithEtcd)],
         _ => await new HotKeyBench(workspace).RunAsync(HotKeyScenario.Of(row), WithEtcd),
@@ -74,20 +74,5 @@ internal sealed class CliffBench(Workspace workspace, CliffOptions cliffs)
                 WithEtcd ? $"{BenchTable.Median(rounds.Select(rate => rate.Etcd!.Value)):N0} per second" : null,
                 $"{ratioMin} times etcd", WithEtcd ? ratio >= ratioMin : null);
         }
-    }
-
-    private List<TargetResult> MeasureCpuTime()
-    {
-        const string target = "at most that of the baseline";
-        if (_options.OtherCheckout is not { } other)
-            return [new("CPU time per operation", "not measured without --against", null, target, null)];
-        using var pairs = workspace.With(_options with { Rounds = cliffs.Pairs });
-        return
-        [
-            .. new CheckoutComparison(pairs, new Checkout(other)).Compare(Console.Error).Select(load =>
-                new TargetResult($"CPU time per {load.Name.Replace("session", "SDK", StringComparison.Ordinal)}",
-                    $"{load.Ratio:N2} times that of {Path.GetFileName(other.TrimEnd('/'))}", null, target,
-                    load.Ratio <= 1)),
-        ];
     }
 }

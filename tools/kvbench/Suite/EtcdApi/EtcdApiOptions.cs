@@ -16,7 +16,7 @@ internal sealed record EtcdApiOptions(double Gigabytes)
         var (api, compacts) = (arguments.Take("api"), args.Contains("--compaction"));
         if (api is null) return compacts ? throw new UsageException("--compaction needs --api etcd") : null;
         if (api != "etcd") throw new UsageException($"--api is '{api}'; expected etcd");
-        if (args.Intersect(["--secure", "--restart", "--transactions", "--scale", "--against", "--peer"])
+        if (args.Intersect(["--secure", "--transactions", "--scale", "--against", "--peer"])
             .FirstOrDefault() is { } other)
             throw new UsageException($"--api cannot be combined with {other}");
         return compacts ? SuiteKind.EtcdCompaction : SuiteKind.EtcdApi;

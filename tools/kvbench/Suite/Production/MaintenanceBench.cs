@@ -11,8 +11,9 @@ namespace KvStore.Bench.Suite.Production;
 /// </summary>
 internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster, KvClient client)
 {
+    public const double SlowdownMax = 3;
     private const int PutsPerSecond = 500, ValueBytes = 100, BulkValueBytes = 1024, Loaders = 256, UsualIntervals = 5;
-    private const double SlowdownMax = 3, ConnectSecondsMax = 12;
+    private const double ConnectSecondsMax = 12;
     private const string Bulk = "bulk/", Restored = "restored/";
 
     /// <summary>One first letter for each of the four ranges of the default keyspace.</summary>
@@ -24,37 +25,70 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
 
     private readonly SuiteOptions _options = workspace.Options;
     private readonly CancellationToken _interrupted = workspace.Interrupted;
+    private readonly string _backup = workspace.PathOf($"backup-{Path.GetRandomFileName()}");
     private readonly byte[] _value = new byte[ValueBytes];
 
-    public static async Task<List<ScaleResult>> RunAsync(Workspace workspace)
+    public static Task<List<ScaleResult>> RunAsync(Workspace workspace) =>
+        RunAsync(workspace, workspace.Checkout, (bench, usual) => bench.MeasureAllAsync(usual));
+
+    /// <summary>Measures only the work that transfers data, on a cluster of the given checkout.</summary>
+    public static Task<List<Transfer>> MeasureTransfersAsync(Workspace workspace, Checkout checkout) =>
+        RunAsync(workspace, checkout, (bench, usual) => bench.MeasureTransfersAsync(usual));
+
+    private static async Task<T> RunAsync<T>(Workspace workspace, Checkout checkout,
+        Func<MaintenanceBench, LoadResult, Task<T>> measure)
     {
-        using var cluster = LocalCluster.Start(workspace, workspace.Checkout, workspace.Options.BasePort, secure: true,
+        using var cluster = LocalCluster.Start(workspace, checkout, workspace.Options.BasePort, secure: true,
             new() { ["BalanceNewCluster"] = false });
         await using var client = await cluster.ConnectAsync();
-        return await new MaintenanceBench(workspace, cluster, client).MeasureAllAsync();
+        var bench = new MaintenanceBench(workspace, cluster, client);
+        return await measure(bench, await bench.PrepareAsync());
     }
 
-    private async Task<List<ScaleResult>> MeasureAllAsync()
+    /// <summary>Writes the bulk data and its backup, and returns the puts without maintenance.</summary>
+    private async Task<LoadResult> PrepareAsync()
     {
-        var backup = workspace.PathOf("backup");
         await LoadBulkAsync();
-        cluster.Kvctl("backup", "create", backup).Run();
+        cluster.Kvctl("backup", "create", _backup).Run();
         await ObserveAsync("the warm-up", () => Task.CompletedTask);
         var (usual, _) = await ObserveAsync("no maintenance",
             () => Task.Delay(TimeSpan.FromSeconds(UsualIntervals * _options.Seconds), _interrupted));
-        if (usual.Fault is { } fault) throw new BenchException($"The puts failed without maintenance: {fault}");
-        return
-        [
-            await MeasureAsync("a scrub", usual, () => KvctlAsync("replica", "verify")),
-            await MeasureAsync("a replica copy", usual, CopyReplicaAsync),
-            await MeasureAsync("a range move", usual, MoveRangeAsync),
-            await MeasureAsync("a restore", usual,
-                () => KvctlAsync("restore", backup, "--prefix", Bulk, "--as", Restored)),
-            await MeasureAsync("a large delete", usual, () => KvctlAsync("del", "--prefix", Bulk),
-                await PrefixesOfOtherGroupsAsync()),
-            await MeasureConnectsAsync(),
-        ];
+        return usual.Fault is { } fault ? throw new BenchException($"The puts failed without maintenance: {fault}")
+            : usual;
     }
+
+    private async Task<List<ScaleResult>> MeasureAllAsync(LoadResult usual) =>
+    [
+        await MeasureAsync("a scrub", usual, () => KvctlAsync("replica", "verify")),
+        await MeasureAsync("a replica copy", usual, CopyReplicaAsync),
+        await MeasureAsync("a range move", usual, MoveRangeAsync),
+        await MeasureAsync("a restore", usual, () => RestoreAsync(Restored)),
+        await MeasureAsync("a large delete", usual, () => KvctlAsync("del", "--prefix", Bulk),
+            await PrefixesOfOtherGroupsAsync()),
+        await MeasureConnectsAsync(),
+    ];
+
+    private async Task<List<Transfer>> MeasureTransfersAsync(LoadResult usual)
+    {
+        List<Transfer> transfers =
+        [
+            await BesidePutsAsync("a replica copy", CopyReplicaAsync),
+            await BesidePutsAsync("a range move", MoveRangeAsync),
+            await BesidePutsAsync("a restore", () => RestoreAsync(Restored)),
+        ];
+        new Measurements(workspace).AwaitQuietDisk();
+        return [new("a restore on an idle cluster", await TimeAsync(() => RestoreAsync("idle/")), null), .. transfers];
+
+        async Task<Transfer> BesidePutsAsync(string name, Func<Task> work)
+        {
+            var (puts, time) = await ObserveAsync(name, work);
+            return puts.Fault is { } fault ? throw new BenchException($"The puts failed during {name}: {fault}")
+                : new($"{name} beside {PutsPerSecond} puts per second", time, puts.P99 / usual.P99);
+        }
+    }
+
+    private Task<string> RestoreAsync(string prefix) =>
+        KvctlAsync("restore", _backup, "--prefix", Bulk, "--as", prefix);
 
     /// <summary>The values are random, so that compression does not shrink the work.</summary>
     private Task LoadBulkAsync()
@@ -105,16 +139,16 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         cluster.PlaceLeaders(_options.Leaders);
         new Measurements(workspace).AwaitQuietDisk();
         Console.Error.WriteLine($"puts during {name}");
-        var timed = TimeAsync();
+        var timed = TimeAsync(work);
         var end = Task.WhenAll(timed, Task.Delay(WindowMin, _interrupted));
         return (await LoadDriver.RunOpenAsync(() => PutAsync(prefixes), PutsPerSecond, end), await timed);
+    }
 
-        async Task<TimeSpan> TimeAsync()
-        {
-            var clock = Stopwatch.StartNew();
-            await work();
-            return clock.Elapsed;
-        }
+    private static async Task<TimeSpan> TimeAsync(Func<Task> work)
+    {
+        var clock = Stopwatch.StartNew();
+        await work();
+        return clock.Elapsed;
     }
 
     private async ValueTask PutAsync(string prefixes)

@@ -1,0 +1,126 @@
+using System.Diagnostics;
+using KvStore.Bench.Suite.Production;
+
+namespace KvStore.Bench.Suite.Large;
+
+/// <summary>Measures memory, restarts and transfers with large data, and prints the results and targets.</summary>
+internal sealed class LargeBench(Workspace workspace, LargeOptions large)
+{
+    private const int SmallValueBytes = 100, LargeValueBytes = 1000, FewKeys = 1_000_000;
+    private const double BytesPerKeyMax = 48, GetRatioMin = 0.5, RestartSecondsMax = 5, RestartRatioMax = 2;
+    private const double IdleSpeedupMin = 2, BusySpeedupMin = 3;
+
+    /// <exception cref="BenchException">A row failed or missed its target.</exception>
+    public Task RunAsync(TextWriter output)
+    {
+        var heading = $"Large data: {Environment.ProcessorCount} cores, new keys in "
+            + $"{large.KeyOrder.ToString().ToLowerInvariant()} order; medians of {large.Rounds} rounds.";
+        return new TargetTable(heading, large.Reductions())
+            .MeasureAsync(large.Rows, MeasureAsync, output, workspace.Interrupted);
+    }
+
+    private async Task<List<TargetResult>> MeasureAsync(LargeRow row) => row switch
+    {
+        LargeRow.Memory => [await MeasureMemoryAsync()],
+        LargeRow.Keys => [await MeasureManyKeysAsync()],
+        LargeRow.Restart => [await MeasureRestartAsync()],
+        LargeRow.Cpu => CheckoutComparison.AgainstTarget(workspace, large.Pairs, CheckoutComparison.RatioMax),
+        _ => await MeasureBulkAsync(),
+    };
+
+    /// <summary>With a quarter of the keys, the record memory and the history are already full.</summary>
+    private async Task<TargetResult> MeasureMemoryAsync()
+    {
+        await using var node = await LargeNode.StartAsync(workspace, SmallValueBytes, []);
+        var (few, many) = (await MeasureAtAsync(large.FittingKeys / 4), await MeasureAtAsync(large.FittingKeys));
+        var added = (double)(large.FittingKeys - large.FittingKeys / 4);
+        var (loaded, restarted) = ((many.Loaded - few.Loaded) / added, (many.Restarted - few.Restarted) / added);
+        return new($"resident memory per further 16-byte key, up to {large.FittingKeys:N0} keys",
+            $"{loaded:N0} bytes after the load, {restarted:N0} after a restart ({many.Restarted >> 20:N0} MiB in all)",
+            null, $"at most {BytesPerKeyMax} bytes", Math.Max(loaded, restarted) <= BytesPerKeyMax);
+
+        // The gets bring the index into memory, in case a start leaves a part of it on the disk.
+        async Task<(long Loaded, long Restarted)> MeasureAtAsync(int keys)
+        {
+            await node.FillAsync(keys);
+            await node.MeasureGetsOnceAsync();
+            var afterLoad = node.ResidentBytes;
+            await node.RestartAsync();
+            await node.MeasureGetsOnceAsync();
+            return (afterLoad, node.ResidentBytes);
+        }
+    }
+
+    private async Task<TargetResult> MeasureManyKeysAsync()
+    {
+        await using var node = await LargeNode.StartAsync(workspace, SmallValueBytes,
+            new() { ["MemoryMebibytesMax"] = large.MemoryMebibytes });
+        await node.FillAsync(Math.Min(FewKeys, large.Keys / 2));
+        var (fewKeys, few, clock) = (node.Keys, await node.MeasureGetsAsync(), Stopwatch.StartNew());
+        await node.FillAsync(large.Keys);
+        var (loadTime, many, peak) = (clock.Elapsed, await node.MeasureGetsAsync(), node.PeakResidentBytes);
+        Console.Error.WriteLine($"  {many:N0} gets per second, and {few:N0} with {fewKeys:N0} keys");
+        var (restart, cold) = (await node.RestartAsync(), await node.MeasureGetsOnceAsync());
+        peak = Math.Max(peak, node.PeakResidentBytes) >> 20;
+        return new($"{large.Keys:N0} keys of {SmallValueBytes} bytes on a node with {large.MemoryMebibytes:N0} MiB",
+            $"loaded in {loadTime.TotalSeconds:N0} s, with a peak of {peak:N0} MiB resident; {many:N0} Zipfian gets "
+            + $"per second, {many / few:N2} times the rate with {fewKeys:N0} keys; a restart with an empty page cache "
+            + $"takes {restart.TotalSeconds:N1} s, and then {cold:N0} gets per second",
+            null, $"within the limit; at least {GetRatioMin} times",
+            peak <= large.MemoryMebibytes && many / few >= GetRatioMin);
+    }
+
+    private async Task<TargetResult> MeasureRestartAsync()
+    {
+        await using var node = await LargeNode.StartAsync(workspace, LargeValueBytes, []);
+        var (tenth, all) = (await MeasureAtAsync(large.Gigabytes / 10), await MeasureAtAsync(large.Gigabytes));
+        return new($"restart after kill -9 with an empty page cache, {large.Gigabytes} GB of values",
+            $"{all:N1} s, {all / tenth:N1} times the {tenth:N1} s for {large.Gigabytes / 10} GB", null,
+            $"at most {RestartSecondsMax} s and {RestartRatioMax} times",
+            all <= RestartSecondsMax && all / tenth <= RestartRatioMax);
+
+        // Each round adds keys first, so that every start has the log of a busy node to replay.
+        async Task<double> MeasureAtAsync(double gigabytes)
+        {
+            var keys = (int)(gigabytes * 1e9 / LargeValueBytes);
+            List<double> seconds = [];
+            for (var left = large.Rounds - 1; left >= 0; left--)
+            {
+                await node.FillAsync(keys - (int)((long)keys * left / large.Rounds / 5));
+                seconds.Add((await node.RestartAsync()).TotalSeconds);
+            }
+            return BenchTable.Median(seconds);
+        }
+    }
+
+    private async Task<List<TargetResult>> MeasureBulkAsync()
+    {
+        if (workspace.Options.OtherCheckout is not { } root)
+            return [new("copy, move and restore", "not measured without --against", null, "", null)];
+        using var spread = workspace.With(workspace.Options with { Leaders = LeaderPlacement.Spread });
+        var other = new Checkout(root);
+        List<(Transfer Ours, Transfer Other)> pairs = [];
+        for (var round = 0; round < large.Rounds; round++)
+        {
+            var first = round % 2 == 0 ? await MaintenanceBench.MeasureTransfersAsync(spread, other) : null;
+            var ours = await MaintenanceBench.MeasureTransfersAsync(spread, spread.Checkout);
+            pairs.AddRange(ours.Zip(first ?? await MaintenanceBench.MeasureTransfersAsync(spread, other)));
+        }
+        return [.. pairs.GroupBy(pair => pair.Ours.Name).Select(rounds => Compare([.. rounds], other))];
+    }
+
+    private TargetResult Compare(List<(Transfer Ours, Transfer Other)> rounds, Checkout other)
+    {
+        var speedup = BenchTable.Median(rounds.Select(pair => pair.Other.Time / pair.Ours.Time));
+        var rate = large.Mebibytes * (1 << 20) / 1e6 / BenchTable.Median(rounds.Select(p => p.Ours.Time.TotalSeconds));
+        var (load, measured) = ($"{rounds[0].Ours.Name}, {large.Mebibytes} MiB",
+            $"{rate:N0} MB per second, {speedup:N1} times the rate of {other.Name}");
+        if (rounds[0].Ours.Slowdown is null)
+            return new(load, measured, null, $"at least {IdleSpeedupMin} times", speedup >= IdleSpeedupMin);
+        var slowdown = BenchTable.Median(rounds.Select(pair => pair.Ours.Slowdown!.Value));
+        return new(load, $"{measured}; p99 {slowdown:N1} times the usual, against "
+            + $"{BenchTable.Median(rounds.Select(pair => pair.Other.Slowdown!.Value)):N1}", null,
+            $"at least {BusySpeedupMin} times; p99 at most {MaintenanceBench.SlowdownMax} times",
+            speedup >= BusySpeedupMin && slowdown <= MaintenanceBench.SlowdownMax);
+    }
+}
