@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Grpc.Core;
+using KvStore.Client.Diagnostics;
 using KvStore.Client.History;
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Routing;
@@ -28,7 +29,11 @@ public sealed class KvCluster : IKvCluster
         _ranges = new RangeCalls(client);
         History = new HistoryCalls(client);
         Migrations = new KvMigrations(client);
+        Diagnostics = new KvDiagnostics(dispatcher, client);
     }
+
+    /// <summary>Reports for troubleshooting, which are collected from all nodes.</summary>
+    public KvDiagnostics Diagnostics { get; }
 
     /// <summary>The change logs of the ranges, which continuous backup reads.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -80,7 +85,7 @@ public sealed class KvCluster : IKvCluster
         {
             return KvNodeStatus.From(
                 await _nodes.CallAsync(address, Options(cancellationToken),
-                    static (cluster, options) => cluster.StatusAsync(new StatusRequest(), options),
+                    static (node, options) => node.Cluster.StatusAsync(new StatusRequest(), options),
                     static status => status.NodeId).ConfigureAwait(false));
         }
         catch (RpcException e)
@@ -278,7 +283,7 @@ public sealed class KvCluster : IKvCluster
         try
         {
             await _nodes.CallAsync(leader.ClientAddress, Options(cancellationToken),
-                (cluster, options) => cluster.TransferLeadershipAsync(request, options)).ConfigureAwait(false);
+                (node, options) => node.Cluster.TransferLeadershipAsync(request, options)).ConfigureAwait(false);
         }
         catch (RpcException e)
         {
@@ -436,7 +441,7 @@ public sealed class KvCluster : IKvCluster
             {
                 var request = new VerifyRequest { Ticket = ticket };
                 var answer = await _nodes.CallAsync(address, Options(cancellationToken),
-                    (cluster, options) => cluster.VerifyAsync(request, options)).ConfigureAwait(false);
+                    (node, options) => node.Cluster.VerifyAsync(request, options)).ConfigureAwait(false);
                 if (answer.Done)
                     return new KvVerification((long)answer.Bytes,
                         [.. answer.Corruptions.Select(each => new KvCorruption(each.Path, each.Problem, each.Remedy))]);

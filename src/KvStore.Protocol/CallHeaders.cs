@@ -18,6 +18,6 @@ internal static class CallHeaders
     /// <summary>Request header of a session stream: its requests are background work. The value is ignored.</summary>
     public const string Bulk = "kvstore-bulk";
 
-    /// <summary>Request header of the cluster service: the id of the node to which the call is forwarded.</summary>
+    /// <summary>Request header of a call about one node: the id of the node to which the call is forwarded.</summary>
     public const string Node = "kvstore-node";
 }

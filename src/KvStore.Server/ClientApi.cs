@@ -38,21 +38,23 @@ internal sealed class ClientApi(
     /// <summary>The same services for callers within the process. It is filled by <see cref="Create"/>.</summary>
     public LocalServices Local { get; } = new();
 
-    public void MapTo(WebApplication web, MonitoringService monitoring, MetricReader metrics, DiskSpace disk)
+    public void MapTo(WebApplication web, IEnumerable<ServerServiceDefinition> reports, MetricReader metrics,
+        DiskSpace disk)
     {
-        var (services, gateway) = Create(monitoring, disk, web.Lifetime.ApplicationStopping);
+        var (services, gateway) = Create(reports, disk, web.Lifetime.ApplicationStopping);
         foreach (var service in services) web.MapGrpcService(_streams.Count(service));
         gateway.MapTo(web, metrics, access.Metrics);
         web.MapGrpcHealthChecksService();
     }
 
     /// <summary>Creates the native and the etcd services, which need no web host. It is called once.</summary>
+    /// <param name="reports">The services that report on this node, and that a caller can address to any node.</param>
     public (List<ServerServiceDefinition> Services, JsonGateway Gateway) Create(
-        Protocol.V1.Monitoring.MonitoringBase monitoring, DiskSpace disk, CancellationToken stopping)
+        IEnumerable<ServerServiceDefinition> reports, DiskSpace disk, CancellationToken stopping)
     {
         var counted = new LocalServices();
         List<ServerServiceDefinition> services = [];
-        foreach (var service in Services(monitoring))
+        foreach (var service in Services(reports))
         {
             var traced = counted.Add(TracedCalls.Wrap(Local.Add(Guarded(service)), _keyspaces, operations));
             services.Add(StreamsEndWithServer.Wrap(traced, stopping));
@@ -68,7 +70,7 @@ internal sealed class ClientApi(
     /// <summary>Completes when all streams have closed, or after the timeout.</summary>
     public Task StreamsEndedAsync(TimeSpan timeout) => _streams.EndedAsync(timeout);
 
-    private IEnumerable<ServerServiceDefinition> Services(Protocol.V1.Monitoring.MonitoringBase monitoring)
+    private IEnumerable<ServerServiceDefinition> Services(IEnumerable<ServerServiceDefinition> reports)
     {
         var limits = new RequestLimits(new CommandLimits { ValueBytesMax = options.ValueBytesMax },
             TimeSpan.FromSeconds(options.SessionTimeToLiveSeconds), (long)options.LeaseMebibytesMax << 20);
@@ -88,7 +90,7 @@ internal sealed class ClientApi(
                 new LeaseService(node, ranges, router, limits, access.Leases, renewals, time)),
             Protocol.V1.Backup.BindService(new BackupService(node, ranges, router, time)),
             NamedNodeCalls.Wrap(Protocol.V1.Cluster.BindService(cluster), node.Id, router),
-            NamedNodeCalls.Wrap(Protocol.V1.Monitoring.BindService(monitoring), node.Id, router),
+            .. reports.Select(service => NamedNodeCalls.Wrap(service, node.Id, router)),
             Protocol.V1.Members.BindService(new MembersService(node, router, time)),
             Protocol.V1.Ranges.BindService(new RangesService(node, ranges, router, time)),
             Protocol.V1.Keyspaces.BindService(new KeyspacesService(node, ranges, router, time)),

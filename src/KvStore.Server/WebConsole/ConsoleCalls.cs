@@ -1,5 +1,6 @@
 using Grpc.Core;
 using KvStore.Protocol;
+using KvStore.Protocol.Surveys;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Server.WebConsole;
@@ -17,6 +18,7 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
     public Cluster.ClusterClient Cluster => new(invoker);
     public Protocol.V1.Ranges.RangesClient Ranges => new(invoker);
     public Monitoring.MonitoringClient Monitoring => new(invoker);
+    public AllNodes AllNodes => new ConsoleNodes(invoker);
 
     public static CallOptions Options => new(deadline: DateTime.UtcNow + Timeout);
 

@@ -30,7 +30,7 @@ internal sealed class NodeServer : ServiceBinderBase, IDisposable
         var api = new ClientApi(options, node, ranges, _router, _access, new OperationCounts(),
             new SlowCalls(NullLogger.Instance), clock);
         var disk = new DiskSpace(static () => long.MaxValue, Reserve: 0);
-        foreach (var service in api.Create(new NoMonitoring(), disk, CancellationToken.None).Services)
+        foreach (var service in api.Create(reports: [], disk, CancellationToken.None).Services)
             service.BindService(this);
         Stopped = _stopped.Token;
         Invoker = _handlers.For(new DefaultHttpContext { RequestAborted = Stopped }, token: null);
@@ -67,6 +67,4 @@ internal sealed class NodeServer : ServiceBinderBase, IDisposable
         _access.Dispose();
         _router.Dispose();
     }
-
-    private sealed class NoMonitoring : Protocol.V1.Monitoring.MonitoringBase;
 }

@@ -16,6 +16,7 @@ public sealed class GrpcApiPageTests
             ClusterReflection.Descriptor, MembersReflection.Descriptor, RecoveryReflection.Descriptor,
             BackupReflection.Descriptor, UsersReflection.Descriptor, MonitoringReflection.Descriptor,
             RangesReflection.Descriptor, KeyspacesReflection.Descriptor, MigrationReflection.Descriptor,
+            DiagnosticsReflection.Descriptor,
         ];
         var calls = from file in files
                     from service in file.Services

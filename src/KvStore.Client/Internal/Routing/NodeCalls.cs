@@ -2,7 +2,6 @@ using System.Globalization;
 using Grpc.Core;
 using KvStore.Client.Internal.Transport;
 using KvStore.Protocol;
-using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Routing;
 
@@ -19,14 +18,15 @@ internal sealed class NodeCalls(ConnectionTable connections, TopologySource topo
     /// <param name="options">The deadline and cancellation token of the call.</param>
     /// <param name="send">Sends the call.</param>
     /// <param name="nodeOf">
-    /// Returns the node that gave a response. A node of an earlier release answers itself instead of forwarding.
+    /// Returns the node that gave a response, or null if the response does not name it. A node of an earlier release
+    /// answers itself instead of forwarding.
     /// </param>
     /// <exception cref="RpcException">The node refused the call, or neither way reached it.</exception>
     public async Task<T> CallAsync<T>(string address, CallOptions options,
-        Func<Cluster.ClusterClient, CallOptions, AsyncUnaryCall<T>> send, Func<T, ulong>? nodeOf = null)
+        Func<NodeConnection, CallOptions, AsyncUnaryCall<T>> send, Func<T, ulong?>? nodeOf = null)
     {
         var target = connections.To(address);
-        using var direct = send(target.Cluster, options);
+        using var direct = send(target, options);
         if (DetourTo(target) is not var (node, endpoint)) return await direct.ResponseAsync.ConfigureAwait(false);
         Task directEnded = ObserveAsync(direct.ResponseAsync);
         if (!target.Reachability.IsFailing)
@@ -34,14 +34,14 @@ internal sealed class NodeCalls(ConnectionTable connections, TopologySource topo
         if (IsReachable(target)) return await direct.ResponseAsync.ConfigureAwait(false);
 
         var headers = new Metadata { { CallHeaders.Node, node.ToString(CultureInfo.InvariantCulture) } };
-        using var forwarded = send(endpoint.Cluster, options.WithHeaders(headers));
+        using var forwarded = send(endpoint, options.WithHeaders(headers));
         var forwardedEnded = ObserveAsync(forwarded.ResponseAsync);
         await Task.WhenAny(directEnded, forwardedEnded).ConfigureAwait(false);
         if (directEnded.IsCompleted && IsReachable(target)) return await direct.ResponseAsync.ConfigureAwait(false);
         try
         {
             var response = await forwarded.ResponseAsync.ConfigureAwait(false);
-            if (nodeOf is null || nodeOf(response) == node) return response;
+            if ((nodeOf?.Invoke(response) ?? node) == node) return response;
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
         {

@@ -34,6 +34,9 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     public Topology Current => Volatile.Read(ref _current);
 
+    /// <summary>The nodes of the newest map, including those without a usable address.</summary>
+    public IReadOnlyList<NodeDescriptor> ListedNodes { get; private set; } = [];
+
     /// <summary>The highest cluster version that a node has reported, or 0 before the first map.</summary>
     public uint ClusterVersion => Volatile.Read(ref _clusterVersion);
 
@@ -140,6 +143,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
             if (known.ClusterId.Length > 0
                 && (map.Revision < known.Revision || (map.Revision == known.Revision && !known.IsPatched)))
                 return leaderChanged;
+            ListedNodes = map.Nodes;
             var nodes =
                 map.Nodes.Where(n => Endpoint.IsAddress(n.ClientAddress)).ToFrozenDictionary(n => n.NodeId,
                     n => n.ClientAddress);

@@ -1,0 +1,18 @@
+using KvStore.Client.Diagnostics;
+
+namespace KvStore.Cli.Output;
+
+/// <summary>Tells the user which nodes a report about the cluster lacks.</summary>
+internal static class MissingNodes
+{
+    /// <summary>Writes one line per node to standard error, and returns exit code 5 if there is any.</summary>
+    public static ExitCode Report(CommandContext context, IReadOnlyList<KvMissingNode> missing)
+    {
+        foreach (var node in missing)
+            context.Console.Error.WriteLine($"kvctl: {NameOf(node)} is missing: {node.Detail}");
+        return missing.Count == 0 ? ExitCode.Ok : ExitCode.Unavailable;
+    }
+
+    public static string NameOf(KvMissingNode node) =>
+        node.Node == 0 ? $"the node at {node.Address}" : $"node {node.Node} ({node.Address})";
+}

@@ -1,0 +1,73 @@
+using Grpc.Core;
+using KvStore.Client.Internal.Transport;
+using KvStore.Protocol;
+using KvStore.Protocol.Surveys;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Internal.Routing;
+
+/// <summary>All nodes as a client reaches them: directly, or through one of its endpoints. Thread-safe.</summary>
+internal sealed class ClientNodes(ConnectionTable connections, TopologySource topology) : AllNodes
+{
+    private static readonly TimeSpan IdentifyTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly NodeCalls _calls = new(connections, topology);
+
+    public override async Task<T> CallAsync<T>(AskedNode node, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send,
+        CallOptions options)
+    {
+        if (!Endpoint.IsAddress(node.Address)) throw Unreachable("the node advertises no routable client address");
+        try
+        {
+            return await _calls.CallAsync(node.Address, options,
+                (connection, call) => send(connection.Invoker, call),
+                static response => (response as StatusResponse)?.NodeId).ConfigureAwait(false);
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented
+            && e.Trailers.Get(CallHeaders.Node) is null && !connections.To(node.Address).Reachability.HasAnswered)
+        {
+            throw Unreachable("its address does not respond, and the endpoint runs an earlier release");
+        }
+    }
+
+    public override Status StatusOf(RpcException error, AskedNode node)
+    {
+        var failure = FailureReader.Read(error, node.Address);
+        var code = failure.Denied ? StatusCode.PermissionDenied
+            : failure.Code == ErrorCode.Unavailable ? StatusCode.Unavailable : error.StatusCode;
+        var detail = failure.Message.Replace($"{node.Address}: {error.StatusCode}: ", "", StringComparison.Ordinal);
+        return new Status(code, detail);
+    }
+
+    /// <summary>Nodes that have not formed a cluster yet have no map. Then the endpoints are the nodes.</summary>
+    protected override async Task<IEnumerable<(ulong Id, string Address)>> ListAsync(
+        CancellationToken cancellationToken)
+    {
+        var failure = await topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (failure is { IsFinal: true })
+            throw FailureTranslation.ToException(failure, $"cluster map: {failure.Message}", KvOutcome.NotApplied);
+        if (topology.ListedNodes is { Count: > 0 } listed)
+            return listed.Select(node => (node.NodeId, node.ClientAddress));
+        var endpoints = await Task.WhenAll(topology.Endpoints.Select(each => IdentifyAsync(each, cancellationToken)))
+            .ConfigureAwait(false);
+        return endpoints.DistinctBy(each => (each.Id, each.Id == 0 ? each.Address : ""));
+    }
+
+    private async Task<(ulong Id, string Address)> IdentifyAsync(string address, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var status = await connections.To(address).Cluster.StatusAsync(new StatusRequest(),
+                deadline: DateTime.UtcNow + IdentifyTimeout, cancellationToken: cancellationToken)
+                .ConfigureAwait(false);
+            return (status.NodeId, address);
+        }
+        catch (RpcException)
+        {
+            // The next call to the endpoint reports why it fails.
+            return (0, address);
+        }
+    }
+
+    private static RpcException Unreachable(string reason) => new(new Status(StatusCode.Unavailable, reason));
+}

@@ -1,0 +1,12 @@
+using Grpc.Core;
+using KvStore.Protocol.Surveys;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Server.Diagnostics;
+
+/// <summary>Implements kvstore.v1.Diagnostics. No call may wait for a quorum or for the disk.</summary>
+internal sealed class DiagnosticsService(TimeProvider wallClock) : Protocol.V1.Diagnostics.DiagnosticsBase
+{
+    public override Task<ClockResponse> Clock(ClockRequest request, ServerCallContext context) =>
+        Task.FromResult(new ClockResponse { UnixTimeUs = UnixMicroseconds.Of(wallClock.GetUtcNow()) });
+}

@@ -1,0 +1,22 @@
+using Grpc.Core;
+using KvStore.Protocol;
+using KvStore.Protocol.Surveys;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Server.WebConsole;
+
+/// <summary>All nodes as a console request reaches them: this node forwards each call for the user.</summary>
+internal sealed class ConsoleNodes(CallInvoker invoker) : AllNodes
+{
+    public override Task<T> CallAsync<T>(AskedNode node, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send,
+        CallOptions options) =>
+        send(invoker, options.WithHeaders(new() { { CallHeaders.Node, $"{node.Id}" } })).ResponseAsync;
+
+    protected override async Task<IEnumerable<(ulong Id, string Address)>> ListAsync(
+        CancellationToken cancellationToken)
+    {
+        var map = await new Cluster.ClusterClient(invoker)
+            .GetMapAsync(new(), ConsoleCalls.Options.WithCancellationToken(cancellationToken)).ConfigureAwait(false);
+        return map.Nodes.Select(node => (node.NodeId, node.ClientAddress));
+    }
+}
