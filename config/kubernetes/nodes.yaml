@@ -54,7 +54,7 @@ spec:
           startupProbe: { httpGet: { path: /healthz, port: http, scheme: HTTPS }, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 300 }
           readinessProbe: { httpGet: { path: /readyz, port: http, scheme: HTTPS }, periodSeconds: 2, failureThreshold: 2 }
           livenessProbe: { httpGet: { path: /healthz, port: http, scheme: HTTPS }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
-          # .NET limits its heap to 75% of the memory limit. See docs/operating/sizing.md.
+          # The node sizes its budgets to the memory limit. See docs/operating/sizing.md.
           resources: { requests: { cpu: "1", memory: 2Gi }, limits: { memory: 2Gi } }
           volumeMounts: [{ name: data, mountPath: /data }, { name: tls, mountPath: /tls, readOnly: true }]
       volumes:

@@ -34,6 +34,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of free disk space left and will soon refuse writes."
           runbook: docs/operating/monitoring.md#kvstorediskfull
+      - alert: KvStoreMemoryFull
+        # A node at its limit alternates between refusing and admitting writes.
+        expr: avg_over_time((kvstore_memory_level >= bool 2)[2m:15s]) > 0.5
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is short of memory, so its groups refuse writes."
+          runbook: docs/operating/monitoring.md#kvstorememoryfull
       - alert: KvStoreTransactionStuck
         # Every replica of a group reports the age. A lagging replica overstates it, so the minimum is used.
         expr: min by (group) (kvstore_transaction_oldest_prepared_seconds) > 30
@@ -131,6 +139,13 @@ groups:
         annotations:
           summary: "At the current rate, the disk of {{ $labels.instance }} will be full within four hours."
           runbook: docs/operating/monitoring.md#kvstorediskfullsoon
+      - alert: KvStoreMemoryTight
+        expr: kvstore_memory_level > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is short of memory, so its groups compact their history early."
+          runbook: docs/operating/monitoring.md#kvstorememorytight
       - alert: KvStoreConnectionsNearLimit
         expr: kvstore_connections > 0.8 * kvstore_connections_max
         for: 5m

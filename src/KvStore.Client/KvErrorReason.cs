@@ -28,4 +28,6 @@ public enum KvErrorReason
     NodeWiped = 10,
     /// <summary>The node was removed from the cluster.</summary>
     NodeRemoved = 11,
+    /// <summary>A node is close to its memory limit.</summary>
+    MemoryFull = 12,
 }

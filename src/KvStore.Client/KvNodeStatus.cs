@@ -29,6 +29,9 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
     /// </summary>
     public IReadOnlyDictionary<ulong, TimeSpan> RoundTrips { get; init; } = ReadOnlyDictionary<ulong, TimeSpan>.Empty;
 
+    /// <summary>The node's memory limit and its memory by use. It is null for releases before 0.4.0.</summary>
+    public KvMemoryStatus? Memory { get; init; }
+
     internal static KvNodeStatus From(StatusResponse status) => new(
         status.NodeId,
         status.ClusterId,
@@ -41,6 +44,7 @@ public sealed record KvNodeStatus(ulong NodeId, string ClusterId, string Version
     {
         NewestClusterVersion = (int)Math.Max(status.NewestClusterVersion, 1),
         NotReadyCause = Internal.Failure.ToPublic(Protocol.ErrorReasons.Of(status)),
+        Memory = status.Memory is { } memory ? KvMemoryStatus.From(memory) : null,
         RoundTrips = status.RoundTripMicroseconds.Count == 0 ? ReadOnlyDictionary<ulong, TimeSpan>.Empty
             : status.RoundTripMicroseconds.ToDictionary(
                 peer => peer.Key, peer => TimeSpan.FromMicroseconds(peer.Value)),

@@ -5,6 +5,7 @@ using KvStore.Node.Leases;
 using KvStore.Node.Locks;
 using KvStore.Node.Measures;
 using KvStore.Node.Membership;
+using KvStore.Node.Memory;
 using KvStore.Node.Reads;
 using KvStore.Node.Reads.Snapshots;
 using KvStore.Node.Replicas;
@@ -207,6 +208,13 @@ public sealed class KvNode : IDisposable
     internal KnownGroups Groups { get; }
 
     internal NodeBudgets Budgets => _runtime.Budgets;
+
+    internal MemoryPressure Memory => _runtime.Memory;
+
+    internal MemoryPlan MemoryPlan => _options.Memory;
+
+    /// <summary>Returns null if the host does not measure memory.</summary>
+    internal MemoryReport? ReportMemory() => _runtime.MemoryMonitor?.Report();
 
     internal Admission.BackgroundAdmission Admission => _runtime.Admission;
 

@@ -27,4 +27,6 @@ public enum NodeErrorReason
     NodeWiped = 10,
     /// <summary>The node was removed from the cluster.</summary>
     NodeRemoved = 11,
+    /// <summary>A node is close to its memory limit.</summary>
+    MemoryFull = 12,
 }

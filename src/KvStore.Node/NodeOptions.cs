@@ -1,3 +1,4 @@
+using KvStore.Node.Memory;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
 
@@ -44,6 +45,8 @@ public sealed record NodeOptions
     public long CopyBytesPerSecondMax { get; init; }
     /// <summary>Null: the node has no scrubber, as in simulations.</summary>
     public Scrubbing.ScrubOptions? Scrub { get; init; }
+    /// <summary>The node's memory limit, and the budgets that have no option of their own.</summary>
+    internal MemoryPlan Memory { get; init; } = MemoryPlan.Unlimited;
     public int ReplicaLoops { get; init; } = 1;
     public int ApplyWorkers { get; init; } = 1;
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);

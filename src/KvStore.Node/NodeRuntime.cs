@@ -10,6 +10,7 @@ using KvStore.Node.Leases;
 using KvStore.Node.Locks;
 using KvStore.Node.Measures;
 using KvStore.Node.Membership;
+using KvStore.Node.Memory;
 using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
 using KvStore.Node.Snapshots;
@@ -48,6 +49,7 @@ internal sealed class NodeRuntime
         (_options, _services) = (options, services);
         var (time, transport) = (services.Time, services.Transport);
         Budgets = new NodeBudgets(options);
+        Memory = new MemoryPressure(options.Id);
         _background = new BackgroundWorker(time, failure);
         var maintenance = new MaintenanceQueue(_background,
             () => View.Replicas.Select(replica => View.FindApplier(replica.Group)).OfType<ReplicaApplier>(),
@@ -66,7 +68,7 @@ internal sealed class NodeRuntime
         _background.AddTimer(room.Look);
         var receiver = new SnapshotReceiver(_background, transport, time, maintenance, BeginInstall, room, logger)
         {
-            Replaced = group => services.RecordStoresOf(group).Replaced(),
+            Replaced = group => services.RecordStoresOf(group).Replaced(), Memory = Memory,
         };
         var removal = new ReplicaRemoval(directory, _background, maintenance, receiver, WalWriter,
             group => View.FindApplier(group), ReplicaRemoved, logger);
@@ -74,7 +76,10 @@ internal sealed class NodeRuntime
         LeaseTrust = new LeaseTrust(options.LeaseReads);
         Calls = new GroupCalls(options, () => View, transport, time, RoundTrips, random.Next(), failure);
         _addressPublisher = new AddressPublisher(options, () => View.Map, Calls, time, logger);
-        Watches = new WatchHub(options, time, () => View, failure);
+        Watches = new WatchHub(options, Memory, time, () => View, failure);
+        var uses = new MemoryUses(() => View, services.RecordStores, Watches);
+        MemoryMonitor = services.MemoryGauge is { } gauge
+            ? new MemoryMonitor(gauge, options.Memory, Memory, uses.Estimate, time, failure, logger) : null;
         LeaseAdmissions = new LeaseAdmissions(Calls, () => View.Map);
         HandOffWaits = new HandOffWaits(services.Workers, time, options.QueueBytesMax, failure);
         var handOffs = new HandOffServices(options, () => View, new HandOffWorker(services.Workers, time, failure),
@@ -118,7 +123,7 @@ internal sealed class NodeRuntime
                 LeaseTrust = LeaseTrust, Leaders = leaders, Removal = removal, Led = led, Outdated = Outdated,
                 WallClock = services.WallClock, FoundersVersion = () => Membership.InitialMembersVersion,
                 SweepTransactions = Transactions.Sweep, DriveHandOffs = _handOffLeaders.Look,
-                Balancer = Balancer, Budgets = Budgets, RoundTrips = RoundTrips,
+                Balancer = Balancer, Budgets = Budgets, RoundTrips = RoundTrips, Memory = Memory,
             });
 
         (ApplyWorker, ApplierServices) NewApplyWorker(int number) => (
@@ -134,6 +139,8 @@ internal sealed class NodeRuntime
 
     public ReplicaRegistry Registry { get; } = new();
     public NodeBudgets Budgets { get; }
+    public MemoryPressure Memory { get; }
+    public MemoryMonitor? MemoryMonitor { get; }
     public BackgroundAdmission Admission { get; } = new();
     public ReplicaFactory Factory { get; }
     public ReplicaWorkers Workers { get; }
@@ -166,6 +173,7 @@ internal sealed class NodeRuntime
     /// <summary>Starts every worker, and with them the replicas that were found on disk.</summary>
     public void Start()
     {
+        MemoryMonitor?.StartOn(_services.Workers);
         _services.Transport.Receive(_frames);
         WalWriter.StartOn(_services.Workers);
         _background.StartOn(_services.Workers);

@@ -23,6 +23,9 @@ public sealed record NodeServices(IFileSystem FileSystem, IRecordStoreFactory Re
     /// </summary>
     internal Measures.NodeMeasures? Measures { get; init; }
 
+    /// <summary>Measures the process. Without it, the node never considers itself short of memory.</summary>
+    internal Memory.IMemoryGauge? MemoryGauge { get; init; }
+
     /// <summary>Receives a description of each stage of opening the node, on any thread.</summary>
     internal Action<string>? ReportStartupStage { get; init; }
 

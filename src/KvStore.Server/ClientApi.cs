@@ -12,6 +12,7 @@ using KvStore.Server.Keyspaces;
 using KvStore.Server.Leases;
 using KvStore.Server.Locks;
 using KvStore.Server.Membership;
+using KvStore.Server.Memory;
 using KvStore.Server.Metrics;
 using KvStore.Server.Migration;
 using KvStore.Server.Ranges;
@@ -53,15 +54,16 @@ internal sealed class ClientApi(
         IEnumerable<ServerServiceDefinition> reports, DiskSpace disk, CancellationToken stopping)
     {
         var counted = new LocalServices();
+        var whenFull = new CallsWhenFull(node.Memory, node.MemoryPlan.CallsWhenFull);
         List<ServerServiceDefinition> services = [];
         foreach (var service in Services(reports))
         {
             var traced = counted.Add(TracedCalls.Wrap(Local.Add(Guarded(service)), _keyspaces, operations));
-            services.Add(StreamsEndWithServer.Wrap(traced, stopping));
+            services.Add(whenFull.Wrap(StreamsEndWithServer.Wrap(traced, stopping)));
         }
         // The watch service and the health service close their streams themselves.
-        services.Add(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches))));
-        var etcd = new EtcdApi(options, node, ranges, router, access, counted, disk, time, stopping);
+        services.Add(whenFull.Wrap(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches)))));
+        var etcd = new EtcdApi(options, node, ranges, router, access, counted, whenFull, disk, time, stopping);
         return ([.. services, .. etcd.Services], etcd.Gateway);
     }
 

@@ -3,6 +3,7 @@ using KvStore.Node;
 using KvStore.Server;
 using KvStore.Server.Configuration;
 using KvStore.Server.Hosting;
+using KvStore.Server.Memory;
 using Microsoft.Extensions.Logging;
 
 // Before the first socket: what arrives goes on in the thread that polled it, one hand-off less a message.
@@ -44,7 +45,10 @@ var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchro
 using var starting = new CancellationTokenSource();
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
-await using var server = new KvStoreServer(settings.Options, loggers);
+await using var server = new KvStoreServer(settings.Options, loggers)
+{
+    OwnProcess = ProcessMemory.OfProgram(settings.Options.MemoryMebibytesMax),
+};
 var logger = new PacedLoggerFactory(loggers).CreateLogger<KvStoreServer>();
 // The node is not ready for systemd before its ports serve.
 var started = new TaskCompletionSource();

@@ -64,6 +64,9 @@ internal static partial class ServerLog
         "The changed configuration file was rejected, and the previous settings remain in effect: {Reason}")]
     public static partial void SettingsRefused(ILogger logger, string reason);
 
+    [LoggerMessage(172, LogLevel.Information, "The memory limit is {Limit} MiB, of which records may take {Records}.")]
+    public static partial void MemoryLimit(ILogger logger, long limit, long records);
+
     [LoggerMessage(30, LogLevel.Error, "An audit log record could not be written and is lost: {Reason}")]
     public static partial void AuditLineLost(ILogger logger, string reason);
 }

@@ -125,6 +125,8 @@ public sealed class GroupStateMachine
     /// <summary>The running hash over effects, at <see cref="Applied"/>.</summary>
     public ulong Hash => _hash.Value;
     public int Sessions => _sessions.Count;
+    /// <summary>The size of the client sessions and their results. Other threads may read it as an estimate.</summary>
+    internal long SessionBytes => _sessions.Bytes;
     /// <summary>Only on the apply worker, but for its agenda.</summary>
     internal LeaseTable Leases => _leases;
     internal ExpirySchedule Expiries { get; }

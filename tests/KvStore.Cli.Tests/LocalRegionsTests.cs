@@ -88,6 +88,32 @@ public sealed class LocalRegionsTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("Text", " 900/1024MiB index=700,other=200 nearly_full\n")]
+    [InlineData("Json", """{"used_bytes":943718400,"limit_bytes":1073741824,"level":"nearly_full","bytes_by_use":{""")]
+    public void The_node_list_has_memory_by_use(string formatName, string expected)
+    {
+        var status = new KvNodeStatus(1, "", "", true, "", TimeSpan.Zero, 0, [])
+        {
+            Memory = new()
+            {
+                LimitBytes = 1 << 30, UsedBytes = 900 << 20, Level = KvMemoryLevel.NearlyFull,
+                BytesByUse = new Dictionary<string, long>
+                {
+                    ["other"] = 200 << 20, ["queues"] = 5, ["index"] = 700 << 20,
+                },
+            },
+        };
+        var format = Enum.Parse<OutputFormat>(formatName);
+        using var output = new MemoryStream();
+        using var console = new CliConsole(output, TextWriter.Null, null, _ => null);
+        NodeState[] nodes = [new(new KvNode(1, "a:1", "a:2", ""), status)];
+        Printers.Print(NodeCommand.Describe([], nodes, new Dictionary<ulong, long>(), format), format, console);
+        var text = System.Text.Encoding.UTF8.GetString(output.ToArray());
+        Assert.Contains(expected, format == OutputFormat.Json ? string.Concat(text.Split(' ', '\n')) : text,
+            StringComparison.Ordinal);
+    }
+
     private static LocalNode Node(int id) => new(id, 0, "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "config", "log");
 
     private Task<CliRun> LocalAsync(string command) =>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json;
 using KvStore.Cli.Output;
 using KvStore.Client;
 
@@ -29,7 +30,8 @@ internal static class NodeCommand
             builder.Runs(
                 CommandBuilder.New("list",
                     "Lists the nodes with their addresses, zone, membership state, numbers of replicas and "
-                    + "leaderships, bytes of keys and values, region, and measured round trips to the other nodes.",
+                    + "leaderships, bytes of keys and values, region, measured round trips to the other nodes, and "
+                    + "memory by use.",
                     "kvctl node list -o json"), (_, context, token) => ListAsync(context, token)));
         command.Add(AddNodeCommand.Build(builder));
         command.Add(Waiting(builder, "drain", DoesDrain, DrainAsync));
@@ -59,7 +61,7 @@ internal static class NodeCommand
         IReadOnlyDictionary<ulong, long> bytes, OutputFormat format) => CommandResult.List(
         [
             "node", "client_address", "peer_address", "zone", "state", "replicas", "leaders", "bytes", "region",
-            "round_trips",
+            "round_trips", "memory",
         ],
         from state in states
         let n = state.Node
@@ -69,6 +71,7 @@ internal static class NodeCommand
             groups.Count(g => g.Replicas.Any(r => r.Node == n.Id)), groups.Count(g => g.Leader == n.Id),
             bytes.TryGetValue(n.Id, out var held) ? held : null, n.Region,
             state.Status is null ? null : RoundTripsOf(state.Status, format),
+            state.Status?.Memory is { } memory ? MemoryOf(memory, format) : null,
         });
 
     private static object RoundTripsOf(KvNodeStatus status, OutputFormat format)
@@ -78,6 +81,20 @@ internal static class NodeCommand
         return format == OutputFormat.Json
             ? CommandResult.List(["node", "milliseconds"], peers.Select(peer => new object?[] { peer.Node, peer.Time }))
             : string.Join(',', peers.Select(peer => FormattableString.Invariant($"{peer.Node}={peer.Time:0.0}ms")));
+    }
+
+    /// <summary>The text omits the uses below 1 MiB, and the level of a node with enough memory.</summary>
+    private static object MemoryOf(KvMemoryStatus memory, OutputFormat format)
+    {
+        var level = JsonNamingPolicy.SnakeCaseLower.ConvertName(memory.Level.ToString());
+        var uses = memory.BytesByUse.OrderByDescending(use => use.Value).ToList();
+        if (format == OutputFormat.Json)
+            return CommandResult.One(("used_bytes", memory.UsedBytes), ("limit_bytes", memory.LimitBytes),
+                ("level", level),
+                ("bytes_by_use", CommandResult.One([.. uses.Select(use => (use.Key, (object?)use.Value))])));
+        var large = uses.Where(use => use.Value >> 20 > 0).Select(use => $"{use.Key}={use.Value >> 20}");
+        return $"{memory.UsedBytes >> 20}/{memory.LimitBytes >> 20}MiB {string.Join(',', large)}"
+            + (memory.Level == KvMemoryLevel.Normal ? "" : $" {level}");
     }
 
     private static Command Waiting(CommandBuilder builder, string name, string does,

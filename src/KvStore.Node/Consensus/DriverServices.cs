@@ -14,6 +14,8 @@ internal sealed record DriverServices(NodeOptions Options, WalWriter Wal, Replic
 {
     public required NodeBudgets Budgets { get; init; }
 
+    public required Memory.MemoryPressure Memory { get; init; }
+
     /// <summary>
     /// Returns the index up to which a group should discard its log because the WAL is too large, or none if the WAL is
     /// within its target.

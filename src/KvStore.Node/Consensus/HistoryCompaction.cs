@@ -1,4 +1,5 @@
 using KvStore.Node.Backups;
+using KvStore.Node.Memory;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Protos.Commands;
@@ -11,7 +12,8 @@ namespace KvStore.Node.Consensus;
 /// Decides, on a leader, up to which revision a range's history is compacted: revisions that are older than
 /// <see cref="NodeOptions.HistoryKept"/> or more than <see cref="NodeOptions.HistoryRevisionsKept"/> behind the newest.
 /// Ages come from this leader's own samples, so a leader change can only lengthen the retention. History that a backup
-/// or an export still needs is retained up to <see cref="NodeOptions.BackupHistoryBytesMax"/>.
+/// or an export still needs is retained up to <see cref="NodeOptions.BackupHistoryBytesMax"/>. A shortage of
+/// memory shortens the retention (<see cref="EarlyCompaction"/>).
 /// </summary>
 internal sealed class HistoryCompaction(NodeOptions options)
 {
@@ -32,6 +34,7 @@ internal sealed class HistoryCompaction(NodeOptions options)
     {
         public Queue<(MonotonicTime Time, Revision Revision)> Taken { get; } = new();
         public MonotonicTime Next { get; set; }
+        public EarlyCompaction Early { get; } = new();
     }
 
     private TimeSpan SampleInterval => options.HistoryKept / SamplesMax;
@@ -68,9 +71,14 @@ internal sealed class HistoryCompaction(NodeOptions options)
     }
 
     /// <summary>Returns the next compaction, or null if none is worth a log entry.</summary>
-    public CompactRange? Next(OwnedRange owned, MonotonicTime now, ulong groupTime)
+    public CompactRange? Next(OwnedRange owned, MonotonicTime now, ulong groupTime,
+        MemoryLevel memory = MemoryLevel.Normal)
     {
-        if (Watchable(owned, OldEnough(owned, now)) is not { } revision) return NextRequestedStep(owned, groupTime);
+        if (!_ranges.TryGetValue(owned.Descriptor.Id, out var samples))
+            _ranges.Add(owned.Descriptor.Id, samples = new Samples());
+        var (old, early) = (OldEnough(owned, samples, now), samples.Early.Next(owned.Store, memory, now));
+        if (Watchable(owned, early > old ? early : old ?? early) is not { } revision)
+            return NextRequestedStep(owned, groupTime);
         var command =
             new CompactRange
             {
@@ -109,10 +117,8 @@ internal sealed class HistoryCompaction(NodeOptions options)
     private static Revision? FloorOf(OwnedRange owned, ulong groupTime) =>
         owned.SnapshotHolds.FloorAt(groupTime) is { } read && !(owned.Held.Floor < read) ? read : owned.Held.Floor;
 
-    private Revision? OldEnough(OwnedRange owned, MonotonicTime now)
+    private Revision? OldEnough(OwnedRange owned, Samples samples, MonotonicTime now)
     {
-        if (!_ranges.TryGetValue(owned.Descriptor.Id, out var samples))
-            _ranges.Add(owned.Descriptor.Id, samples = new Samples());
         var newest = owned.Store.Revision;
         var compacted = owned.Store.CompactRevision;
         if (newest.Value > compacted.Value + _revisionsKept + _revisionsKept / 8)

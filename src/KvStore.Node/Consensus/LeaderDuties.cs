@@ -50,8 +50,8 @@ internal sealed class LeaderDuties(GroupReplica replica, DriverServices services
         // Apply does not compact the source of a hand-off.
         var moving = machine.HandOffs.Outgoing?.HandOff.Sources ?? [];
         foreach (var owned in ranges.Where(owned => !IsAmong(moving, owned)))
-            if ((_history.Next(owned, now, replica.GroupTimeAt(now)) ?? FreeHiddenKeys(owned) ?? StartEtcd(owned))
-                is { } compaction)
+            if ((_history.Next(owned, now, replica.GroupTimeAt(now), replica.GroupMemoryLevel)
+                ?? FreeHiddenKeys(owned) ?? StartEtcd(owned)) is { } compaction)
                 Propose(proposals, new GroupCommand { CompactRange = compaction }, now);
     }
 

@@ -174,7 +174,8 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
     public void RefuseGrowth(DiskLevel level, NodeError definite) => Refuse(definite,
         batch => ReserveRules.Permits(level, batch.Commands), command => ReserveRules.Permits(level, command));
 
-    private void Refuse(NodeError definite, Func<WriteBatch, bool> keepsBatch, Func<GroupCommand, bool> keepsCommand)
+    /// <summary>Rejects the waiting proposals that the conditions do not keep.</summary>
+    public void Refuse(NodeError definite, Func<WriteBatch, bool> keepsBatch, Func<GroupCommand, bool> keepsCommand)
     {
         for (var left = _batches.Count; left > 0; left--)
         {

@@ -26,8 +26,12 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
             var message = FrameCodec.Encode(group, messages[i]);
             times.Tell(message, kind, turn.Now);
             (message.DiskNearlyFull, message.DiskFull) = (disk != DiskLevel.Roomy, disk == DiskLevel.Full);
+            message.MemoryLevel = (uint)services.Memory.Level;
             if (kind == MessageKind.Heartbeat)
+            {
                 (message.LeaderCommit, message.FullNode) = (raft.Commit.Value, replica.FullNode.Value);
+                message.GroupMemoryLevel = (uint)replica.GroupMemoryLevel;
+            }
             if (kind == MessageKind.HeartbeatResponse)
             {
                 message.GroupsLed = (uint)services.Led.Count();

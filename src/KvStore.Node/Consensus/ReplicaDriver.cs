@@ -3,6 +3,7 @@ using KvStore.Node.Disk;
 using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
 using KvStore.Node.Membership;
+using KvStore.Node.Memory;
 using KvStore.Node.Peer;
 using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
@@ -31,6 +32,7 @@ internal sealed class ReplicaDriver
     private readonly FollowerProgress _followers = new();
     private readonly ReturningFollowers _returning = new();
     private readonly LogTail _tail;
+    private readonly GroupMemory _memory;
     private int _submissionsInFlight;
     private bool _stopped;
     private RemovalStep _removal;
@@ -56,6 +58,7 @@ internal sealed class ReplicaDriver
         _leaderTasks = new LeaderTasks(replica, raft, clock, _proposals, _followers, services);
         _messages = new RaftMessageSender(replica, raft, _times, services);
         _tail = new LogTail(services.Options, services.Budgets, raft.FirstIndex.Previous);
+        _memory = new GroupMemory(replica, raft, services);
     }
 
     public GroupReplica Replica { get; }
@@ -158,9 +161,10 @@ internal sealed class ReplicaDriver
         if (decoded.Kind == MessageKind.HeartbeatResponse && Replica.Group == GroupId.Meta)
             _leaderTasks.ObserveVersion(from, message.ClusterVersion, now);
         _followers.ObserveDisk(decoded.From, message, now);
+        _memory.Observe(decoded, message, now);
         if (decoded.Kind == MessageKind.Heartbeat && decoded.Term >= _raft.Term)
             Replica.FullNode = new NodeId(message.FullNode);
-        if (_services.Wal.Disk == DiskLevel.Full || _services.Wal.AwaitsCheckpoint)
+        if (_services.Wal.Disk == DiskLevel.Full || _services.Wal.AwaitsCheckpoint || _memory.HasNoRoomFor(decoded))
         {
             if (FullDisk.Reduce(decoded, _raft) is not { } reduced) return;
             decoded = reduced;
@@ -337,6 +341,7 @@ internal sealed class ReplicaDriver
         }
         NoticeRole(turn.Now);
         RefuseOnFullDisk(turn.Now);
+        _memory.RefuseGrowth(_proposals, turn.Now);
         _leaderTasks.Run(turn.Now);
         _renewals.MoveTo(_proposals, turn.Now);
         _proposals.HoldsBatches = _services.Wal.AwaitsCheckpoint;

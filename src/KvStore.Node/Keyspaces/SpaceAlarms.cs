@@ -1,3 +1,4 @@
+using KvStore.Node.Memory;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine.Placement;
@@ -9,6 +10,10 @@ internal sealed class SpaceAlarms(KvNode node)
 {
     /// <summary>Whether the disk of any voter of the group is nearly full.</summary>
     public bool IsAnyDiskFull(GroupId group) => Find(group) is { } replica && replica.FullNode != NodeId.None;
+
+    /// <summary>Whether the group refuses writes that store data, for lack of disk space or memory.</summary>
+    public bool RefusesGrowth(GroupId group) =>
+        IsAnyDiskFull(group) || Find(group) is { GroupMemoryLevel: >= MemoryLevel.NearlyFull };
 
     /// <summary>Whether the quota refuses a recent write, or the group's leases use 99 % of their limit.</summary>
     public bool IsAtLimit(RangeDescriptor range) => Find(range.Group)?.Machine is { } machine

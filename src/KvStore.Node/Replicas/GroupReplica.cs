@@ -3,6 +3,7 @@ using KvStore.Node.Consensus;
 using KvStore.Node.HandOffs;
 using KvStore.Node.Measures;
 using KvStore.Node.Membership;
+using KvStore.Node.Memory;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.StateMachine;
@@ -34,6 +35,7 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     private ReplicaStatistics _statistics = ReplicaStatistics.None;
     private string? _stoppedReason;
     private ulong _fullNode;
+    private volatile MemoryLevel _groupMemoryLevel;
     private string? _receiving;
     private IWakeup? _watching;
 
@@ -79,6 +81,12 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
         get => new(Volatile.Read(ref _fullNode));
         set => Volatile.Write(ref _fullNode, value.Value);
     }
+
+    /// <summary>The memory level that the group's leader follows, as last reported.</summary>
+    public MemoryLevel GroupMemoryLevel { get => _groupMemoryLevel; set => _groupMemoryLevel = value; }
+
+    /// <summary>The size of the batches that wait to be proposed.</summary>
+    public long QueuedBytes => Volatile.Read(ref _queuedBytes);
 
     /// <summary>How far a RaftSnapshot is that is on its way here, in words; null: none is.</summary>
     public string? Receiving { get => Volatile.Read(ref _receiving); set => Volatile.Write(ref _receiving, value); }

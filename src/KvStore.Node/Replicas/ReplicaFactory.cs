@@ -162,5 +162,8 @@ internal sealed class ReplicaFactory(
         Group = group, Self = id, Seed = random.Next(), HeartbeatInterval = options.HeartbeatInterval,
         CommitWaitsForTick = true, ElectionTimeoutMin = options.ElectionTimeoutMin,
         ElectionTimeoutMax = options.ElectionTimeoutMax, ClockDriftMax = options.ClockDriftMax,
+        UncommittedBytesMax = options.Memory.GroupBytes, UnappliedBytesMax = options.Memory.GroupBytes,
+        ApplyingBytesMax = options.Memory.GroupBytes / 2, InFlightBytesMax = options.Memory.GroupBytes / 4,
+        CachedBytesMax = options.Memory.GroupBytes / 8,
     };
 }

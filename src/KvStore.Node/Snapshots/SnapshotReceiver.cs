@@ -2,6 +2,7 @@ using KvStore.Node.Apply;
 using KvStore.Node.Checkpoints;
 using KvStore.Node.Consensus;
 using KvStore.Node.Disk;
+using KvStore.Node.Memory;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
@@ -42,6 +43,8 @@ internal sealed class SnapshotReceiver
 
     /// <summary>Called when a group's old store has no user left.</summary>
     public Action<GroupId>? Replaced { get; init; }
+
+    public required MemoryPressure Memory { get; init; }
 
     public SnapshotReceiver(BackgroundWorker background, ITransport transport, ITimeSource time,
         MaintenanceQueue maintenance, Func<ReplicaApplier, SnapshotInstall> beginInstall, DiskRoom room, ILogger logger)
@@ -125,6 +128,11 @@ internal sealed class SnapshotReceiver
     /// <summary>The new store lies beside the old one until it is whole.</summary>
     private bool HasRoom(GroupId group, long bytes)
     {
+        if (Memory.Level >= MemoryLevel.NearlyFull && group != GroupId.Meta)
+        {
+            NodeLog.SnapshotRefused(_logger, group, "the node is short of memory; raise its memory limit");
+            return false;
+        }
         if (_room.TryFit(bytes)) return true;
         NodeLog.SnapshotRefused(_logger, group,
             $"the snapshot needs {(bytes >> 20) + 1} MiB of free disk space in addition to DiskReserveMebibytes");

@@ -10,11 +10,17 @@ namespace KvStore.Node.Watches;
 /// </summary>
 public sealed class Watch
 {
+    private const int LooksUntakenMax = 2;
+
     private readonly Lock _lock = new();
     private readonly Queue<WatchBatch> _queue = new();
     private readonly IWatchSink _sink;
     private readonly WatchBudget _budget;
     private int _bytes;
+    /// <summary>The consumer has taken every event at or before this revision.</summary>
+    private Revision _taken;
+    /// <summary>The calls of <see cref="TryDiscardStalled"/> that found a piece since the consumer took one.</summary>
+    private int _looksUntaken;
     /// <summary>The sink was told and has not yet found the queue empty.</summary>
     private bool _told;
     /// <summary>The worker found no room and waits to hear of some.</summary>
@@ -34,6 +40,8 @@ public sealed class Watch
 
     /// <summary>The range's newest revision when the watch began.</summary>
     public Revision NewestAtStart { get; internal init; }
+
+    internal WatchBudget Budget => _budget;
 
     /// <summary>The worker's side of it.</summary>
     internal Watcher? Watcher { get; set; }
@@ -74,6 +82,7 @@ public sealed class Watch
                 _told = false;
                 return false;
             }
+            (_taken, _looksUntaken) = (batch.Revision, 0);
             _bytes -= batch.Bytes;
             _budget.Release(batch.Bytes);
             hasRoom = _starved && _bytes <= _budget.BytesPerWatch / 2;
@@ -105,9 +114,42 @@ public sealed class Watch
     {
         lock (_lock)
         {
-            if (_bytes == 0 || (_bytes < _budget.BytesPerWatch && _budget.HasRoom)) return true;
+            if (_bytes == 0 ? !_budget.IsExhausted : _bytes < _budget.BytesPerWatch && _budget.HasRoom) return true;
             _starved = true;
             return false;
+        }
+    }
+
+    /// <summary>
+    /// Returns true once after an exhausted budget has kept events from the empty queue. The consumer has nothing to
+    /// take then, so <see cref="Woken"/> is not called.
+    /// </summary>
+    internal bool TryResumeEmpty()
+    {
+        lock (_lock)
+        {
+            if (!_starved || _bytes > 0 || _closed) return false;
+            _starved = false;
+            return true;
+        }
+    }
+
+    /// <summary>
+    /// Replaces the queue by an error if the consumer has taken nothing during several calls. The watch then ends at
+    /// the last revision that was taken, so that it can be resumed without a gap.
+    /// </summary>
+    internal bool TryDiscardStalled()
+    {
+        lock (_lock)
+        {
+            if (_queue.Count == 0 || ++_looksUntaken <= LooksUntakenMax) return false;
+            _queue.Clear();
+            _budget.Release(_bytes);
+            (_bytes, _closed) = (0, true);
+            // The sink knows that the queue has a piece.
+            _queue.Enqueue(new WatchBatch(WatchBatchKind.Ended, [], _taken,
+                _budget.Interruption("the client has not read the events of this watch for seconds")));
+            return true;
         }
     }
 

@@ -1,3 +1,4 @@
+using KvStore.Node.Memory;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Workers;
@@ -18,6 +19,10 @@ internal sealed class WatchHub : NodeWorker
     private const int FeedPagesATurn = 64;
     private const int CatchUpStepsATurn = 4;
     private const int CatchUpPagesAStep = 4;
+    /// <summary>A node that is short of memory still admits this many watches, because locks need them.</summary>
+    private const int WatchesMaxWhenShort = 1000;
+    /// <summary>The memory of a live watch without events, including its part of a stream.</summary>
+    private const int BytesPerWatch = 2 << 10;
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
     private readonly NodeOptions _options;
@@ -28,7 +33,10 @@ internal sealed class WatchHub : NodeWorker
     /// <summary>Watchers that may read on, each at most once.</summary>
     private readonly Queue<(RangeFeed Feed, Watcher Watcher)> _behind = new();
     private readonly List<(RangeFeed Feed, Watcher Watcher)> _wanting = [];
+    /// <summary>Watches that have ended with events in their queues, which still count against the budget.</summary>
+    private readonly List<Watch> _draining = [];
     private readonly WatchBudget _budget;
+    private readonly MemoryPressure _memory;
     private MonotonicTime _nextTick;
     private long _count;
     private ulong _lastNumber;
@@ -38,22 +46,30 @@ internal sealed class WatchHub : NodeWorker
 
     private enum WorkKind { Add, Wake, Progress, EndAll }
 
-    public WatchHub(NodeOptions options, ITimeSource time, Func<NodeView> view, NodeFailure failure)
+    public WatchHub(NodeOptions options, MemoryPressure memory, ITimeSource time, Func<NodeView> view,
+        NodeFailure failure)
         : base("watch", failure)
     {
-        (_options, _time, _view) = (options, time, view);
+        (_options, _memory, _time, _view) = (options, memory, time, view);
         _inbox = new Inbox<Work>(this);
-        _budget = new WatchBudget(options.WatchQueueBytes, options.WatchQueueBytesMax);
+        _budget = new WatchBudget(options.WatchQueueBytes, options.WatchQueueBytesMax, memory);
     }
 
     /// <summary>Watches that are open on this node.</summary>
     public long Count => Volatile.Read(ref _count);
+
+    public int CountMax => _options.WatchesMax;
+
+    /// <summary>An estimate of the memory of the watches and their queued events.</summary>
+    public long Bytes => Count * BytesPerWatch + _budget.Bytes;
 
     /// <summary>Any thread: begins a watch in a state that was read at a barrier.</summary>
     /// <exception cref="NodeException">The revision is gone or not reached yet, or there are too many
     /// watches.</exception>
     public Watch Open(WatchQuery query, IWatchSink sink, GroupReplica replica, OwnedRange owned)
     {
+        if (_memory.Level >= MemoryLevel.NearlyFull && Count >= WatchesMaxWhenShort)
+            throw new NodeException(_memory.Error("further watches are refused; try again later or on another node"));
         if (Interlocked.Increment(ref _count) > _options.WatchesMax)
         {
             Interlocked.Decrement(ref _count);
@@ -142,7 +158,11 @@ internal sealed class WatchHub : NodeWorker
         foreach (var work in _inbox.Drain()) Do(work, now);
         if (_feeds.Count == 0) return null;
         var isTick = now >= _nextTick;
-        if (isTick) _nextTick = now + TickInterval;
+        if (isTick)
+        {
+            _nextTick = now + TickInterval;
+            ShareBudget();
+        }
         var isDone = true;
         foreach (var feed in _feeds.Values.ToArray())
         {
@@ -287,6 +307,12 @@ internal sealed class WatchHub : NodeWorker
             feed.Detach();
             return false;
         }
+        catch (NodeException noMemory)
+        {
+            if (watcher is null) EndAll(feed, noMemory.Error);
+            else End(feed, watcher, noMemory.Error);
+            return true;
+        }
         catch (RecordDamagedException damage)
         {
             _view().Find(feed.Range.Group)?.ReportDamage(damage);
@@ -347,6 +373,25 @@ internal sealed class WatchHub : NodeWorker
             CompactRevision = compacted,
         };
 
+    /// <summary>
+    /// While the budget is exhausted, it is taken from the consumers that have stopped reading. Afterwards, the watches
+    /// that have waited for it continue.
+    /// </summary>
+    private void ShareBudget()
+    {
+        var isExhausted = _budget.IsExhausted;
+        _draining.RemoveAll(watch => watch.IsEmpty || (isExhausted && watch.TryDiscardStalled()));
+        foreach (var feed in _feeds.Values)
+        {
+            if (isExhausted)
+                foreach (var stalled in feed.Watchers.Where(each => each.Watch.TryDiscardStalled()).ToList())
+                    Forget(feed, stalled);
+            if (_budget.IsExhausted) continue;
+            foreach (var watcher in feed.Watchers)
+                if (watcher.State == WatcherState.Starved && watcher.Watch.TryResumeEmpty()) Enqueue(feed, watcher);
+        }
+    }
+
     private void Tick(RangeFeed feed, MonotonicTime now)
     {
         foreach (var watcher in feed.Watchers)
@@ -384,6 +429,7 @@ internal sealed class WatchHub : NodeWorker
 
     private void End(RangeFeed? feed, Watcher watcher, NodeError error)
     {
+        if (!watcher.Watch.IsEmpty) _draining.Add(watcher.Watch);
         watcher.Watch.Add(
             new WatchBatch(WatchBatchKind.Ended, [],
                 feed is { IsAttached: true } ? feed.PositionOf(watcher) : watcher.Position, error)

@@ -16,6 +16,8 @@ internal sealed class WatchPath(ReplicaRegistry replicas, WatchHub hub, ReadPath
     /// <summary>The number of watches that are open on this node.</summary>
     public long Count => hub.Count;
 
+    public int CountMax => hub.CountMax;
+
     /// <exception cref="NodeException">Why the watch cannot begin here.</exception>
     public async ValueTask<Watch> OpenAsync(WatchQuery query, IWatchSink sink, CancellationToken cancellationToken)
     {

@@ -19,7 +19,7 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
     private readonly int[] _foundEnds = new int[WriteCursor.PageWritesMax];
     private readonly KeyValue[] _values = new KeyValue[WriteCursor.PageWritesMax];
     private int _selectedCount;
-    private int _gatheredBytes;
+    private long _gatheredBytes;
     private int _gatheredEvents;
     /// <summary>
     /// The revision of the write that was looked at last: not known to be whole before one of another revision comes.
@@ -36,6 +36,7 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
     /// <returns>Whether all up to <paramref name="through"/>, a published revision, was delivered.</returns>
     /// <exception cref="SnapshotEndedException">The store is another one now, or the hold on history has
     /// ended.</exception>
+    /// <exception cref="NodeException">The node has no memory for the events of a revision.</exception>
     public bool Step(IWatchMatcher matcher, Revision through, int pagesMax)
     {
         _open = Cursor.Position;
@@ -43,7 +44,10 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
         {
             var more = Cursor.ReadPage(through);
             Select(matcher);
-            if (!Gather(matcher, page < pagesMax ? StepEnd.WhenUnwanted : StepEnd.AtNextBorder)) return false;
+            var goesOn = Gather(matcher, page < pagesMax ? StepEnd.WhenUnwanted : StepEnd.AtNextBorder);
+            // A watcher that waits for its consumer would otherwise keep a page of values outside every budget.
+            _values.AsSpan(0, _selectedCount).Clear();
+            if (!goesOn) return false;
             if (more) continue;
             Deliver(matcher, through);
             return true;
@@ -98,6 +102,7 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
 
     private void Gather(int write, in KeyValue value, int first, int end)
     {
+        _found[first].Watch.Budget.RequireRoomToGather(_gatheredBytes);
         WatchEvent? plain = null, full = null;
         for (var i = first; i < end; i++)
         {

@@ -272,6 +272,15 @@ public sealed record KvStoreServerOptions
         + "nodes has less. Reads continue.", Max = 1 << 20)]
     public int DiskReserveMebibytes { get; init; } = 256;
 
+    /// <summary>
+    /// The node's memory limit in MiB, or 0 for that of the container or the machine. In an embedded node, it limits
+    /// the node's estimate of its own data instead of the whole process.
+    /// </summary>
+    [Setting("The node's memory limit, to which it sizes its budgets. Near the limit, it compacts history early and "
+        + "then refuses writes with `RESOURCE_EXHAUSTED`. Set it if other programs or nodes share the memory.", Min = 0,
+        DefaultText = "the memory of the container or the machine", AllowedText = "0, or 256MiB or more")]
+    public int MemoryMebibytesMax { get; init; }
+
     /// <summary>The memory in MiB for the records of all groups. Records that do not fit stay on disk.</summary>
     [Setting("The memory for the records of all groups, with at least 8MiB per group. It is allocated as records are "
         + "written. Records that do not fit stay on disk.", Min = 16, Max = 1 << 20)]

@@ -1,4 +1,5 @@
 using System.Net;
+using KvStore.Node.Memory;
 using KvStore.Server.Membership;
 using KvStore.Server.Shares;
 using KvStore.StateMachine.Placement;
@@ -139,6 +140,9 @@ public static class KvStoreServerOptionsReader
 
     private static void Validate(KvStoreServerOptions options, SettingReader reader)
     {
+        if (options.MemoryMebibytesMax is > 0 and < MemoryPlan.LimitMebibytesMin)
+            throw reader.Bad(nameof(options.MemoryMebibytesMax),
+                $"expected at least {MemoryPlan.LimitMebibytesMin}MiB, or 0 for the container's or machine's memory");
         if (options.ElectionTimeoutMinMilliseconds < 2 * options.HeartbeatMilliseconds)
             throw reader.Bad(nameof(options.ElectionTimeoutMinMilliseconds),
                 $"expected at least twice HeartbeatMilliseconds ({options.HeartbeatMilliseconds})");

@@ -12,6 +12,7 @@ using KvStore.Server.Etcd.Locking;
 using KvStore.Server.Etcd.Metrics;
 using KvStore.Server.Etcd.Watches;
 using KvStore.Server.Grpc;
+using KvStore.Server.Memory;
 using KvStore.Server.Metrics;
 using KvStore.Server.Routes;
 
@@ -23,7 +24,7 @@ internal sealed class EtcdApi
     /// <param name="native">The native handlers with their authorization, all registered already.</param>
     /// <param name="stopping">Cancelled when the server stops.</param>
     public EtcdApi(KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
-        LocalServices native, DiskSpace disk, ITimeSource time, CancellationToken stopping)
+        LocalServices native, CallsWhenFull whenFull, DiskSpace disk, ITimeSource time, CancellationToken stopping)
     {
         var ports = EtcdPortList.Parse(options.EtcdPorts)!;
         var keyspaces = new EtcdKeyspaces(ranges, ports, access.Gate);
@@ -43,10 +44,12 @@ internal sealed class EtcdApi
         var callers = new EtcdCallers(access.Gate, access.Callers, access.EtcdTokens, keyspaces);
         var passwords =
             new EtcdPasswords(access.Gate, access.Passwords, access.EtcdTokens, native, options.EtcdBcryptCost);
+        var large = new LargeResponses(node.Memory, node.MemoryPlan.ResponseBytes);
         // A service needs no guard of its own if it reaches data only through the guarded native handlers.
         ServerServiceDefinition[] services =
         [
-            inner.Add(relay.Wrap(KV.BindService(new EtcdKvService(native, keyspaces, headers, options.ValueBytesMax)))),
+            inner.Add(relay.Wrap(KV.BindService(
+                new EtcdKvService(native, keyspaces, headers, large, options.ValueBytesMax)))),
             inner.Add(relay.Wrap(Lease.BindService(new EtcdLeaseService(native, keyspaces, revisions, headers)))),
             inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
                 new EtcdWatchService(node, keyspaces, revisions, headers, access.ForWatches, stopping))))),
@@ -60,7 +63,7 @@ internal sealed class EtcdApi
         var calls = new CallMetrics();
         Services =
         [
-            .. services.Select(service =>
+            .. services.Select(whenFull.Wrap).Select(service =>
                 EtcdCalls.Wrap(StreamsEndWithServer.Wrap(UnservableCalls.Wrap(service), stopping), callers, calls)),
         ];
         var methods = new GatewayMethods(Services, new GatewayAdmission(access.Gate, callers));

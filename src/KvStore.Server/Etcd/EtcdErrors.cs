@@ -48,6 +48,8 @@ internal static class EtcdErrors
             (_, ErrorReason.AlreadyExists) => EtcdError.LeaseExists,
             // Clients retry this code, so one that is switched too early resumes after the cut-over.
             (_, ErrorReason.Migrating) => EtcdError.Migrating,
+            // etcd has no such error, so the message keeps the cause and the remedy.
+            (_, ErrorReason.MemoryFull) => null,
             (ErrorCode.Compacted, _) => EtcdError.Compacted,
             (ErrorCode.FutureRevision, _) => EtcdError.FutureRevision,
             (ErrorCode.LeaseNotFound, _) => EtcdError.LeaseNotFound,

@@ -116,6 +116,12 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             RequiresTls = options.Tls == TlsMode.Required,
             EtcdPasswordsWithoutTls = options.EtcdPasswordsWithoutTls,
         };
+        if (node.ReportMemory() is { } memory)
+            answer.Memory = new MemoryStatus
+            {
+                LimitBytes = (ulong)memory.LimitBytes, UsedBytes = (ulong)memory.UsedBytes, Level = (uint)memory.Level,
+                BytesByUse = { memory.Uses.ToDictionary(use => use.Name, use => (ulong)use.Bytes) },
+            };
         foreach (var peer in node.RoundTrips.Peers)
             answer.RoundTripMicroseconds[peer.Node.Value] = (ulong)peer.Smoothed.TotalMicroseconds;
         foreach (var r in status.Replicas)

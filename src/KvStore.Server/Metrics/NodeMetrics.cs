@@ -74,6 +74,7 @@ internal sealed class NodeMetrics : IDisposable
                 + "of `ElectionTimeoutMinMilliseconds`.");
         DescribeReplicas();
         DescribeProcess();
+        MemoryMetrics.Describe(_meter, node);
         BackupMetrics.Describe(_meter, node);
         TransactionMetrics.Describe(_meter, node);
         HandOffMetrics.Describe(_meter, node);
@@ -175,7 +176,7 @@ internal sealed class NodeMetrics : IDisposable
         _meter.CreateObservableCounter("process_cpu_seconds_total", () => Environment.CpuUsage.TotalTime.TotalSeconds,
             description: "User and system CPU time.");
         Gauge("process_resident_memory_bytes", () => Environment.WorkingSet,
-            "Resident memory. Investigate if it approaches the memory of the machine.");
+            "Resident memory. Investigate if it approaches `kvstore_memory_limit_bytes`.");
         var start = (long)(Process.GetCurrentProcess().StartTime.ToUniversalTime() - DateTime.UnixEpoch).TotalSeconds;
         Gauge("process_start_time_seconds", () => start,
             "Start time of the process in Unix time. Investigate if it changes often.");

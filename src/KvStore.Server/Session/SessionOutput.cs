@@ -1,5 +1,6 @@
 using Grpc.Core;
 using KvStore.Node;
+using KvStore.Node.Memory;
 using KvStore.Protocol.Wire;
 using KvStore.StateMachine.Commands;
 
@@ -22,7 +23,7 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     /// Answers that wait for the client's reading; beyond it nothing more is read for this session, from its stream or
     /// for it.
     /// </summary>
-    private const int QueuedBytesMax = 4 << 20;
+    private const int QueuedBytesMax = 4 << 20, QueuedBytesMaxWhenShort = 256 << 10;
     /// <summary>About this size answers are cut into pieces: a piece is no larger, but for its last result.</summary>
     public const int PieceBytesMax = 64 << 10;
     /// <summary>Held answers are written at this size, so that the client reads while more are produced.</summary>
@@ -48,8 +49,12 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
     /// <summary>Whether the client has opened the session for a bulk load.</summary>
     public bool IsBulk { get; init; }
 
+    /// <summary>A node that is short of memory lets fewer answers wait.</summary>
+    public MemoryPressure? Memory { get; init; }
+
     /// <summary>Whether answers may be made: the client takes those that are there.</summary>
-    public bool HasRoom => Volatile.Read(ref _queuedBytes) < QueuedBytesMax;
+    public bool HasRoom => Volatile.Read(ref _queuedBytes)
+        < (Memory?.Level >= MemoryLevel.NearlyFull ? QueuedBytesMaxWhenShort : QueuedBytesMax);
 
     /// <summary>Completes when there was room; others may have taken it since.</summary>
     /// <exception cref="OperationCanceledException">The caller gave up.</exception>

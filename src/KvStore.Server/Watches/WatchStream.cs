@@ -22,6 +22,8 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
 {
     public const int WatchesMax = 10_000;
     private const int UpdatesPerMessageMax = 1024;
+    /// <summary>Only a client that keeps sending requests without reading has this many answers waiting.</summary>
+    private const int AnswersMax = 4 * WatchesMax;
     private readonly Lock _lock = new();
     // Guarded by _lock.
     private readonly Dictionary<ulong, StreamWatch> _watches = [];
@@ -94,6 +96,9 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
                     new NodeError(NodeErrorCode.InvalidArgument, create.WatchId == 0
                         ? "watch_id: 0 is reserved; choose another number"
                         : $"watch_id: {create.WatchId} is already in use on this stream"));
+            if (_answers.Count >= AnswersMax)
+                throw Errors.ToRpc(new NodeError(NodeErrorCode.ResourceExhausted,
+                    $"the client has not read {AnswersMax} responses of this stream; read them first"));
             if (_watches.Count >= WatchesMax)
             {
                 _answers.Enqueue(

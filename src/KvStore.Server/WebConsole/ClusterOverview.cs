@@ -4,7 +4,14 @@ namespace KvStore.Server.WebConsole;
 
 /// <param name="Health">"ready", "not ready" or "down".</param>
 internal sealed record NodeView(ulong Id, string Zone, string Address, string Health, string State, string? Version,
-    ulong? UptimeMs, int Leaders, int Replicas, double? DiskFreeBytes, string Region, RoundTripView[] RoundTrips);
+    ulong? UptimeMs, int Leaders, int Replicas, double? DiskFreeBytes, string Region, RoundTripView[] RoundTrips,
+    MemoryView? Memory);
+
+/// <param name="Level">As in <see cref="MemoryStatus.Level"/>.</param>
+/// <param name="Uses">The largest comes first.</param>
+internal sealed record MemoryView(ulong LimitBytes, ulong UsedBytes, uint Level, MemoryUseView[] Uses);
+
+internal sealed record MemoryUseView(string Name, ulong Bytes);
 
 internal sealed record RoundTripView(ulong Node, double Ms);
 
@@ -66,7 +73,10 @@ internal static class ClusterOverview
         [
             .. report.Status?.RoundTripMicroseconds.OrderBy(peer => peer.Key)
                 .Select(peer => new RoundTripView(peer.Key, peer.Value / 1000.0)) ?? [],
-        ]);
+        ], report.Status?.Memory is { } memory ? ViewOf(memory) : null);
+
+    private static MemoryView ViewOf(MemoryStatus memory) => new(memory.LimitBytes, memory.UsedBytes, memory.Level,
+        [.. from use in memory.BytesByUse orderby use.Value descending select new MemoryUseView(use.Key, use.Value)]);
 
     private static IEnumerable<ActivityView> HandOffs(ListRangesResponse? ranges) =>
         from range in ranges?.Ranges ?? []

@@ -1,3 +1,4 @@
+using KvStore.Node.Memory;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Server.WebConsole;
@@ -60,6 +61,12 @@ internal static class ClusterProblems
         if (report.Max("disk_free_bytes") <= report.Max("disk_reserve_bytes"))
             yield return new(true, $"The disk of node {id} is full.", "Free space or enlarge the volume.",
                 "KvStoreDiskFull");
+        if (status.Memory?.Level >= (uint)MemoryLevel.NearlyFull)
+            yield return new(true, $"Node {id} is short of memory and refuses writes.",
+                "Raise its memory limit, add nodes or delete data.", "KvStoreMemoryFull");
+        else if (status.Memory?.Level == (uint)MemoryLevel.Tight)
+            yield return new(false, $"Node {id} is short of memory and compacts history early.",
+                "Raise its memory limit, add nodes or delete data.", "KvStoreMemoryTight");
         foreach (var replica in status.Replicas.Where(replica => replica.StoppedReason != "" && !replica.Removed))
             yield return new(false, $"The replica of group {replica.GroupId} on node {id} has stopped.",
                 "The cluster rebuilds it. Check the disk with `kvctl replica verify`.", "KvStoreReplicaStopped");

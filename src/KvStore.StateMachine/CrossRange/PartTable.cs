@@ -69,6 +69,9 @@ internal sealed class PartTable(LeaseTable leases, EffectHash hash, EntryContext
     /// <summary>An empty table admits any part, so that every valid request can succeed.</summary>
     public bool HasRoomFor(OpenPart part) => IsEmpty || _bytes + part.Bytes <= BytesMax;
 
+    /// <summary>The size of the open parts. Other threads may read it as an estimate.</summary>
+    public long Bytes => Volatile.Read(ref _bytes);
+
     public void Add(OpenPart part)
     {
         _lastNumber = (ulong)part.Number;

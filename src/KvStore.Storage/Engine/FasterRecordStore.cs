@@ -113,6 +113,9 @@ internal sealed class FasterRecordStore : IRecordStore
     /// <summary>What the log takes of memory, or has as soon as it grows there.</summary>
     internal long MemoryBytes => _store.Log.MemorySizeBytes;
 
+    /// <summary>The part of the log that is in memory.</summary>
+    internal long ResidentBytes => Math.Max(0, _store.Log.TailAddress - _store.Log.HeadAddress);
+
     /// <summary>Buckets of the hash table.</summary>
     internal long HashBuckets => _store.IndexSize;
 

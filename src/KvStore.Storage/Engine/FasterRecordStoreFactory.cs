@@ -45,6 +45,18 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
 
     public IRecordStoreFactory ForFewRecords { get; }
 
+    public long RecordBytes
+    {
+        get
+        {
+            var bytes = ForFewRecords == this ? 0 : ForFewRecords.RecordBytes;
+            lock (_lock)
+                foreach (var opened in _opened)
+                    if (opened.TryGetTarget(out var store) && !store.IsDisposed) bytes += store.ResidentBytes;
+            return bytes;
+        }
+    }
+
     public Action? WhenLogIsQuiet => _pages.WriteHeld;
 
     /// <summary>

@@ -63,23 +63,23 @@ internal sealed class Pins
 
     public void EndAll()
     {
-        lock (_lock) EndWhere(_ => true);
+        lock (_lock)
+        {
+            if (_pins.Count == 0) return;
+            foreach (var pin in _pins) pin.MarkEnded();
+            _pins.Clear();
+            Volatile.Write(ref _ended, _ended + 1);
+        }
     }
 
     public void Release(Pin pin)
     {
-        lock (_lock) EndWhere(p => p == pin);
-    }
-
-    private void EndWhere(Predicate<Pin> condition)
-    {
-        if (_pins.RemoveWhere(pin =>
-            {
-                if (!condition(pin)) return false;
-                pin.MarkEnded();
-                return true;
-            }) > 0)
+        lock (_lock)
+        {
+            if (!_pins.Remove(pin)) return;
+            pin.MarkEnded();
             Volatile.Write(ref _ended, _ended + 1);
+        }
     }
 }
 

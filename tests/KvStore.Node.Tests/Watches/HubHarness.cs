@@ -1,4 +1,5 @@
 using System.Text;
+using KvStore.Node.Memory;
 using KvStore.Node.Replicas;
 using KvStore.Node.Tests.StateMachine;
 using KvStore.Node.Time;
@@ -37,10 +38,11 @@ internal sealed class HubHarness : IDisposable, ITimeSource
             new ReplicaView(RaftRole.Follower, new Term(1), new NodeId(1), new Configuration([new ReplicaId(1)]));
         _replica = new GroupReplica(new GroupId(1), new ReplicaId(1), null!, null!, view, _groups[0].Machine);
         _view = NodeView.Empty.With(_replica, null);
-        Hub = new WatchHub(options, this, () => _view, new NodeFailure(NullLogger.Instance));
+        Hub = new WatchHub(options, Memory, this, () => _view, new NodeFailure(NullLogger.Instance));
     }
 
     public WatchHub Hub { get; }
+    public MemoryPressure Memory { get; } = new(new NodeId(1));
     public GroupReplica Replica => _replica;
     public MonotonicTime Now { get; set; } = new(1_000_000_000_000);
     /// <summary>Every write, in order.</summary>

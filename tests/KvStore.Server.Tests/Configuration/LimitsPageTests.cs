@@ -62,7 +62,8 @@ public sealed class LimitsPageTests
             $"{Count(LockLimits.ValueBytesMax)} bytes", Invalid);
         yield return ("Waiting claims per lock", Count(LockLimits.WaitingMax), Exhausted);
         yield return ("Size of all locks per group", Size(LockLimits.TableBytesMax), Exhausted);
-        yield return ("Watches per stream", Count(WatchStream.WatchesMax), Exhausted);
+        yield return ("Watches per stream",
+            $"{Count(WatchStream.WatchesMax)}, or {Count(node.WatchesMax / 2)} through the etcd API", Exhausted);
         yield return ("Watches per node", Count(node.WatchesMax), Exhausted);
         yield return ("Queued watch events per node",
             Size(node.WatchQueueBytesMax), "Slow watches catch up from the history later.");

@@ -18,7 +18,7 @@ internal static class SimulateCommand
     private const string Help = """
         usage: simulate [--seed N [--trace | --shrink]] [--runs N] [--hours H] [--minutes M] [--from SEED]
                         [--workload NAME[,NAME]] [--seconds S] [--clients C] [--without FAULTS] [--one-machine]
-                        [--spare-nodes] [--commits N] [--move-ranges] [--regions] [--policies]
+                        [--spare-nodes] [--commits N] [--move-ranges] [--regions] [--policies] [--faults NAMES]
                simulate metamorphic [--help]
           --seed N        runs one seed; --trace prints a readable log of every event
           --shrink        minimizes a failing seed: less time, fewer faults and fewer clients
@@ -31,6 +31,7 @@ internal static class SimulateCommand
           --seconds S     sets the simulated seconds under faults (default: 150)
           --clients C     sets the number of clients
           --without F     omits planned faults by number, such as 3,5-9
+          --faults NAMES  plans only these kinds of faults, such as memory,kill
           --one-machine   gives all nodes the address of one machine
           --spare-nodes   uses four to six nodes that join, leave and lose disks, with three replicas per group
           --move-ranges   splits, moves and merges ranges at random; clients keep stale maps
@@ -60,7 +61,7 @@ internal static class SimulateCommand
                 return 0;
             }
             return (int)Run(new Arguments(args,
-                ["seed", "runs", "from", "minutes", "hours", "workload", "seconds", "clients", "without", "plant",
+                ["seed", "runs", "from", "minutes", "hours", "workload", "seconds", "clients", "without", "plant", "faults",
                     "plants", "world", "commits"],
                 ["trace", "shrink", "one-machine", "spare-nodes", "move-ranges", "regions", "policies",
                     "large-cluster"]), output);
@@ -136,6 +137,7 @@ internal static class SimulateCommand
         {
             Trace = arguments.Has("trace") ? output : null, Workload = arguments.Text("workload"),
             Clients = (int?)arguments.Number("clients", 1, 1000), OnOneMachine = arguments.Has("one-machine"),
+            OnlyFaults = arguments.Text("faults")?.Split(',') ?? [],
             HasSpareNodes = arguments.Has("spare-nodes"), ChangesPolicies = arguments.Has("policies"),
             MovesRanges = arguments.Has("move-ranges") || arguments.Has("policies"),
             HasRegions = arguments.Has("regions") || arguments.Has("policies"),

@@ -23,5 +23,5 @@ internal static class FaultList
 
     /// <summary>The faults that a world can name. Only a named fault takes a disk's whole reserve at once.</summary>
     public static IEnumerable<IFault> Nameable =>
-        [.. All, .. AcrossGroups, .. AcrossRegions, new DiskFull("no-space", roomMax: 4096)];
+        [.. All, .. AcrossGroups, .. AcrossRegions, new DiskFull("no-space", roomMax: 4096), new ShortOfMemory()];
 }

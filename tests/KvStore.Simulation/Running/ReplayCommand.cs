@@ -16,6 +16,7 @@ internal static class ReplayCommand
         if (options.Clients is { } clients) text.Append(CultureInfo.InvariantCulture, $" --clients {clients}");
         if (options.WithoutFaults.Count > 0)
             text.Append(CultureInfo.InvariantCulture, $" --without {NumberRanges.Format(options.WithoutFaults)}");
+        if (options.OnlyFaults.Count > 0) text.Append(" --faults ").AppendJoin(',', options.OnlyFaults);
         if (options.OnOneMachine) text.Append(" --one-machine");
         if (options.HasSpareNodes) text.Append(" --spare-nodes");
         if (options.MovesRanges) text.Append(" --move-ranges");

@@ -4,6 +4,7 @@ using KvStore.Etcd;
 using KvStore.Etcd.Translation;
 using KvStore.Etcd.V3;
 using KvStore.Server.Grpc;
+using KvStore.Server.Memory;
 using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Etcd.Keys;
@@ -11,11 +12,11 @@ namespace KvStore.Server.Etcd.Keys;
 /// <summary>Implements etcdserverpb.KV. Each write is one call of a native handler, and so one log entry.</summary>
 /// <param name="requestBytesMax">The size limit of a request that may write.</param>
 internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspaces, EtcdHeaders headers,
-    int requestBytesMax) : KV.KVBase
+    LargeResponses large, int requestBytesMax) : KV.KVBase
 {
     private const string Service = "kvstore.v1.Kv";
 
-    private readonly EtcdRanges _ranges = new(native, headers);
+    private readonly EtcdRanges _ranges = new(native, headers, large);
     private readonly UnaryServerMethod<Native.PutRequest, Native.PutResponse> _put =
         native.Unary<Native.PutRequest, Native.PutResponse>(Service, "Put");
     private readonly UnaryServerMethod<Native.DeleteRequest, Native.DeleteResponse> _delete =
@@ -110,7 +111,11 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
             throw EtcdError.NoSpace.ToException();
         var transaction = TxnTranslation.ToNative(request);
         transaction.Keyspace = keyspace.Name;
+        var mayBeLarge = TxnTranslation.Contains(request, ReturnsInterval);
+        if (mayBeLarge) large.RequireRoom();
         var result = await _transaction(transaction, context).ConfigureAwait(false);
+        if (mayBeLarge && result.CalculateSize() is >= LargeResponses.BytesMin and var bytes)
+            large.Hold(context, bytes);
         var response = TxnTranslation.ToResponse(request, result);
         response.Header = headers.Of(keyspace, (long)result.Revision);
         return response;
@@ -126,7 +131,7 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
         {
             context.CancellationToken.ThrowIfCancellationRequested();
             var revision = (long)(await _history(newest, context).ConfigureAwait(false)).Header.Revision;
-            var transaction = new ReadOnlyTxn(_ranges, keyspace, revision, context);
+            var transaction = new ReadOnlyTxn(_ranges, large, keyspace, revision, context);
             if (await transaction.TryRunAsync(request).ConfigureAwait(false) is not { } response) continue;
             response.Header = headers.Of(keyspace, revision);
             return response;
@@ -137,6 +142,10 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
     {
         if (request.CalculateSize() > requestBytesMax) throw EtcdError.RequestTooLarge.ToException();
     }
+
+    private static bool ReturnsInterval(RequestOp operation) => operation
+        is { RequestRange.RangeEnd.IsEmpty: false }
+        or { RequestDeleteRange: { PrevKv: true, RangeEnd.IsEmpty: false } };
 
     private static TxnRequest Only(RequestOp operation) => new() { Success = { operation } };
 }

@@ -2,12 +2,13 @@ using Grpc.Core;
 using KvStore.Etcd.Translation;
 using KvStore.Etcd.V3;
 using KvStore.Server.Grpc;
+using KvStore.Server.Memory;
 using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Etcd.Keys;
 
 /// <summary>Serves etcd's Range with a native get, or with the pages of a native scan at one revision.</summary>
-internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
+internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers, LargeResponses large)
 {
     /// <summary>A response is built in memory, and a keyspace can be much larger than the memory.</summary>
     private const long ResponseBytesMax = 1L << 30;
@@ -77,8 +78,12 @@ internal sealed class EtcdRanges(LocalServices native, EtcdHeaders headers)
         long bytes = 0;
         await foreach (var part in PagesAsync(keyspace, request, JoinedPageBytes, context).ConfigureAwait(false))
         {
+            var before = bytes;
             foreach (var entry in part.Kvs) bytes += EntryOverheadBytes + entry.Key.Length + entry.Value.Length;
             CheckSize(bytes);
+            if (bytes >= LargeResponses.BytesMin) large.Hold(context, bytes - before);
+            // Only the last page has a header.
+            if (part.Header is null) large.RequireRoom();
             if (joined is null) joined = part;
             else joined.MergeFrom(part);
         }

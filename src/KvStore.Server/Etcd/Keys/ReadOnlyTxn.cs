@@ -2,13 +2,15 @@ using Grpc.Core;
 using KvStore.Etcd;
 using KvStore.Etcd.Translation;
 using KvStore.Etcd.V3;
+using KvStore.Server.Memory;
 using Native = KvStore.Protocol.V1;
 
 namespace KvStore.Server.Etcd.Keys;
 
 /// <summary>Runs a Txn that only reads as a series of reads at one revision, without a log entry.</summary>
 /// <param name="revision">A committed revision.</param>
-internal sealed class ReadOnlyTxn(EtcdRanges ranges, EtcdKeyspace keyspace, long revision, ServerCallContext context)
+internal sealed class ReadOnlyTxn(EtcdRanges ranges, LargeResponses large, EtcdKeyspace keyspace, long revision,
+    ServerCallContext context)
 {
     private long _bytes;
 
@@ -35,11 +37,17 @@ internal sealed class ReadOnlyTxn(EtcdRanges ranges, EtcdKeyspace keyspace, long
         }
         foreach (var operation in response.Succeeded ? request.Success : request.Failure)
         {
+            if (_bytes >= LargeResponses.BytesMin) large.RequireRoom();
             var result = operation.RequestTxn is { } nested
                 ? new ResponseOp { ResponseTxn = await TryRunAsync(nested).ConfigureAwait(false) }
                 : new ResponseOp { ResponseRange = await TryReadAsync(operation.RequestRange).ConfigureAwait(false) };
             if (result.ResponseCase == ResponseOp.ResponseOneofCase.None) return null;
-            EtcdRanges.CheckSize(_bytes += result.ResponseRange?.CalculateSize() ?? 0);
+            var bytes = result.ResponseRange?.CalculateSize() ?? 0;
+            EtcdRanges.CheckSize(_bytes += bytes);
+            // A large interval has been counted while it was read.
+            if (_bytes >= LargeResponses.BytesMin
+                && (bytes < LargeResponses.BytesMin || operation.RequestRange.RangeEnd.IsEmpty))
+                large.Hold(context, bytes);
             response.Responses.Add(result);
         }
         return response;

@@ -24,7 +24,8 @@ internal sealed class EtcdWatchService(KvNode node, EtcdKeyspaces keyspaces, Etc
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
         try
         {
-            await new EtcdWatchStream(keyspace, requests, headers, access, responseStream)
+            // An etcd client has all its watches on one stream, but it must leave some of the node's to other clients.
+            await new EtcdWatchStream(keyspace, requests, headers, access, responseStream, node.Watches.CountMax / 2)
                 .RunAsync(requestStream, ended.Token).ConfigureAwait(false);
         }
         catch (NodeException e) when (EtcdError.NoLeader.Matches(EtcdErrors.Translate(e.Error, context))

@@ -16,7 +16,7 @@ namespace KvStore.Server.Etcd.Watches;
 /// </summary>
 /// <param name="access">Null if authorization is off.</param>
 internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests requests, EtcdHeaders headers,
-    WatchAccess? access, IServerStreamWriter<WatchResponse> responses)
+    WatchAccess? access, IServerStreamWriter<WatchResponse> responses, int watchesMax)
 {
     /// <summary>The id in a refusal, and in the answer to a progress request.</summary>
     private const long NoWatch = -1;
@@ -144,7 +144,11 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
 
     private string? RefusalOf(WatchCreateRequest request) =>
         request.WatchId != 0 && _watches.ContainsKey(request.WatchId)
-            ? "mvcc: duplicate watch ID provided on the WatchStream" : null;
+            ? "mvcc: duplicate watch ID provided on the WatchStream"
+        : _watches.Count >= watchesMax
+            ? WatchRequests.ReasonOf(new Status(StatusCode.ResourceExhausted,
+                $"etcdserver: the stream has reached its limit of {watchesMax} watches"))
+        : null;
 
     private long NextId()
     {

@@ -38,20 +38,30 @@ function chartCard({ title, summary, svg }) {
 function nodesCard(nodes) {
   const sorted = nodes.toSorted((a, b) => locationOf(a).localeCompare(locationOf(b)) || a.id - b.id);
   return card("Nodes", table(
-    ["Location", "Node", "Status", "Address", "Release", ">Uptime", ">Leads", ">Free disk", ">Round trip"],
+    ["Location", "Node", "Status", "Address", "Release", ">Uptime", ">Leads", ">Memory", ">Free disk", ">Round trip"],
     sorted.map((node, index) => [
       index > 0 && locationOf(node) === locationOf(sorted[index - 1] ?? node) ? "" : visible(locationOf(node)) || "–",
       h("span", `node node-${node.id % 6}`, `${node.id}`),
       h("span", `chip ${{ ready: "good", down: "critical" }[node.health] ?? "warning"}`,
         node.state === "active" ? node.health : `${node.health}, ${node.state}`),
       visible(node.address), node.version ?? "–", duration(node.uptimeMs), `${node.leaders} of ${node.replicas}`,
-      size(node.diskFreeBytes), roundTripOf(node),
+      memoryOf(node), size(node.diskFreeBytes), roundTripOf(node),
     ])));
 }
 
 /** @param {NodeInfo} node */
 function locationOf({ region, zone }) {
   return [region, zone].filter(name => name).join(" / ");
+}
+
+/**
+ * Shows the used memory and the limit. The tooltip lists the uses.
+ * @param {NodeInfo} node
+ */
+function memoryOf({ memory }) {
+  if (!memory) return "–";
+  return h("span", { title: memory.uses.map(({ name, bytes }) => `${name}: ${size(bytes)}`).join("\n") },
+    `${size(memory.usedBytes)} of ${size(memory.limitBytes)}`);
 }
 
 /**

@@ -12,8 +12,9 @@ interface Problem { isCritical: boolean; text: string; remedy: string; runbook: 
 interface NodeInfo {
   id: number; zone: string; address: string; health: string; state: string; version: string | null;
   uptimeMs: number | null; leaders: number; replicas: number; diskFreeBytes: number | null;
-  region: string; roundTrips: { node: number; ms: number }[];
+  region: string; roundTrips: { node: number; ms: number }[]; memory: NodeMemory | null;
 }
+interface NodeMemory { limitBytes: number; usedBytes: number; level: number; uses: { name: string; bytes: number }[] }
 interface Replica { node: number; role: string; lag: number | null }
 interface Group { id: number; leader: number | null; keys: number | null; replicas: Replica[] }
 interface Overview {

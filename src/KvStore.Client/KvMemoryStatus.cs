@@ -1,0 +1,32 @@
+using System.Collections.ObjectModel;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client;
+
+/// <summary>The memory that a node reports.</summary>
+public sealed class KvMemoryStatus
+{
+    /// <summary>The setting <c>MemoryMebibytesMax</c>, or the memory of the node's container or machine.</summary>
+    public long LimitBytes { get; init; }
+
+    /// <summary>
+    /// The resident memory of the node's process. An embedded node with its own limit reports the sum of its uses.
+    /// </summary>
+    public long UsedBytes { get; init; }
+
+    /// <summary>How short the node is of memory.</summary>
+    public KvMemoryLevel Level { get; init; }
+
+    /// <summary>
+    /// Estimates in bytes for <c>records</c>, <c>index</c>, <c>watches</c>, <c>sessions</c>, <c>leases</c> (with
+    /// locks), <c>transactions</c>, <c>queues</c> and <c>other</c>. Later releases may add uses.
+    /// </summary>
+    public IReadOnlyDictionary<string, long> BytesByUse { get; init; } = ReadOnlyDictionary<string, long>.Empty;
+
+    internal static KvMemoryStatus From(MemoryStatus memory) => new()
+    {
+        LimitBytes = (long)memory.LimitBytes, UsedBytes = (long)memory.UsedBytes,
+        Level = (KvMemoryLevel)Math.Min(memory.Level, (uint)KvMemoryLevel.Full),
+        BytesByUse = memory.BytesByUse.ToDictionary(use => use.Key, use => (long)use.Value),
+    };
+}

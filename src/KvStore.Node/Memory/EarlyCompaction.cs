@@ -1,0 +1,41 @@
+using KvStore.Raft;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Memory;
+
+/// <summary>
+/// Decides, on a leader, how much of one range's history is given up while a voter is short of memory. The newest
+/// seconds are always retained, so that running transactions and reconnecting watchers can finish.
+/// </summary>
+internal sealed class EarlyCompaction
+{
+    /// <summary>Less history would free too little to justify the failure of a reader.</summary>
+    private const long HistoryBytesMin = 256 << 10;
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan KeptWhenTight = TimeSpan.FromSeconds(30), KeptWhenFull = TimeSpan.FromSeconds(3);
+    /// <summary>A shortage that slow watchers have caused is over by then.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    /// <summary>The newest revision at each of the recent seconds, oldest first.</summary>
+    private readonly List<(MonotonicTime Time, Revision Revision)> _samples = [];
+    private MonotonicTime? _shortSince;
+
+    /// <summary>Returns the revision up to which the range is to be compacted now, or null.</summary>
+    public Revision? Next(RangeReader store, MemoryLevel level, MonotonicTime now)
+    {
+        if (_samples.Count > 0 && now - _samples[^1].Time < Interval) return null;
+        _samples.Add((now, store.Revision));
+        while (_samples.Count > 1 && now - _samples[1].Time >= KeptWhenTight) _samples.RemoveAt(0);
+        _shortSince = level == MemoryLevel.Normal ? null : _shortSince ?? now;
+        if (_shortSince is not { } since || store.HistoryBytes < HistoryBytesMin) return null;
+        if (level == MemoryLevel.Tight && now - since < Patience) return null;
+        var old = NewestBefore(now, level == MemoryLevel.Tight ? KeptWhenTight : KeptWhenFull);
+        var compacted = store.CompactRevision;
+        if (old <= compacted) return null;
+        // While nothing is refused yet, each step gives up only half, because that may be enough.
+        return level == MemoryLevel.Tight ? new Revision(old.Value - (old.Value - compacted.Value) / 2) : old;
+    }
+
+    private Revision NewestBefore(MonotonicTime now, TimeSpan age) =>
+        _samples.FindLast(sample => now - sample.Time >= age).Revision;
+}

@@ -1,0 +1,73 @@
+using KvStore.Node.Consensus;
+using KvStore.Node.Disk;
+using KvStore.Node.Peer;
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine.Protos.Commands;
+using Case = KvStore.StateMachine.Protos.Commands.GroupCommand.CommandOneofCase;
+
+namespace KvStore.Node.Memory;
+
+/// <summary>
+/// Protects the replica of a group that has the least memory left. Every replica applies what the leader admits, so
+/// each message carries its sender's level, and the leader follows the highest level among the voters. The meta group
+/// is exempt, because it is small and administration needs it. Owned by the group's loop.
+/// </summary>
+internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, DriverServices services)
+{
+    /// <summary>A follower that lacks more committed entries than this is catching up.</summary>
+    private const ulong LagEntriesMax = 64;
+
+    /// <summary>The members that are short of memory, with the time of their last report.</summary>
+    private readonly SortedDictionary<ReplicaId, (MemoryLevel Level, MonotonicTime At)> _short = [];
+
+    public void Observe(RaftMessage decoded, GroupMessage message, MonotonicTime now)
+    {
+        if (message.MemoryLevel != 0) _short[decoded.From] = (LevelOf(message.MemoryLevel), now);
+        else if (_short.Count > 0) _short.Remove(decoded.From);
+        if (decoded.Kind == MessageKind.Heartbeat && decoded.Term >= raft.Term)
+            replica.GroupMemoryLevel = LevelOf(message.GroupMemoryLevel);
+    }
+
+    /// <summary>
+    /// Whether the message's entries may store data that this replica has no memory for. That is the case if the leader
+    /// admitted them long ago, or if it ignores this replica's level, as it does for a learner and in earlier releases.
+    /// Otherwise the entries are needed, because they delete keys, compact history and renew leases.
+    /// </summary>
+    public bool HasNoRoomFor(RaftMessage message) =>
+        services.Memory.Level == MemoryLevel.Full && replica.Group != GroupId.Meta
+        && (replica.GroupMemoryLevel < MemoryLevel.NearlyFull
+            || message.Commit.Value > raft.LastIndex.Value + LagEntriesMax);
+
+    /// <summary>On a leader, sets the group's level and rejects the proposals that a voter has no memory for.</summary>
+    public void RefuseGrowth(ProposalQueue proposals, MonotonicTime now)
+    {
+        if (raft.Role != RaftRole.Leader || replica.Group == GroupId.Meta) return;
+        var (node, level) = (services.Options.Id, services.Memory.Level);
+        if (_short.Count > 0)
+            foreach (var (member, report) in _short)
+            {
+                // New writes do not reach a voter that is unresponsive.
+                if (report.Level > level && now - report.At < services.Options.ElectionTimeoutMax
+                    && raft.Configuration.IsVoter(member))
+                    (node, level) = (services.Addresses.NodeOf(replica.Group, member), report.Level);
+            }
+        if (replica.GroupMemoryLevel != level) replica.GroupMemoryLevel = level;
+        if (level < MemoryLevel.NearlyFull || proposals.IsEmpty) return;
+        proposals.Refuse(
+            MemoryPressure.Error(node, "writes that store data are refused, but reads and deletions are still served; "
+                + "try again later, delete data, or raise the node's memory limit"),
+            static batch => !batch.Commands.StoresValues, StoresNoData);
+    }
+
+    /// <summary>The commands that a nearly full disk permits, and those of backups and administration.</summary>
+    private static bool StoresNoData(GroupCommand command) => command.CommandCase switch
+    {
+        Case.CreateRange or Case.CompareHash or Case.SetKeyspaceQuota or Case.StartAbove => true,
+        Case.HoldHistory or Case.HoldSnapshot => true,
+        Case.HandOffStep => command.HandOffStep.Stage is null,
+        _ => ReserveRules.Permits(DiskLevel.NearlyFull, command),
+    };
+
+    private static MemoryLevel LevelOf(uint number) => (MemoryLevel)Math.Min(number, (uint)MemoryLevel.Full);
+}

@@ -1,0 +1,15 @@
+namespace KvStore.Node.Memory;
+
+/// <summary>The memory of the process that hosts a node. Thread-safe.</summary>
+internal interface IMemoryGauge
+{
+    long LimitBytes { get; }
+
+    long ResidentBytes { get; }
+
+    /// <summary>The used fraction of the limit, including garbage. The process is killed at 1.</summary>
+    double Fill { get; }
+
+    /// <summary>Collects all garbage and returns its memory to the operating system. It pauses the process.</summary>
+    void Reclaim();
+}

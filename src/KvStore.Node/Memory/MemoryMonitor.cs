@@ -1,0 +1,112 @@
+using KvStore.Node.Time;
+using KvStore.Node.Workers;
+using KvStore.Raft;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Node.Memory;
+
+/// <summary>
+/// Samples the memory of the process and sets the node's level. Garbage must not cause refusals, so the level rises
+/// only after a collection. A collection starts at a margin above the next level's threshold, so the process must
+/// allocate that margin between two collections however close its live data is to the threshold.
+/// </summary>
+internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryPressure pressure,
+    Func<List<MemoryUse>> estimate, ITimeSource time, NodeFailure failure, ILogger logger)
+    : NodeWorker("memory", failure)
+{
+    private const double Tight = 0.70, NearlyFull = 0.80, Full = 0.88, Margin = 0.04;
+    /// <summary>The growth that the interval between two samples allows for.</summary>
+    private const double BytesPerSecondMax = 2e9;
+    /// <summary>Collections that only look for an improvement take at most one part in this many of the time.</summary>
+    private const int PauseRatio = 50;
+    private const double IntervalSecondsMin = 0.01, IntervalSecondsMax = 1;
+    private const double RetrySecondsMaxWhileRefusing = 4, RetrySecondsMax = 32;
+
+    /// <summary>The level according to the gauge alone.</summary>
+    private MemoryLevel _level;
+    private double _reclaimAtFill = Tight + Margin;
+    private MonotonicTime _reclaimAtTime;
+    private double _retrySeconds;
+
+    /// <summary>Thread-safe.</summary>
+    public MemoryReport Report()
+    {
+        var uses = estimate();
+        var known = uses.Sum(use => use.Bytes);
+        var used = plan.IsPartOfProcess ? known : gauge.ResidentBytes;
+        uses.Add(new("other", Math.Max(0, used - known)));
+        return new MemoryReport(plan.LimitBytes, used, pressure.Level, uses);
+    }
+
+    protected override MonotonicTime? Turn()
+    {
+        var fill = gauge.Fill;
+        if (LevelOf(fill) < _level) SetLevel(fill);
+        else if (fill >= _reclaimAtFill || (_level > MemoryLevel.Normal && time.Now >= _reclaimAtTime))
+            fill = Reclaim();
+        var own = plan.IsPartOfProcess
+            ? LevelOf((double)estimate().Sum(use => use.Bytes) / plan.LimitBytes) : MemoryLevel.Normal;
+        Publish(own > _level ? own : _level);
+        var seconds = (_reclaimAtFill - fill) * plan.LimitBytes / BytesPerSecondMax;
+        return time.Now + TimeSpan.FromSeconds(Math.Clamp(seconds, IntervalSecondsMin, IntervalSecondsMax));
+    }
+
+    /// <summary>Nobody waits for this worker.</summary>
+    protected override void Abandon(NodeError error)
+    {
+    }
+
+    /// <summary>Returns the fill without garbage.</summary>
+    private double Reclaim()
+    {
+        var (began, before) = (time.Now, _level);
+        gauge.Reclaim();
+        var (now, fill) = (time.Now, gauge.Fill);
+        SetLevel(fill);
+        _retrySeconds = _level != before ? 1
+            : Math.Clamp(2 * _retrySeconds, 1,
+                _level == MemoryLevel.Tight ? RetrySecondsMax : RetrySecondsMaxWhileRefusing);
+        _reclaimAtTime = now + TimeSpan.FromSeconds(Math.Max(_retrySeconds, (now - began).TotalSeconds * PauseRatio));
+        return fill;
+    }
+
+    private void SetLevel(double fill)
+    {
+        _level = LevelOf(fill);
+        _reclaimAtFill = _level switch
+        {
+            MemoryLevel.Normal => Tight + Margin,
+            MemoryLevel.Tight => NearlyFull + Margin,
+            MemoryLevel.NearlyFull => Full + Margin,
+            _ => fill + Margin / 2,
+        };
+    }
+
+    private static MemoryLevel LevelOf(double fill) => fill switch
+    {
+        >= Full => MemoryLevel.Full,
+        >= NearlyFull => MemoryLevel.NearlyFull,
+        >= Tight => MemoryLevel.Tight,
+        _ => MemoryLevel.Normal,
+    };
+
+    private void Publish(MemoryLevel level)
+    {
+        if (level == pressure.Level) return;
+        pressure.Level = level;
+        var report = Report();
+        var (used, limit) = (report.UsedBytes >> 20, report.LimitBytes >> 20);
+        if (level == MemoryLevel.Normal)
+        {
+            MemoryLog.Recovered(logger, used, limit);
+            return;
+        }
+        var uses = string.Join(", ", report.Uses.Select(use => $"{use.Name} {use.Bytes >> 20}"));
+        MemoryLog.Short(logger, used, limit, uses, level switch
+        {
+            MemoryLevel.Tight => "compacts history early",
+            MemoryLevel.NearlyFull => "refuses writes that store data",
+            _ => "refuses writes that store data, and limits concurrent calls",
+        });
+    }
+}

@@ -1,0 +1,28 @@
+using KvStore.Node.Replicas;
+using KvStore.Node.Watches;
+using KvStore.StateMachine;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Memory;
+
+/// <summary>Estimates a node's memory by use from the counters of its parts. Thread-safe.</summary>
+internal sealed class MemoryUses(Func<NodeView> view, IRecordStoreFactory stores, WatchHub watches)
+{
+    private const long IndexBytesPerKey = 120;
+
+    public List<MemoryUse> Estimate()
+    {
+        var replicas = view().Replicas.ToList();
+        var machines = replicas.Select(replica => replica.Machine).OfType<GroupStateMachine>().ToList();
+        return
+        [
+            new("records", stores.RecordBytes),
+            new("index", machines.Sum(machine => machine.Owned.All.Sum(range => range.Store.Keys)) * IndexBytesPerKey),
+            new("watches", watches.Bytes),
+            new("sessions", machines.Sum(machine => machine.SessionBytes)),
+            new("leases", machines.Sum(machine => machine.Leases.Bytes + machine.Locks.Bytes)),
+            new("transactions", machines.Sum(machine => machine.Parts.Bytes)),
+            new("queues", replicas.Sum(replica => replica.QueuedBytes)),
+        ];
+    }
+}

@@ -1,0 +1,60 @@
+using System.Globalization;
+
+namespace KvStore.Server.Memory;
+
+/// <summary>Reads the memory that Linux allows this process from <c>/proc</c> and the cgroup file system.</summary>
+/// <param name="root">The root of the file system. Tests replace it.</param>
+internal sealed class ContainerMemory(string root = "/")
+{
+    /// <summary>The machine's memory, or null on other systems.</summary>
+    public long? MachineBytes => Lines("proc/meminfo")
+        .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        .Select(words => words is ["MemTotal:", var kibibytes, ..] ? Parse(kibibytes) << 10 : null).Max();
+
+    /// <summary>The lowest limit of the process's cgroup and its ancestors, or null if that is no limit.</summary>
+    public long? LimitBytes =>
+        LimitFiles().SelectMany(Lines).Select(Parse).Min() is { } limit && !(limit >= MachineBytes) ? limit : null;
+
+    /// <summary>
+    /// A container without a cgroup namespace sees the host's path, but has its own cgroup mounted as the root. The
+    /// walk up to the root covers that case.
+    /// </summary>
+    private IEnumerable<string> LimitFiles()
+    {
+        foreach (var line in Lines("proc/self/cgroup"))
+        {
+            if (line.Split(':', 3) is not [_, var controllers, var path]) continue;
+            var isUnified = controllers.Length == 0;
+            if (!isUnified && !controllers.Split(',').Contains("memory")) continue;
+            var names = path.Split('/', StringSplitOptions.RemoveEmptyEntries);
+            for (var depth = 0; depth <= names.Length; depth++)
+            {
+                var group = string.Join('/', names[..depth]);
+                if (isUnified)
+                {
+                    yield return $"sys/fs/cgroup/{group}/memory.max";
+                    yield return $"sys/fs/cgroup/{group}/memory.high";
+                }
+                else yield return $"sys/fs/cgroup/memory/{group}/memory.limit_in_bytes";
+            }
+        }
+    }
+
+    private string[] Lines(string file)
+    {
+        try
+        {
+            var path = Path.Join(root, file);
+            return File.Exists(path) ? File.ReadAllLines(path) : [];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A sandbox may hide the file. The node logs the limit that it uses.
+            return [];
+        }
+    }
+
+    /// <summary>Returns null for <c>max</c>.</summary>
+    private static long? Parse(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var bytes) && bytes > 0 ? bytes : null;
+}

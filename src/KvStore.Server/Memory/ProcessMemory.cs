@@ -1,0 +1,55 @@
+using KvStore.Node.Memory;
+
+namespace KvStore.Server.Memory;
+
+/// <summary>
+/// Measures this process against two limits: the resident memory at which the kernel kills it, and the heap size at
+/// which .NET throws <see cref="OutOfMemoryException"/>.
+/// </summary>
+internal sealed class ProcessMemory : IMemoryGauge
+{
+    private readonly long _heapBytesMax = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    /// <param name="limitBytes">A limit for the whole process, in addition to those of the system.</param>
+    private ProcessMemory(long? limitBytes)
+    {
+        var system = new ContainerMemory();
+        // In a container, .NET limits the heap to 75% by default.
+        var bySystem = Math.Min(system.LimitBytes ?? system.MachineBytes ?? _heapBytesMax, _heapBytesMax / 3 * 4 + 4);
+        LimitBytes = Math.Min(limitBytes ?? bySystem, bySystem);
+    }
+
+    public long LimitBytes { get; }
+
+    public long ResidentBytes => Environment.WorkingSet;
+
+    public double Fill => Math.Max((double)ResidentBytes / LimitBytes,
+        (double)GC.GetTotalMemory(forceFullCollection: false) / _heapBytesMax);
+
+    /// <summary>Measures the process of an application, whose garbage collector settings stay as they are.</summary>
+    public static ProcessMemory OfApplication() => new(limitBytes: null);
+
+    /// <summary>
+    /// Measures the server program, and limits its heap to 90% of a configured limit or a container's. The 75% that
+    /// .NET chooses would leave memory unused, and without any limit the heap keeps more garbage.
+    /// </summary>
+    /// <param name="mebibytesMax">The setting, or 0.</param>
+    public static ProcessMemory OfProgram(int mebibytesMax)
+    {
+        long? configured = mebibytesMax > 0 ? (long)mebibytesMax << 20 : null;
+        var limit = ((long?[])[configured, new ContainerMemory().LimitBytes]).Min();
+        if (limit >= (long)MemoryPlan.LimitMebibytesMin << 20 && !IsHeapLimitConfigured())
+        {
+            AppContext.SetData("GCHeapHardLimit", (ulong)limit.Value / 10 * 9);
+            GC.RefreshMemoryLimit();
+        }
+        return new ProcessMemory(configured);
+    }
+
+    public void Reclaim() =>
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+
+    private static bool IsHeapLimitConfigured() => Environment.GetEnvironmentVariables().Keys.Cast<string>()
+        .Any(name => name.StartsWith("DOTNET_GCHeapHardLimit", StringComparison.Ordinal)
+            || name.StartsWith("COMPlus_GCHeapHardLimit", StringComparison.Ordinal));
+}

@@ -1,0 +1,21 @@
+using System.Diagnostics.Metrics;
+using KvStore.Node;
+
+namespace KvStore.Server.Metrics;
+
+/// <summary>The metrics of the node's memory limit.</summary>
+internal static class MemoryMetrics
+{
+    public static void Describe(Meter meter, KvNode node)
+    {
+        meter.CreateObservableGauge("kvstore_memory_limit_bytes", () => node.MemoryPlan.LimitBytes,
+            description: "The node's memory limit: `MemoryMebibytesMax`, or that of its container or machine.");
+        meter.CreateObservableGauge("kvstore_memory_used_bytes",
+            () => (node.ReportMemory()?.Uses ?? []).Select(
+                use => new Measurement<long>(use.Bytes, new KeyValuePair<string, object?>("use", use.Name))),
+            description: "Estimated memory, by use. Investigate if the sum approaches 70% of the limit.");
+        meter.CreateObservableGauge("kvstore_memory_level", () => (long)node.Memory.Level,
+            description: "0 with enough memory, 1 while history is compacted early, 2 while writes are refused, and 3 "
+                + "while concurrent calls are limited. Investigate if it stays above 0 for minutes.");
+    }
+}

@@ -1,0 +1,17 @@
+using KvStore.Node.Memory;
+
+namespace KvStore.Node.Tests.Memory;
+
+/// <summary>A process whose live data and garbage a test sets, as fractions of its limit.</summary>
+internal sealed class DrivenGauge : IMemoryGauge
+{
+    public double Live { get; set; }
+    public double Garbage { get; set; }
+    public int Collections { get; private set; }
+
+    public long LimitBytes { get; init; } = 1L << 30;
+    public long ResidentBytes => (long)(Fill * LimitBytes);
+    public double Fill => Live + Garbage;
+
+    public void Reclaim() => (Garbage, Collections) = (0, Collections + 1);
+}
