@@ -1,6 +1,7 @@
 using System.CommandLine;
 using KvStore.Cli.Output;
 using KvStore.Client;
+using KvStore.Client.Diagnostics;
 
 namespace KvStore.Cli;
 
@@ -141,26 +142,17 @@ internal sealed class GlobalOptions
 internal sealed record CommandContext(CliConsole Console, string Endpoints, CredentialPaths Credentials,
     TimeSpan Timeout, string Keyspace, OutputFormat Format, KeyEncoding Keys)
 {
-    public async Task<KvClient> ConnectAsync(CancellationToken cancellationToken,
-        KvTransport transport = KvTransport.Unary)
-    {
-        var options = Credentials.In(new KvClientOptions
+    public Task<KvClient> ConnectAsync(CancellationToken cancellationToken,
+        KvTransport transport = KvTransport.Unary) =>
+        SignInAsync(transport, options => KvClient.ConnectAsync([Endpoints], options, cancellationToken));
+
+    /// <summary>Collects a report from all nodes. In contrast to other commands, it needs no cluster map.</summary>
+    public Task<T> DiagnoseAsync<T>(Func<KvDiagnostics, Task<T>> collect) =>
+        SignInAsync(KvTransport.Unary, async options =>
         {
-            Transport = transport, Timeout = Timeout, ConnectTimeout = Timeout, DefaultKeyspace = Keyspace,
+            await using var client = KvClient.Create([Endpoints], options);
+            return await collect(client.Cluster.Diagnostics).ConfigureAwait(false);
         });
-        try
-        {
-            return await KvClient.ConnectAsync([Endpoints], options, cancellationToken).ConfigureAwait(false);
-        }
-        catch (KvPermissionDeniedException) when (Credentials.User?.Password.Value.AsSetByEarlierReleases is { } marked)
-        {
-            options.Password = marked;
-            var client = await KvClient.ConnectAsync([Endpoints], options, cancellationToken).ConfigureAwait(false);
-            Console.Error.WriteLine($"kvctl: the stored password of {options.User} includes the byte order mark of "
-                + $"its file, so other clients cannot use it; set it again with kvctl user password {options.User}");
-            return client;
-        }
-    }
 
     /// <summary>For a command that has succeeded when its work returns.</summary>
     public async Task<ExitCode> WithClientAsync(Func<KvClient, Task> work, CancellationToken cancellationToken)
@@ -174,4 +166,25 @@ internal sealed record CommandContext(CliConsole Console, string Endpoints, Cred
     public string Show(KvBytes key) => Printers.Show(Keys.Write(key));
 
     public void Print(CommandResult result) => Printers.Print(result, Format, Console);
+
+    /// <summary>Makes the first calls, and repeats them with the password as earlier releases stored it.</summary>
+    private async Task<T> SignInAsync<T>(KvTransport transport, Func<KvClientOptions, Task<T>> call)
+    {
+        var options = Credentials.In(new KvClientOptions
+        {
+            Transport = transport, Timeout = Timeout, ConnectTimeout = Timeout, DefaultKeyspace = Keyspace,
+        });
+        try
+        {
+            return await call(options).ConfigureAwait(false);
+        }
+        catch (KvPermissionDeniedException) when (Credentials.User?.Password.Value.AsSetByEarlierReleases is { } marked)
+        {
+            options.Password = marked;
+            var result = await call(options).ConfigureAwait(false);
+            Console.Error.WriteLine($"kvctl: the stored password of {options.User} includes the byte order mark of "
+                + $"its file, so other clients cannot use it; set it again with kvctl user password {options.User}");
+            return result;
+        }
+    }
 }

@@ -100,7 +100,7 @@ internal sealed class NodeRuntime
 
         Outdated = new OutdatedReplicas(services.FileSystem, directory.Path, () => View, logger);
         var led = new LedGroups(() => View);
-        var leaders = new LeaderLog(options, logger);
+        var leaders = new LeaderLog(options, logger, services.Events);
         var longApply = new LongApplyPool(services.Workers, failure);
         Workers = new ReplicaWorkers(
             [.. Enumerable.Range(0, options.ReplicaLoops).Select(NewLoop)],
@@ -130,7 +130,7 @@ internal sealed class NodeRuntime
             new ApplyWorker(number, failure),
             new ApplierServices(options, maintenance, Registry.Addresses, new OutgoingFrames(transport), logger)
             {
-                Time = time, Measures = services.Measures, MapApplied = MapApplied,
+                Time = time, Measures = services.Measures, MapApplied = MapApplied, Events = services.Events,
                 Checkpointed = checkpoints.Completed, Observer = services.Observer, LockWaits = LockWaits,
                 LongApply = longApply, Budgets = Budgets, Admission = Admission, Park = Transactions.Park,
                 TryRepeat = moving.TryRepeat, HandOffChanged = HandOffWaits.Wake,

@@ -26,6 +26,9 @@ public sealed record NodeServices(IFileSystem FileSystem, IRecordStoreFactory Re
     /// <summary>Measures the process. Without it, the node never considers itself short of memory.</summary>
     internal Memory.IMemoryGauge? MemoryGauge { get; init; }
 
+    /// <summary>Receives elections and changes of the cluster map, or is null.</summary>
+    internal Replicas.IClusterEvents? Events { get; init; }
+
     /// <summary>Receives a description of each stage of opening the node, on any thread.</summary>
     internal Action<string>? ReportStartupStage { get; init; }
 

@@ -67,6 +67,10 @@ internal static partial class ServerLog
     [LoggerMessage(172, LogLevel.Information, "The memory limit is {Limit} MiB, of which records may take {Records}.")]
     public static partial void MemoryLimit(ILogger logger, long limit, long records);
 
+    [LoggerMessage(31, LogLevel.Warning,
+        "Cannot use {Path}, so recent events and log lines may not survive a restart: {Reason}")]
+    public static partial void JournalFailed(ILogger logger, string path, string reason);
+
     [LoggerMessage(30, LogLevel.Error, "An audit log record could not be written and is lost: {Reason}")]
     public static partial void AuditLineLost(ILogger logger, string reason);
 }

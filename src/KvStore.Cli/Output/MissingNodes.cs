@@ -1,3 +1,4 @@
+using System.Text.Json;
 using KvStore.Client.Diagnostics;
 
 namespace KvStore.Cli.Output;
@@ -12,6 +13,14 @@ internal static class MissingNodes
             context.Console.Error.WriteLine($"kvctl: {NameOf(node)} is missing: {node.Detail}");
         return missing.Count == 0 ? ExitCode.Ok : ExitCode.Unavailable;
     }
+
+    /// <summary>The list <c>missing</c> of a report in JSON.</summary>
+    public static CommandResult Fields(IEnumerable<KvMissingNode> missing) =>
+        CommandResult.List(["node", "address", "cause", "detail"], missing.Select(node => new object?[]
+        {
+            node.Node == 0 ? null : node.Node, node.Address,
+            JsonNamingPolicy.SnakeCaseLower.ConvertName(node.Cause.ToString()), node.Detail,
+        }));
 
     public static string NameOf(KvMissingNode node) =>
         node.Node == 0 ? $"the node at {node.Address}" : $"node {node.Node} ({node.Address})";

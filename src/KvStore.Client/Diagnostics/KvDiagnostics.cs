@@ -18,6 +18,42 @@ public sealed class KvDiagnostics
 
     internal AllNodes Nodes { get; }
 
+    /// <summary>
+    /// Lists elections, moves, membership changes, repairs and stalls of the whole cluster in one order. Each node
+    /// keeps up to 1,000 events of each kind, also across restarts. A change that several nodes observed is listed
+    /// once. The elections of a group and the changes of the cluster map are always in their true order. Other events
+    /// are ordered by times that are corrected for clock skew, to within about a round trip.
+    /// </summary>
+    /// <param name="filter">The events to list, or null for all.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvInvalidArgumentException">The filter is invalid.</exception>
+    /// <exception cref="KvPermissionDeniedException">The caller has no admin permission.</exception>
+    public async Task<KvEventList> ListEventsAsync(KvEventFilter? filter = null,
+        CancellationToken cancellationToken = default)
+    {
+        var query = (filter ?? new()).ToQuery();
+        var timeline = await SurveyAsync("events",
+            (nodes, timeout) => EventTimeline.ReadAsync(nodes, query, timeout, cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
+        return new KvEventList([.. timeline.Events.Select(KvEvent.From)], timeline.Omitted,
+            [.. timeline.Missing.Select(KvMissingNode.From)]);
+    }
+
+    /// <summary>
+    /// Returns the status, cluster map, settings, metrics and recent log of each node. The settings and the log need
+    /// the admin permission on the cluster. A node of an earlier release returns only the parts that it supports.
+    /// </summary>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvPermissionDeniedException">The caller has no admin permission.</exception>
+    public async Task<KvInspection> InspectAsync(CancellationToken cancellationToken = default)
+    {
+        var found = await SurveyAsync("inspect", (nodes, timeout) =>
+            nodes.AskAsync(node => new NodeInspector(node).InspectAsync(), timeout, cancellationToken),
+            cancellationToken).ConfigureAwait(false);
+        return new KvInspection([.. found.Answers.Select(answer => answer.Value)],
+            [.. found.Missing.Select(KvMissingNode.From)]);
+    }
+
     /// <summary>Runs a survey with the client's timeout, and translates the refusal of all nodes.</summary>
     internal async Task<T> SurveyAsync<T>(string what, Func<AllNodes, TimeSpan, Task<T>> survey,
         CancellationToken cancellationToken)

@@ -22,6 +22,8 @@ internal sealed record ApplierServices(NodeOptions Options, MaintenanceQueue Mai
 
     public IReplicaObserver? Observer { get; init; }
 
+    public IClusterEvents? Events { get; init; }
+
     /// <summary>Called on the apply worker when the meta group has applied a new cluster map.</summary>
     public required Action<ClusterMap> MapApplied { get; init; }
 

@@ -258,7 +258,11 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     {
         Invariant.That(entry.Index == _machine.Applied.Next, "entries are applied in order");
         _results.Clear();
+        var map = _machine.Map;
         _machine.Apply(entry, waiting is null ? null : _results);
+        // A follower that is catching up applies changes of any age, so it cannot date them.
+        if (map is not null && map != _machine.Map && (Replica.HasCaughtUp || Replica.View.IsLeader))
+            services.Events?.MapChanged(map, _machine.Map!);
         Replica.Applied = entry.Index;
         services.Observer?.Applied(Replica, entry, _machine.Hash);
         _bytesSinceCheckpoint += entry.Size;

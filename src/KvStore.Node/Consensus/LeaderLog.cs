@@ -9,7 +9,7 @@ namespace KvStore.Node.Consensus;
 /// elections take, and then one reminder per minute for all such groups. Campaigns are only counted, because there are
 /// several per second without a quorum. Thread-safe.
 /// </summary>
-internal sealed class LeaderLog(NodeOptions options, ILogger logger)
+internal sealed class LeaderLog(NodeOptions options, ILogger logger, IClusterEvents? events)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMinutes(1);
 
@@ -21,6 +21,7 @@ internal sealed class LeaderLog(NodeOptions options, ILogger logger)
     private sealed class Leadership
     {
         public NodeId Leader { get; set; }
+        public Term Term { get; set; }
         public MonotonicTime? NoneSince { get; set; }
         public bool IsToldOfNone { get; set; }
     }
@@ -39,6 +40,10 @@ internal sealed class LeaderLog(NodeOptions options, ILogger logger)
                 group.NoneSince ??= now;
                 return;
             }
+            // The first leader that a follower hears of may have been elected long ago.
+            if (view.Term != group.Term && (view.IsLeader || group.Leader != NodeId.None))
+                events?.LeaderElected(replica.Group, view.Term, view.Leader, previous: group.Leader);
+            group.Term = view.Term;
             var isNews = group.IsToldOfNone || group.Leader != view.Leader;
             (group.Leader, group.NoneSince, group.IsToldOfNone) = (view.Leader, null, false);
             if (isNews) NodeLog.RoleChanged(logger, replica.Group, replica.Id, view.Role, view.Term, view.Leader);

@@ -15,7 +15,7 @@ internal abstract class AllNodes
     public async Task<NodeAnswers<T>> AskAsync<T>(Func<AskedNode, Task<T>> ask, TimeSpan timeout,
         CancellationToken cancellationToken)
     {
-        var listed = await ListAsync(cancellationToken).ConfigureAwait(false);
+        var listed = await ListAsync(timeout, cancellationToken).ConfigureAwait(false);
         var options = new CallOptions(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken);
         var calls = listed.OrderBy(node => node.Id).Select(node => new AskedNode(this, node.Id, node.Address, options))
             .Select(node => (Node: node, Call: ask(node))).ToList();
@@ -49,5 +49,6 @@ internal abstract class AllNodes
     /// <summary>Returns the status that explains a failed call best.</summary>
     public virtual Status StatusOf(RpcException error, AskedNode node) => error.Status;
 
-    protected abstract Task<IEnumerable<(ulong Id, string Address)>> ListAsync(CancellationToken cancellationToken);
+    protected abstract Task<IEnumerable<(ulong Id, string Address)>> ListAsync(TimeSpan timeout,
+        CancellationToken cancellationToken);
 }

@@ -7,6 +7,8 @@ namespace KvStore.Protocol.Surveys;
 /// <summary>One node while <see cref="AllNodes"/> asks it. All its calls share one deadline.</summary>
 internal sealed class AskedNode(AllNodes nodes, ulong id, string address, CallOptions options)
 {
+    private const int ClockReadings = 3;
+
     public ulong Id => id;
 
     public string Address => address;
@@ -15,14 +17,19 @@ internal sealed class AskedNode(AllNodes nodes, ulong id, string address, CallOp
     public Task<T> CallAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send) =>
         nodes.CallAsync(this, send, options);
 
-    /// <summary>Make this call after another one, so that setting up the connection does not delay it.</summary>
+    /// <summary>Returns the most precise of a few readings, because any one of them may be delayed.</summary>
     public async Task<ClockReading> ReadClockAsync()
     {
-        var (sent, start) = (DateTimeOffset.UtcNow, Stopwatch.GetTimestamp());
-        var clock = await CallAsync(static (invoker, options) =>
-            new Diagnostics.DiagnosticsClient(invoker).ClockAsync(new ClockRequest(), options)).ConfigureAwait(false);
-        var halfTrip = Stopwatch.GetElapsedTime(start) / 2;
-        return new ClockReading(UnixMicroseconds.ToTime(clock.UnixTimeUs) - (sent + halfTrip), halfTrip);
+        var readings = new ClockReading[ClockReadings];
+        for (var i = 0; i < readings.Length; i++)
+        {
+            var (sent, start) = (DateTimeOffset.UtcNow, Stopwatch.GetTimestamp());
+            var clock = await CallAsync(static (invoker, options) =>
+                new Diagnostics.DiagnosticsClient(invoker).ClockAsync(new(), options)).ConfigureAwait(false);
+            var halfTrip = Stopwatch.GetElapsedTime(start) / 2;
+            readings[i] = new ClockReading(UnixMicroseconds.ToTime(clock.UnixTimeUs) - (sent + halfTrip), halfTrip);
+        }
+        return readings.MinBy(reading => reading.Error);
     }
 
     public MissingNode Explain(RpcException error)

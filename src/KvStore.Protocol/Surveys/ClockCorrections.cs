@@ -10,7 +10,7 @@ internal static class ClockCorrections
     /// </summary>
     public static Dictionary<ulong, TimeSpan> Of(IEnumerable<(ulong Node, ClockReading Clock)> readings)
     {
-        var sorted = readings.OrderBy(each => each.Clock.Ahead).ToList();
+        var sorted = readings.DistinctBy(each => each.Node).OrderBy(each => each.Clock.Ahead).ToList();
         if (sorted.Count == 0) return [];
         // Of two clocks in the middle, the one that agrees better with the caller's is more likely to be right.
         var (lower, upper) = (sorted[(sorted.Count - 1) / 2].Clock, sorted[sorted.Count / 2].Clock);

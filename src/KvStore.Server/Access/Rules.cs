@@ -20,6 +20,7 @@ internal static class Rules
             ("Election", "Proclaim" or "Resign" or "Leader" or "Observe") => new(Scope.Keys),
             ("Cluster", "GetMap" or "Probe") => new(Scope.User, WhenCutOff.ByLastUsers),
             ("Cluster", "Status") or ("Monitoring", "Metrics") => new(Scope.Metrics, WhenCutOff.ByLastUsers),
+            ("Diagnostics", "Inspect") => new(Scope.Cluster, WhenCutOff.ByLastUsers),
             ("Diagnostics", _) => new(Scope.Metrics, WhenCutOff.ByLastUsers),
             ("Cluster", "TransferLeadership") or ("Members", _) => new(Scope.Cluster),
             ("Backup", "StartAbove" or "PrepareRestore") => new(Scope.Cluster),

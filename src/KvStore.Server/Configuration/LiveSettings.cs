@@ -8,7 +8,8 @@ namespace KvStore.Server.Configuration;
 /// </summary>
 internal sealed class LiveSettings
 {
-    private static readonly string[] Changing = [nameof(KvStoreServerOptions.LogLevels),
+    /// <summary>The settings that take effect without a restart.</summary>
+    public static readonly string[] Changing = [nameof(KvStoreServerOptions.LogLevels),
         nameof(KvStoreServerOptions.SlowCallMilliseconds), nameof(KvStoreServerOptions.AuditPrefixes),
         nameof(KvStoreServerOptions.ShareOperationsPerSecond), nameof(KvStoreServerOptions.ShareBytesPerSecond),
         nameof(KvStoreServerOptions.SharesOfUsers)];

@@ -5,8 +5,15 @@ using KvStore.Protocol.V1;
 namespace KvStore.Server.Diagnostics;
 
 /// <summary>Implements kvstore.v1.Diagnostics. No call may wait for a quorum or for the disk.</summary>
-internal sealed class DiagnosticsService(TimeProvider wallClock) : Protocol.V1.Diagnostics.DiagnosticsBase
+internal sealed class DiagnosticsService(TimeProvider wallClock, NodeInspection inspection)
+    : Protocol.V1.Diagnostics.DiagnosticsBase
 {
     public override Task<ClockResponse> Clock(ClockRequest request, ServerCallContext context) =>
         Task.FromResult(new ClockResponse { UnixTimeUs = UnixMicroseconds.Of(wallClock.GetUtcNow()) });
+
+    public override Task<EventsResponse> Events(EventsRequest request, ServerCallContext context) =>
+        Task.FromResult(inspection.ListEvents(request));
+
+    public override Task<InspectResponse> Inspect(InspectRequest request, ServerCallContext context) =>
+        Task.FromResult(inspection.Inspect());
 }

@@ -150,7 +150,9 @@ internal sealed class PeerLink
             Pump(socket, tls is not null);
             Disconnect();
             socket.Dispose();
-            if (!_stopping) _transport.ReportUnreachable(_node);
+            if (_stopping) return;
+            _transport.ReportUnreachable(_node);
+            PeerLog.LinkDown(_logger, _node.Value);
         }
     }
 

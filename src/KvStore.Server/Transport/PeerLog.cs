@@ -7,6 +7,9 @@ internal static partial class PeerLog
     [LoggerMessage(1, LogLevel.Information, "Connected to node {Node} at {Address}.")]
     public static partial void LinkUp(ILogger logger, ulong node, string address);
 
+    [LoggerMessage(8, LogLevel.Information, "Disconnected from node {Node}.")]
+    public static partial void LinkDown(ILogger logger, ulong node);
+
     [LoggerMessage(2, LogLevel.Warning, "The connection to node {Node} was lost: {Reason}")]
     public static partial void LinkBroken(ILogger logger, ulong node, string reason);
 

@@ -12,11 +12,11 @@ internal sealed class ConsoleNodes(CallInvoker invoker) : AllNodes
         CallOptions options) =>
         send(invoker, options.WithHeaders(new() { { CallHeaders.Node, $"{node.Id}" } })).ResponseAsync;
 
-    protected override async Task<IEnumerable<(ulong Id, string Address)>> ListAsync(
+    protected override async Task<IEnumerable<(ulong Id, string Address)>> ListAsync(TimeSpan timeout,
         CancellationToken cancellationToken)
     {
-        var map = await new Cluster.ClusterClient(invoker)
-            .GetMapAsync(new(), ConsoleCalls.Options.WithCancellationToken(cancellationToken)).ConfigureAwait(false);
+        var map = await new Cluster.ClusterClient(invoker).GetMapAsync(new(), deadline: DateTime.UtcNow + timeout,
+            cancellationToken: cancellationToken).ConfigureAwait(false);
         return map.Nodes.Select(node => (node.NodeId, node.ClientAddress));
     }
 }

@@ -12,9 +12,10 @@ public sealed class StallTests
 {
     private readonly SteppedClock _clock = new();
     private readonly LineLog _log = new();
+    private readonly List<string> _events = [];
     private readonly StallMonitor _monitor;
 
-    public StallTests() => _monitor = new StallMonitor(_clock, _log);
+    public StallTests() => _monitor = new StallMonitor(_clock, _log) { Counted = (text, _) => _events.Add(text) };
 
     [Fact]
     public void The_time_of_a_stall_is_divided_among_its_causes()
@@ -54,6 +55,7 @@ public sealed class StallTests
     {
         for (var i = 0; i < 100; i++) StallFor(200);
         Assert.Single(_log.Lines);
+        Assert.Equal(Enumerable.Repeat("The worker test was busy or blocked for 200 ms: disk 200", 100), _events);
         StallFor(400);
         Assert.EndsWith("400 ms: disk 400 (99 earlier stalls were not logged).", _log.Lines[1],
             StringComparison.Ordinal);

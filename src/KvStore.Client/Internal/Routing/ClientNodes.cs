@@ -9,8 +9,6 @@ namespace KvStore.Client.Internal.Routing;
 /// <summary>All nodes as a client reaches them: directly, or through one of its endpoints. Thread-safe.</summary>
 internal sealed class ClientNodes(ConnectionTable connections, TopologySource topology) : AllNodes
 {
-    private static readonly TimeSpan IdentifyTimeout = TimeSpan.FromSeconds(2);
-
     private readonly NodeCalls _calls = new(connections, topology);
 
     public override async Task<T> CallAsync<T>(AskedNode node, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send,
@@ -40,26 +38,34 @@ internal sealed class ClientNodes(ConnectionTable connections, TopologySource to
     }
 
     /// <summary>Nodes that have not formed a cluster yet have no map. Then the endpoints are the nodes.</summary>
-    protected override async Task<IEnumerable<(ulong Id, string Address)>> ListAsync(
+    protected override async Task<IEnumerable<(ulong Id, string Address)>> ListAsync(TimeSpan timeout,
         CancellationToken cancellationToken)
+    {
+        if (await ListFromMapAsync(cancellationToken).ConfigureAwait(false) is { } listed) return listed;
+        var options = new CallOptions(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken);
+        var endpoints = await Task.WhenAll(topology.Endpoints.Select(each => IdentifyAsync(each, options)))
+            .ConfigureAwait(false);
+        // A refresh waits only briefly, so a slow node may have a map after all.
+        if (endpoints.Any(each => each.Id != 0)
+            && await ListFromMapAsync(cancellationToken).ConfigureAwait(false) is { } late)
+            return late;
+        return endpoints.DistinctBy(each => (each.Id, each.Id == 0 ? each.Address : ""));
+    }
+
+    private async Task<IEnumerable<(ulong Id, string Address)>?> ListFromMapAsync(CancellationToken cancellationToken)
     {
         var failure = await topology.RefreshAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
         if (failure is { IsFinal: true })
             throw FailureTranslation.ToException(failure, $"cluster map: {failure.Message}", KvOutcome.NotApplied);
-        if (topology.ListedNodes is { Count: > 0 } listed)
-            return listed.Select(node => (node.NodeId, node.ClientAddress));
-        var endpoints = await Task.WhenAll(topology.Endpoints.Select(each => IdentifyAsync(each, cancellationToken)))
-            .ConfigureAwait(false);
-        return endpoints.DistinctBy(each => (each.Id, each.Id == 0 ? each.Address : ""));
+        return topology.ListedNodes is { Count: > 0 } nodes
+            ? nodes.Select(node => (node.NodeId, node.ClientAddress)) : null;
     }
 
-    private async Task<(ulong Id, string Address)> IdentifyAsync(string address, CancellationToken cancellationToken)
+    private async Task<(ulong Id, string Address)> IdentifyAsync(string address, CallOptions options)
     {
         try
         {
-            var status = await connections.To(address).Cluster.StatusAsync(new StatusRequest(),
-                deadline: DateTime.UtcNow + IdentifyTimeout, cancellationToken: cancellationToken)
-                .ConfigureAwait(false);
+            var status = await connections.To(address).Cluster.StatusAsync(new(), options).ConfigureAwait(false);
             return (status.NodeId, address);
         }
         catch (RpcException)

@@ -28,6 +28,9 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
     private (long Timestamp, TimeSpan Duration)? _lastLogged;
     private long _withheld;
 
+    /// <summary>Receives the description and the duration of every counted stall, logged or not.</summary>
+    public Action<string, TimeSpan>? Counted { get; init; }
+
     public StallTimer StartTimer() => new(clock);
 
     public void TurnEnded(IWorker worker, in StallTimer timer)
@@ -47,6 +50,7 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
     {
         var parts = stall.Parts.ToList();
         long withheld;
+        bool isLogged;
         lock (_lock)
         {
             var now = clock.GetTimestamp();
@@ -57,12 +61,13 @@ internal sealed class StallMonitor(TimeProvider clock, ILogger logger)
             _lastStall = (now, stall.Duration);
             _counts[(int)parts[0].Cause]++;
             foreach (var (cause, time) in parts) _times[(int)cause] += time;
-            if (!TakeLogTurn(stall.Duration, now, out withheld)) return;
+            isLogged = TakeLogTurn(stall.Duration, now, out withheld);
         }
         var times = parts.Where(part => Milliseconds(part.Time) > 0).Select(
             part => string.Create(CultureInfo.InvariantCulture, $"{NameOf(part.Cause)} {Milliseconds(part.Time)}"));
         var (total, causes) = (Milliseconds(stall.Duration), string.Join(", ", times));
-        ServerLog.Stalled(logger, stall.Worker, total, causes, withheld);
+        Counted?.Invoke($"The worker {stall.Worker} was busy or blocked for {total} ms: {causes}", stall.Duration);
+        if (isLogged) ServerLog.Stalled(logger, stall.Worker, total, causes, withheld);
     }
 
     public IEnumerable<Measurement<long>> MeasureCounts()

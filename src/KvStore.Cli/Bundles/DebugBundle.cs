@@ -1,0 +1,69 @@
+using System.Text;
+using KvStore.Cli.Output;
+using KvStore.Client.Diagnostics;
+
+namespace KvStore.Cli.Bundles;
+
+/// <summary>The contents of <c>kvctl debug bundle</c>.</summary>
+internal sealed record DebugBundle(DateTimeOffset Time, KvInspection Inspection, KvEventList Events)
+{
+    /// <summary>The parts that are missing of nodes that answered.</summary>
+    public IEnumerable<(ulong Node, string Omission)> Omissions =>
+        from node in Inspection.Nodes
+        let id = node.Status.NodeId
+        from omission in node.Omissions.Concat(Explain("events", Events.Missing, id))
+        select (id, omission);
+
+    /// <summary>The reports are collected at the same time, so an unresponsive node costs one timeout.</summary>
+    public static async Task<DebugBundle> CollectAsync(KvDiagnostics diagnostics, DateTimeOffset time,
+        CancellationToken cancellationToken)
+    {
+        var inspection = diagnostics.InspectAsync(cancellationToken);
+        var events = diagnostics.ListEventsAsync(null, cancellationToken);
+        await Task.WhenAll(inspection, events).ConfigureAwait(false);
+        return new DebugBundle(time, inspection.Result, events.Result);
+    }
+
+    public IEnumerable<(string Name, byte[] Content)> Files()
+    {
+        yield return ("summary.json", Print(Summary()));
+        yield return ("events.txt", Print(EventTable.Of(Events, OutputFormat.Text), OutputFormat.Text));
+        yield return ("events.json", Print(EventTable.Of(Events, OutputFormat.Json)));
+        foreach (var node in Inspection.Nodes)
+        {
+            var folder = $"node-{node.Status.NodeId}";
+            yield return ($"{folder}/status.json", Print(KeylessViews.Of(node.Status)));
+            if (node.Map is { } map) yield return ($"{folder}/map.json", Print(KeylessViews.Of(map)));
+            if (node.Settings is { } settings)
+                yield return ($"{folder}/settings.json",
+                    Print(CommandResult.One([.. settings.Select(each => (each.Key, (object?)each.Value))])));
+            if (node.Metrics is { } metrics) yield return ($"{folder}/metrics.txt", Encoding.UTF8.GetBytes(metrics));
+            if (node.Log is { } log)
+                yield return ($"{folder}/log.txt", Encoding.UTF8.GetBytes(
+                    string.Concat(log.Select(line => $"{EventTable.TimeOf(line.Time)} {line.Text}\n"))));
+        }
+    }
+
+    private CommandResult Summary() => CommandResult.One(
+        ("time", EventTable.TimeOf(Time)),
+        ("kvctl_release", typeof(DebugBundle).Assembly.GetName().Version!.ToString(3)),
+        ("nodes", CommandResult.List(["node", "release", "ready", "clock_ahead_ms"],
+            Inspection.Nodes.Select(node => new object?[]
+            {
+                node.Status.NodeId, node.Status.Version, node.Status.Ready, (long?)node.ClockAhead?.TotalMilliseconds,
+            }))),
+        ("missing", MissingNodes.Fields(Inspection.Missing)),
+        ("omissions", CommandResult.List(["node", "omission"],
+            Omissions.Select(each => new object?[] { each.Node, each.Omission }))));
+
+    private static IEnumerable<string> Explain(string part, IEnumerable<KvMissingNode> missing, ulong node) =>
+        missing.Where(each => each.Node == node).Select(each => $"{part}: {each.Detail}");
+
+    private static byte[] Print(CommandResult result, OutputFormat format = OutputFormat.Json)
+    {
+        var content = new MemoryStream();
+        using (var console = new CliConsole(content, TextWriter.Null, Stream.Null, _ => null))
+            Printers.Print(result, format, console);
+        return content.ToArray();
+    }
+}

@@ -1,0 +1,16 @@
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Node.Replicas;
+
+/// <summary>
+/// Receives the changes of the cluster that a node witnesses. Workers call it, so it must not block or throw.
+/// </summary>
+internal interface IClusterEvents
+{
+    /// <summary>The previous leader is none if this node has not known one since its start.</summary>
+    void LeaderElected(GroupId group, Term term, NodeId leader, NodeId previous);
+
+    /// <summary>One log entry has changed the cluster map, so all nodes see the same two maps.</summary>
+    void MapChanged(ClusterMap before, ClusterMap after);
+}

@@ -1,0 +1,32 @@
+using System.Text.Json.Serialization;
+
+namespace KvStore.Server.Diagnostics;
+
+/// <summary>An event or a log line (docs/internals/formats/node-directory.md).</summary>
+internal sealed record JournalRecord(JournalKind Kind, string Message)
+{
+    /// <summary>The wall-clock time, which the journal sets.</summary>
+    public DateTimeOffset Time { get; init; }
+
+    /// <summary>The node that an event of a sequence is about. Any other record is about the journal's node.</summary>
+    public ulong? Node { get; init; }
+
+    public ulong? Group { get; init; }
+
+    public ulong? TargetGroup { get; init; }
+
+    /// <inheritdoc cref="Protocol.V1.ClusterEvent.Sequence"/>
+    public string? Sequence { get; init; }
+
+    public ulong Position { get; init; }
+
+    /// <summary>
+    /// The wall-clock time at which the monotonic clock was zero, as of this record. It changes when the wall clock is
+    /// set. It is null for the records of an earlier process.
+    /// </summary>
+    [JsonIgnore]
+    public DateTimeOffset? ClockOrigin { get; init; }
+
+    [JsonIgnore]
+    public bool IsEvent => Kind < JournalKind.Info;
+}

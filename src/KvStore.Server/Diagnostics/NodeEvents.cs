@@ -1,0 +1,43 @@
+using KvStore.Node.Replicas;
+using KvStore.Raft;
+using KvStore.StateMachine.Placement;
+
+namespace KvStore.Server.Diagnostics;
+
+/// <summary>Records the events that have no log line, or whose lines are withheld when they are frequent.</summary>
+internal sealed class NodeEvents(Journal journal) : IClusterEvents
+{
+    private const string StartText = "The node started", StopText = "The node stopped on request";
+
+    /// <param name="age">The time since the start began.</param>
+    public void Started(TimeSpan age)
+    {
+        var previous = journal.ReadEvents().LastOrDefault(each => each.Kind == JournalKind.Node
+            && (each.Message == StopText || each.Message.StartsWith(StartText, StringComparison.Ordinal)));
+        var crash = previous is null or { Message: StopText } ? "" : ", after it had crashed, failed or been killed";
+        var release = typeof(NodeEvents).Assembly.GetName().Version!.ToString(3);
+        journal.Add(new JournalRecord(JournalKind.Node, $"{StartText} with release {release}{crash}"), age);
+    }
+
+    public void Stopped() => journal.Add(new JournalRecord(JournalKind.Node, StopText));
+
+    /// <summary>The event is dated at the start of the stall, so it precedes the elections that it causes.</summary>
+    public void Stalled(string description, TimeSpan duration) =>
+        journal.Add(new JournalRecord(JournalKind.Stall, description), duration);
+
+    public void LeaderElected(GroupId group, Term term, NodeId leader, NodeId previous)
+    {
+        var change = previous == NodeId.None ? "" : previous == leader ? " again" : $", in place of node {previous}";
+        journal.Add(
+            new JournalRecord(JournalKind.Election, $"Group {group} elected node {leader} in term {term}{change}")
+            {
+                Node = leader.Value, Group = group.Value, Sequence = $"group/{group}", Position = term.Value,
+            });
+    }
+
+    public void MapChanged(ClusterMap before, ClusterMap after)
+    {
+        foreach (var change in MapEvents.Between(before, after))
+            journal.Add(change with { Sequence = "map", Position = after.Revision });
+    }
+}
