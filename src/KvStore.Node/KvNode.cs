@@ -98,6 +98,7 @@ public sealed class KvNode : IDisposable
             {
                 Directory = directory.Wal, SegmentBytes = options.WalSegmentBytes, TargetBytes = options.WalTargetBytes,
                 ReserveBytes = options.DiskReserveBytes, Quiet = services.RecordStores.WhenLogIsQuiet,
+                Synced = services.RecordStores.WhenLogIsWritten,
             };
             wal = Wal.Open(services.FileSystem, walOptions, directory.Identity.WalId, logger);
             var recovered = Recovery.Recover(directory, wal, services, options, logger);

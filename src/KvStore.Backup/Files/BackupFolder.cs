@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text.Json.Serialization.Metadata;
 using KvStore.Backup.Encryption;
@@ -54,6 +55,30 @@ internal sealed class BackupFolder(IBackupStorage storage, string folder)
         if (Convert.ToHexStringLower(SHA256.HashData(content)) != file.Sha256)
             throw Corruption.Of(path, "its checksum does not match");
         return new BackupFileContent(path, content);
+    }
+
+    /// <summary>Reads data files in order, each while the caller processes the previous one.</summary>
+    /// <exception cref="KvBackupException">A file is missing or corrupt.</exception>
+    public async IAsyncEnumerable<(BackupFile File, BackupFileContent Content)> ReadAheadAsync(List<BackupFile> files,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task<BackupFileContent>? next = null;
+        try
+        {
+            for (var i = 0; i < files.Count; i++)
+            {
+                var content = await (next ?? ReadFileAsync(files[i], abandoned.Token)).ConfigureAwait(false);
+                next = i + 1 < files.Count ? ReadFileAsync(files[i + 1], abandoned.Token) : null;
+                yield return (files[i], content);
+            }
+        }
+        finally
+        {
+            // The caller has failed and reports its own error. The storage must be idle before it is disposed.
+            if (next is { IsCompleted: false }) await abandoned.CancelAsync().ConfigureAwait(false);
+            if (next is not null) await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     /// <summary>Reads every file of a backup. Returns the first corruption, or null if the backup is intact.</summary>

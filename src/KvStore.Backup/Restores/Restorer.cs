@@ -103,11 +103,11 @@ internal sealed class Restorer
                 .ConfigureAwait(false);
             await meter.AddAsync(segment.File.Bytes, cancellationToken).ConfigureAwait(false);
         }
-        foreach (var file in files)
+        await foreach (var (file, content) in source.Folder.ReadAheadAsync(files, cancellationToken)
+            .ConfigureAwait(false))
         {
             var keyspace = keyspaces[file.Range];
             var restoredTime = _recoveryPoint ?? source.Full.Ranges.Single(range => range.Range == file.Range).At;
-            var content = await source.Folder.ReadFileAsync(file, cancellationToken).ConfigureAwait(false);
             var entries = content.ReadLines(source.Key, json => BackupEntry.Read(json, keyspace).AsOf(restoredTime))
                 .Where(entry => !_decided.Contains((keyspace, entry.Key)));
             await WriteAsync(entries, source.Folder.PathOf(file.Name), cancellationToken).ConfigureAwait(false);

@@ -4,22 +4,27 @@ namespace KvStore.Node.Admission;
 
 /// <summary>
 /// The budget that all background work of a node shares (docs/internals/decisions/admission.md). It is unlimited while
-/// no client writes. Otherwise its rate is halved after each window with a slow write, and grows after each other one.
-/// Thread-safe.
+/// no client writes. Otherwise its rate grows until about one write in a hundred is slow. Thread-safe.
 /// </summary>
 internal sealed class BackgroundAdmission
 {
-    internal const double BytesPerSecondMin = 4 << 20, BytesPerSecondAtStart = 8 << 20;
-    private const double BytesPerSecondMax = 1 << 30, Growth = 1.05;
+    internal const double BytesPerSecondMin = 4 << 20, BytesPerSecondAtStart = 16 << 20;
+    private const double BytesPerSecondMax = 1 << 30;
+
+    /// <summary>The growth of the rate per window, before the first window with slow writes and after it.</summary>
+    private const double GrowthAtStart = 1.15, Growth = 1.05;
 
     /// <summary>
-    /// A write is slow if it takes this many times the usual latency. The rate grows until writes are slow, so the
-    /// factor must be below the slowdown that is acceptable.
+    /// A write is slow if it takes this many times the usual p99. The rate grows until writes are slow, so the factor
+    /// must be below the slowdown that is acceptable.
     /// </summary>
-    private const int SlowFactor = 2;
+    private const double SlowFactor = 2.5;
 
-    /// <summary>The usual latency is a moving average over about this many windows.</summary>
-    private const int WindowsAveraged = 16;
+    /// <summary>
+    /// The rate falls in proportion to the share of slow writes. In a window with few writes a single outlier exceeds
+    /// the permitted share, so the reduction is chosen to balance the growth at about that share.
+    /// </summary>
+    private const double SlowShareMax = 0.01, ReductionPerSlowShare = 3;
 
     /// <summary>
     /// Copies always get this multiple of the write rate, so that two at a time catch up. The write rate is that of the
@@ -32,16 +37,27 @@ internal sealed class BackgroundAdmission
     /// <summary>The longest time that a task waits for other tasks, however many there are.</summary>
     internal static readonly TimeSpan QueueMax = TimeSpan.FromMilliseconds(25);
 
-    /// <summary>The share of the rate that one piece may use. A task that comes this late also loses nothing.</summary>
-    private static readonly TimeSpan PieceTime = TimeSpan.FromMilliseconds(10);
+    /// <summary>
+    /// A piece uses the rate of this time, or of the usual p99 if that is longer. Where writes are slow anyway, small
+    /// pieces would keep a task from reaching its rate.
+    /// </summary>
+    private static readonly TimeSpan PieceTimeMin = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>A smaller piece would cost more in syncs and messages than it saves in waiting.</summary>
+    private const int PieceBytesMin = 32 << 10;
+
+    /// <summary>A task that comes this late loses nothing of its rate.</summary>
+    private static readonly TimeSpan Credit = TimeSpan.FromMilliseconds(10);
 
     private readonly Lock _lock = new();
-    private double _rate = BytesPerSecondAtStart, _writeRate;
+    private readonly UsualLatency _usual = new();
+    private double _rate = BytesPerSecondAtStart, _growth = GrowthAtStart, _writeRate;
     private MonotonicTime _foregroundUntil, _backgroundUntil, _next, _windowStart;
-    private long _writtenBytes, _backgroundBytes;
 
-    /// <summary>The latency of this window's slowest write, and the usual value of that latency.</summary>
-    private TimeSpan _slowest, _usual;
+    // These describe the current window.
+    private long _writtenBytes, _backgroundBytes;
+    private int _writes, _slowWrites;
+    private TimeSpan _slowest;
 
     /// <summary>Records client writes that were replicated and applied together.</summary>
     /// <param name="latency">Null if all of them belong to a bulk load.</param>
@@ -53,6 +69,9 @@ internal sealed class BackgroundAdmission
             _writtenBytes += bytes;
             if (latency is not { } foreground) return;
             _foregroundUntil = now + IdleAfter;
+            if (now >= _backgroundUntil) _usual.Add(foreground);
+            _writes++;
+            if (foreground > SlowFactor * _usual.Value) _slowWrites++;
             if (foreground > _slowest) _slowest = foreground;
         }
     }
@@ -66,7 +85,7 @@ internal sealed class BackgroundAdmission
             _backgroundUntil = now + IdleAfter;
             _backgroundBytes += bytes;
             if (now >= _foregroundUntil) return now;
-            var queue = TimeSpan.FromTicks(Math.Clamp((_next - now).Ticks, -PieceTime.Ticks, QueueMax.Ticks));
+            var queue = TimeSpan.FromTicks(Math.Clamp((_next - now).Ticks, -Credit.Ticks, QueueMax.Ticks));
             return _next = now + queue + TimeSpan.FromSeconds(bytes / _rate);
         }
     }
@@ -83,27 +102,39 @@ internal sealed class BackgroundAdmission
     public int PieceBytes(int bytesMax, MonotonicTime now)
     {
         lock (_lock)
-            return now >= _foregroundUntil ? bytesMax
-                : (int)Math.Min(bytesMax, Math.Max(_rate, CopyMultiple * _writeRate) * PieceTime.TotalSeconds);
+        {
+            if (now >= _foregroundUntil) return bytesMax;
+            var seconds = Math.Max(PieceTimeMin.TotalSeconds, _usual.Value.TotalSeconds);
+            var bytes = Math.Max(_rate, CopyMultiple * _writeRate) * seconds;
+            return (int)Math.Min(bytesMax, Math.Max(PieceBytesMin, bytes));
+        }
     }
 
     private void CloseWindow(MonotonicTime now)
     {
         var seconds = (now - _windowStart).TotalSeconds;
         if (seconds < Window.TotalSeconds) return;
-        var isBackgroundIdle = _windowStart >= _backgroundUntil;
-        var isSlow = _slowest > SlowFactor * _usual;
-        // If writes are slow although the rate cannot be halved again, the cause is the load or the hardware.
-        if (isBackgroundIdle ? _slowest > TimeSpan.Zero : isSlow && _rate < 2 * BytesPerSecondMin) LearnUsualLatency();
-        var rate = isBackgroundIdle ? BytesPerSecondAtStart
-            : isSlow ? Math.Min(_rate, _backgroundBytes / seconds) / 2 : _rate * Growth;
-        _rate = Math.Clamp(rate, BytesPerSecondMin, BytesPerSecondMax);
+        if (_windowStart >= _backgroundUntil) (_rate, _growth) = (BytesPerSecondAtStart, GrowthAtStart);
+        else Adapt(_backgroundBytes / seconds);
         _writeRate =
             Math.Max(_writtenBytes / seconds, _writeRate * Math.Pow(WriteRateDecay, seconds / Window.TotalSeconds));
         (_windowStart, _slowest, _writtenBytes, _backgroundBytes) = (now, TimeSpan.Zero, 0, 0);
+        (_writes, _slowWrites) = (0, 0);
     }
 
-    /// <summary>A single stall, such as an election, raises the average only a little.</summary>
-    private void LearnUsualLatency() => _usual = _usual == TimeSpan.Zero ? _slowest
-        : _usual + ((_slowest > SlowFactor * _usual ? SlowFactor * _usual : _slowest) - _usual) / WindowsAveraged;
+    /// <param name="usedRate">The rate that the tasks have reached in the window.</param>
+    private void Adapt(double usedRate)
+    {
+        if (_slowWrites <= SlowShareMax * _writes)
+        {
+            // A rate that no task has come close to has not been shown to be harmless.
+            var proven = Math.Max(BytesPerSecondAtStart, 2 * usedRate);
+            _rate = Math.Min(Math.Max(_rate, Math.Min(_rate * _growth, proven)), BytesPerSecondMax);
+            return;
+        }
+        // If writes are slow although the rate cannot be halved again, the cause is the load or the hardware.
+        if (_rate < 2 * BytesPerSecondMin) _usual.Raise(_slowest);
+        var kept = Math.Max(0.5, 1 - ReductionPerSlowShare * _slowWrites / _writes);
+        (_rate, _growth) = (Math.Max(Math.Clamp(usedRate, _rate / 2, _rate) * kept, BytesPerSecondMin), Growth);
+    }
 }

@@ -23,6 +23,12 @@ internal sealed class ChunkPipeline(HandOff handOff, StepCalls steps, HandOffWor
 
     private static readonly TimeSpan FollowingChunkTimeout = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>
+    /// The time that the target may take to replicate and apply a chunk without counting as slow. The source reads and
+    /// sends further chunks meanwhile, as it does on a long link.
+    /// </summary>
+    private static readonly TimeSpan StoreTime = TimeSpan.FromMilliseconds(10);
+
     private readonly FlightWindow _window = new(piecesMin: 1);
     private readonly Queue<(Flight Flight, RecordPosition End, Task<Answer?> Answer)> _chunks = new();
 
@@ -55,7 +61,7 @@ internal sealed class ChunkPipeline(HandOff handOff, StepCalls steps, HandOffWor
         var (bytes, answer) = (flight.Bytes, await pending);
         if (answer is not null && answer.Progress.Position.Equals(end))
         {
-            _window.Acknowledge(flight, answer.Latency, RoundTripsPerChunk * roundTrips.LongDistance);
+            _window.Acknowledge(flight, answer.Latency, RoundTripsPerChunk * roundTrips.LongDistance + StoreTime);
         }
         else
         {

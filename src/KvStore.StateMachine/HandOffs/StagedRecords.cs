@@ -79,10 +79,12 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
         foreach (var bytes in chunk.Records)
         {
             var id = StoredRecord.IdIn(range.Store.Stay, bytes.Span);
-            var record = StoredRecord.Parse(bytes.Span, id).CopyAs(id.Sub, convert);
+            var parsed = StoredRecord.Parse(bytes.Span, id);
+            var record = (parsed.Deadline | parsed.LeaseDeadline) == 0
+                ? bytes : UnsafeByteOperations.UnsafeWrap(parsed.CopyAs(id.Sub, convert));
             hash.Change(EffectKind.RecordStaged, id.Stay.Value, id.Revision.Value, id.Sub);
-            hash.Mix(record);
-            if (IsComplete(record)) Store(record);
+            hash.Mix(record.Span);
+            if (IsComplete(record.Span)) Store(record.Span);
             else Keep(record);
         }
         range.RaiseTo(new Revision(Position.Revision - 1));
@@ -92,9 +94,9 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
     private bool IsComplete(ReadOnlySpan<byte> record) =>
         StoredRecord.IdIn(range.Store.Stay, record).Revision.Value < Position.Revision;
 
-    private void Keep(byte[] record)
+    private void Keep(ByteString record)
     {
-        _pending.Add(UnsafeByteOperations.UnsafeWrap(record));
+        _pending.Add(record);
         _pendingBytes += record.Length;
     }
 

@@ -49,11 +49,14 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
     public Action<long, IntPtr>? Written { get; set; }
 
     public override void WriteAsync(IntPtr sourceAddress, int segmentId, ulong destinationAddress, uint numBytesToWrite,
-        DeviceIOCompletionCallback callback, object context) =>
+        DeviceIOCompletionCallback callback, object context)
+    {
+        pages.Pace.Filled((int)numBytesToWrite);
         pages.Add(segmentId * SegmentSize + (long)destinationAddress,
             () => Run(() => Write(sourceAddress, segmentId, (long)destinationAddress, (int)numBytesToWrite), callback,
                 context), () => callback(Failed, 0, context),
             mayWait: fileSystem.AvailableBytes(Path.GetDirectoryName(FileName)!) >= RoomyBytes);
+    }
 
     /// <summary>Before FASTER's store is closed: from here on no page is read, and nothing is written.</summary>
     public void StopWriting() => pages.Stop();
@@ -118,7 +121,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
         var data = new ReadOnlySpan<byte>((void*)source, length);
         try
         {
-            Open(segment, FileOpen.OpenOrCreate).Write(data, at);
+            Open(segment, FileOpen.OpenOrCreate).Write(data, at, pages.Pace);
             Written?.Invoke(segment * SegmentSize + at + length, source + length);
         }
         catch (Exception e)

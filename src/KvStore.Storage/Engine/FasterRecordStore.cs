@@ -166,6 +166,8 @@ internal sealed class FasterRecordStore : IRecordStore
 
     public void CompleteRecovery() => _index.CompleteRecovery();
 
+    public void BeginLoad() => _pages.IsHurrying = true;
+
     public unsafe void Append(in RecordId id, ReadOnlySpan<byte> record)
     {
         if (Failure is { } failure)

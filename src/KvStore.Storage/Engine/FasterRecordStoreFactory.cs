@@ -17,6 +17,7 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
     /// <summary>The references are weak, so that the memory of a disposed store can be collected.</summary>
     private readonly List<WeakReference<FasterRecordStore>> _opened = [];
     private volatile FasterOptions _options;
+    private bool _isCompactionDue;
 
     public FasterRecordStoreFactory(IFileSystem fileSystem, FasterOptions options)
         : this(fileSystem, options, new PageWrites()) =>
@@ -57,7 +58,9 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
         }
     }
 
-    public Action? WhenLogIsQuiet => _pages.WriteHeld;
+    public Action? WhenLogIsQuiet => UseQuiet;
+
+    public Action? WhenLogIsWritten => _pages.Pace.LogWritten;
 
     /// <summary>
     /// What all stores may keep in memory, one for few records included; null: each keeps what the options say.
@@ -66,17 +69,26 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
 
     /// <summary>
     /// Collects the replaced store's index, which an idle node would otherwise keep. Only a blocking collection returns
-    /// all of that memory, so a node with a large heap, which may lead other groups, collects in the background.
+    /// all of that memory. It stops the calls of all groups, so it waits until the log is quiet, and a large heap is
+    /// collected only in the background.
     /// </summary>
     public void Replaced()
     {
         if (ForFewRecords == this) return;
-        DiskThreads.Queue(static () =>
-        {
-            if (GC.GetGCMemoryInfo().GenerationInfo[GC.MaxGeneration].SizeAfterBytes <= CompactedHeapBytesMax)
-                GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-            else GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
-        });
+        if (HasSmallHeap) Volatile.Write(ref _isCompactionDue, true);
+        else DiskThreads.Queue(static () => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false));
+    }
+
+    private static bool HasSmallHeap =>
+        GC.GetGCMemoryInfo().GenerationInfo[GC.MaxGeneration].SizeAfterBytes <= CompactedHeapBytesMax;
+
+    /// <summary>Installing a snapshot ends with a write to the log, so an idle node comes here soon after.</summary>
+    private void UseQuiet()
+    {
+        _pages.WriteHeld();
+        if (Interlocked.Exchange(ref _isCompactionDue, false) && HasSmallHeap)
+            DiskThreads.Queue(static () =>
+                GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true));
     }
 
     public void ShareAmong(int stores)

@@ -228,8 +228,9 @@ public sealed class GroupStore : IDisposable
     {
         fileSystem.CreateDirectory(directory);
         var name = CurrentStore.NameOfNext(fileSystem, directory);
-        return new SnapshotInstall(fileSystem, directory, name,
-            OpenAt($"{directory}/{name}", fileSystem, factory, logger));
+        var store = OpenAt($"{directory}/{name}", fileSystem, factory, logger);
+        store._records.BeginLoad();
+        return new SnapshotInstall(fileSystem, directory, name, store);
     }
 
     public void Dispose()

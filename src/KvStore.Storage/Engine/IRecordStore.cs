@@ -27,6 +27,11 @@ public interface IRecordStore : IDisposable
     {
     }
 
+    /// <summary>Announces a bulk load that ends with a checkpoint, so that the store defers no writes.</summary>
+    void BeginLoad()
+    {
+    }
+
     void Append(in RecordId id, ReadOnlySpan<byte> record);
 
     /// <summary>
@@ -134,4 +139,7 @@ public interface IRecordStoreFactory
     /// quick.
     /// </summary>
     Action? WhenLogIsQuiet => null;
+
+    /// <summary>What the stores do after each write to the node's log, or null. It is quick.</summary>
+    Action? WhenLogIsWritten => null;
 }

@@ -1,4 +1,5 @@
 using System.Collections;
+using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Engine;
@@ -16,13 +17,17 @@ internal sealed class LogSegment(IFile file) : IDisposable
     private readonly BitArray _unread = new(0);
 
     /// <summary>Durable when it returns.</summary>
-    public void Write(ReadOnlySpan<byte> data, long at)
+    public void Write(ReadOnlySpan<byte> data, long at, PagePace pace)
     {
         lock (file)
         {
-            for (var done = 0; done < data.Length;
-                 done += BlockBytes)
-                file.WriteDirectAt(data.Slice(done, Math.Min(BlockBytes, data.Length - done)), at + done);
+            for (var done = 0; done < data.Length; done += BlockBytes)
+            {
+                var block = data.Slice(done, Math.Min(BlockBytes, data.Length - done));
+                pace.WaitForTurn(block.Length);
+                file.WriteDirectAt(block, at + done);
+            }
+
             file.Sync();
         }
 

@@ -10,6 +10,12 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
     /// (docs/internals/decisions/files.md).
     /// </summary>
     private const int ZeroChunkBytes = 128 << 10;
+    /// <summary>
+    /// Zeros would double the I/O of a bulk load to save a small part of each sync. A write of this size therefore
+    /// suspends them for <see cref="WritesWithoutZeros"/> writes.
+    /// </summary>
+    private const int BulkWriteBytes = ZeroChunkBytes / 2;
+    private const int WritesWithoutZeros = 32;
     /// <summary>What direct writes begin, end and have their memory on a multiple of.</summary>
     private const int DirectBlockBytes = 4096;
     private static readonly unsafe byte* Zeros = AllocateZeros();
@@ -28,6 +34,7 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
     /// the data: so zeros go ahead of the data (docs/internals/decisions/files.md).
     /// </summary>
     private (long From, long To) _reserved;
+    private int _writesUntilZeros;
 
     public string Path => path;
 
@@ -174,9 +181,11 @@ internal sealed class PosixFile(string path, LibcHandle handle) : IFile
     {
         Write(data, offset, by);
         long end = offset + data.Length;
+        _writesUntilZeros = data.Length >= BulkWriteBytes ? WritesWithoutZeros : Math.Max(_writesUntilZeros - 1, 0);
         if (end <= _reserved.From || _reserved.From >= _reserved.To) return;
         // Zeros never go where something may have been written: with the first gap they end.
-        long zeroed = offset > _reserved.From ? end : Math.Min(end + ZeroChunkBytes, _reserved.To);
+        long zeroed = offset > _reserved.From || _writesUntilZeros > 0
+            ? end : Math.Min(end + ZeroChunkBytes, _reserved.To);
         WriteZeros(end, zeroed, by);
         _reserved = (zeroed, offset > _reserved.From ? zeroed : _reserved.To);
     }

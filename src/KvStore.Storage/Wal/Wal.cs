@@ -430,6 +430,7 @@ public sealed class Wal : IDisposable
     {
         file.File.WriteDirectAt(bytes, offset);
         file.File.Sync();
+        _options.Synced?.Invoke();
         _sequence++;
         _end = offset + bytes.Length;
         _quietDue = null;

@@ -18,4 +18,6 @@ public sealed record WalOptions
     /// Called by the WAL writer when nothing has been written for a while: the disk has time for what nobody waits for.
     /// </summary>
     public Action? Quiet { get; init; }
+    /// <summary>Called by the WAL writer after each sync, so that other writers can give way to the log.</summary>
+    public Action? Synced { get; init; }
 }

@@ -13,6 +13,9 @@ internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackup
     /// <summary>Files that are there, and that a listing does not have yet.</summary>
     public Func<string, bool> IsUnlisted { get; set; } = static _ => false;
 
+    /// <summary>Runs before each read, and may delay it.</summary>
+    public Func<string, CancellationToken, Task> Reading { get; set; } = static (_, _) => Task.CompletedTask;
+
     public bool ChargesPerRequest { get; set; }
 
     public string PathOf(string name) => Path.Combine("memory", name);
@@ -32,8 +35,11 @@ internal sealed class MemoryStorage(KvctlLife life, TimeProvider time) : IBackup
         return Task.CompletedTask;
     }
 
-    public Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken) =>
-        Task.FromResult(Files.GetValueOrDefault(name));
+    public async Task<byte[]?> ReadAsync(string name, CancellationToken cancellationToken)
+    {
+        await Reading(name, cancellationToken);
+        return Files.GetValueOrDefault(name);
+    }
 
     public Task<StoredFile?> FindAsync(string name, CancellationToken cancellationToken) =>
         Task.FromResult(Files.ContainsKey(name) || _late.ContainsKey(name) ? Describe(name) : null);

@@ -32,6 +32,23 @@ public sealed class AdmittedCopyTests : IDisposable
         Assert.InRange((World.Clock.Now - began).TotalSeconds, secondsMin, secondsMax);
     }
 
+    [Fact]
+    public void A_range_move_on_short_links_sends_a_chunk_while_the_previous_one_is_stored()
+    {
+        var target = World.WaitForLeaderOf(_cluster.OtherGroup("a"));
+        Assert.NotSame(target, World.WaitForLeaderOf(World.RangeOf("a").Group));
+        var (unanswered, unansweredMax) = (new HashSet<ulong>(), 0);
+        World.Network.Sent = (_, _, frame) =>
+        {
+            unanswered.ExceptWith(frame.Replies.Select(reply => reply.CallId));
+            unanswered.UnionWith(frame.Calls.Where(call => call.Command?.HandOffStep?.Stage is not null)
+                .Select(call => call.CallId));
+            unansweredMax = Math.Max(unansweredMax, unanswered.Count);
+        };
+        Assert.Equal(HandOffPhase.Committed, _cluster.End(_cluster.Begin("a")));
+        Assert.True(unansweredMax > 1);
+    }
+
     [Theory, MemberData(nameof(Durations))]
     public void A_replica_is_copied_at_the_admitted_rate(bool hasSlowWrites, double secondsMin, double secondsMax)
     {

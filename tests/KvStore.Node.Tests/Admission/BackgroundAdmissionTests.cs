@@ -36,8 +36,66 @@ public sealed class BackgroundAdmissionTests
     public void The_rate_falls_before_writes_take_three_times_the_usual_latency()
     {
         Run(seconds: 8, Usual);
-        Run(seconds: 0.5, 2.5 * Usual);
-        Assert.True(Run(seconds: 0.2, 2.5 * Usual) < 50);
+        Run(seconds: 0.5, 2.9 * Usual);
+        Assert.True(Run(seconds: 0.2, 2.9 * Usual) < 50);
+    }
+
+    [Fact]
+    public void The_usual_outliers_do_not_slow_a_task_down()
+    {
+        var random = new Random(1);
+        TimeSpan Latency(double _) => Usual * random.Next(1000) switch { < 3 => 20, < 20 => 3, _ => 1 };
+        Run(seconds: 10, Latency, hasBackgroundWork: false);
+        Assert.True(Run(seconds: 4, Latency) > 40);
+    }
+
+    [Fact]
+    public void The_rate_settles_where_about_one_write_in_a_hundred_is_slow()
+    {
+        var (random, slow) = (new Random(1), 0);
+        TimeSpan Latency(double mebibytesPerSecond)
+        {
+            if (random.NextDouble() >= 0.01 * Math.Pow(mebibytesPerSecond / 40, 3)) return Usual;
+            slow++;
+            return 5 * Usual;
+        }
+
+        Assert.InRange(Run(seconds: 20, Latency), 30, 50);
+        Assert.InRange(slow / 20_000.0, 0.005, 0.015);
+    }
+
+    [Fact]
+    public void Writes_that_the_work_of_another_node_has_slowed_do_not_become_the_usual_ones()
+    {
+        Run(seconds: 5, 3 * Usual, hasBackgroundWork: false);
+        Assert.True(Run(seconds: 1, 3 * Usual) < 10);
+    }
+
+    [Fact]
+    public void A_task_that_is_slow_by_itself_does_not_raise_the_rate_for_the_next_one()
+    {
+        for (var step = 0; step < 500; step++, _now += 10 * Tick)
+        {
+            _admission.ObserveWrites(Usual, 100, _now);
+            _admission.Charge(1024, _now);
+        }
+        Assert.InRange(Run(seconds: 0.1, Usual), 16, 22);
+    }
+
+    [Fact]
+    public void A_stall_among_the_first_writes_of_a_node_does_not_become_the_usual_latency()
+    {
+        var usual = new UsualLatency();
+        foreach (var factor in (int[])[1000, 1, 1000]) usual.Add(factor * Usual);
+        Assert.Equal(2 * Usual, usual.Value);
+    }
+
+    [Fact]
+    public void Pieces_are_larger_where_writes_are_always_slow()
+    {
+        Assert.InRange(_admission.PieceBytes(PieceBytesMax, _now), 0, PieceBytesMax / 2);
+        Run(seconds: 10, 20 * Usual, hasBackgroundWork: false);
+        Assert.Equal(PieceBytesMax, _admission.PieceBytes(PieceBytesMax, _now));
     }
 
     [Fact]
@@ -80,16 +138,21 @@ public sealed class BackgroundAdmissionTests
     }
 
     /// <summary>Runs one write per millisecond beside a task, and returns the task's mebibytes per second.</summary>
-    private double Run(double seconds, TimeSpan latency, bool hasBackgroundWork = true)
+    private double Run(double seconds, TimeSpan latency, bool hasBackgroundWork = true) =>
+        Run(seconds, _ => latency, hasBackgroundWork);
+
+    /// <summary>The same with a latency that depends on the task's current mebibytes per second.</summary>
+    private double Run(double seconds, Func<double, TimeSpan> latency, bool hasBackgroundWork = true)
     {
-        var bytes = 0L;
+        var (bytes, recent) = (0L, 0.0);
         for (var end = _now + TimeSpan.FromSeconds(seconds); _now < end; _now += Tick)
         {
-            _admission.ObserveWrites(latency, 100, _now);
+            _admission.ObserveWrites(latency(recent / Mebibyte / (20 * Tick).TotalSeconds), 100, _now);
+            recent *= 0.95;
             while (hasBackgroundWork && _now >= _admitted)
             {
                 var piece = _admission.PieceBytes(PieceBytesMax, _now);
-                (_admitted, bytes) = (_admission.Charge(piece, _now), bytes + piece);
+                (_admitted, bytes, recent) = (_admission.Charge(piece, _now), bytes + piece, recent + piece);
             }
         }
         return (double)bytes / Mebibyte / seconds;

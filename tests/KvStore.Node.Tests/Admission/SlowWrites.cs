@@ -4,10 +4,11 @@ namespace KvStore.Node.Tests.Admission;
 
 internal static class SlowWrites
 {
-    /// <summary>Simulated nodes measure no writes, so this reports a fast one and then slow ones.</summary>
+    /// <summary>Simulated nodes measure no writes, so this reports fast ones and then slow ones.</summary>
     public static void Report(VirtualCluster cluster)
     {
-        foreach (var node in cluster.Nodes) Report(node, TimeSpan.FromMilliseconds(1));
+        foreach (var node in cluster.Nodes)
+            for (var write = 0; write < UsualLatency.BlockWrites; write++) Report(node, TimeSpan.FromMilliseconds(1));
         cluster.RunFor(2 * BackgroundAdmission.Window);
         cluster.TurnEnded = (node, _) => Report(node, TimeSpan.FromHours(1));
     }

@@ -1,5 +1,6 @@
 using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Pages;
 using KvStore.Storage.FileSystem;
 
 namespace KvStore.Storage.Tests.Engine;
@@ -56,7 +57,8 @@ public sealed class LogSegmentTests
     private static byte[] Bytes(long at, int length) =>
         [.. Enumerable.Range(0, length).Select(i => (byte)((at + i) * 7 / 5))];
 
-    private void Write(long at, int length) => _segment.Write(Bytes(at, length), at);
+    private void Write(long at, int length) =>
+        _segment.Write(Bytes(at, length), at, new PageWrites().Pace);
 
     private IEnumerable<long> AheadAfterReading(long at, int length)
     {

@@ -61,6 +61,20 @@ public sealed class FileSystemTests : IDisposable
         Assert.Equal(4 << 20, file.Length);
     }
 
+    [Fact]
+    public void No_zeros_are_written_ahead_during_a_bulk_load()
+    {
+        using IFile file = Make("platform").Open(_root + "/a", FileOpen.CreateNew);
+        // The zeros ahead of a write would use up the remaining fresh space.
+        file.Allocate(384 << 10);
+        file.WriteAt(new byte[256 << 10], 0);
+        int at = 256 << 10;
+        for (; at < 260 << 10; at += 1024) file.WriteAt(new byte[1024], at);
+        Assert.Equal(file is PosixFile, file.HasFreshSpace);
+        for (; at < 300 << 10; at += 1024) file.WriteAt(new byte[1024], at);
+        Assert.False(file.HasFreshSpace);
+    }
+
     [Theory, MemberData(nameof(Kinds))]
     public unsafe void Direct_and_other_writes_of_one_file_see_each_other(string kind)
     {

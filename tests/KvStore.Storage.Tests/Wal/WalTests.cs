@@ -209,10 +209,13 @@ public sealed class WalTests
     public void What_batches_would_wait_for_is_done_once_there_have_been_none_for_a_while()
     {
         string directory = Directory.CreateTempSubdirectory().FullName;
-        int quiet = 0;
+        int quiet = 0, synced = 0;
         using (Storage.Wal.Wal wal =
             Open(FileSystems.ForThisPlatform(),
-                Options(segmentBytes: 1 << 20) with { Directory = directory, Quiet = () => quiet++ }))
+                Options(segmentBytes: 1 << 20) with
+                {
+                    Directory = directory, Quiet = () => quiet++, Synced = () => synced++,
+                }))
         {
             for (ulong index = 1; index <= 9; index++)
             {
@@ -228,6 +231,7 @@ public sealed class WalTests
             wal.Write(Batch(Append(1, 10, 10)));
             Assert.InRange(RunUntilIdle(wal), 1, 3);
             Assert.Equal((2, 2), (quiet, Segments()));
+            Assert.Equal(wal.SyncedBatch, (ulong)synced);
         }
         Directory.Delete(directory, recursive: true);
 

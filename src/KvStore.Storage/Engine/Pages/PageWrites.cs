@@ -16,6 +16,8 @@ internal sealed class PageWrites
     /// <summary>The disk has time: stores that hold pages back write them. Handlers are quick.</summary>
     public event Action? Quiet;
 
+    public PagePace Pace { get; init; } = new(TimeProvider.System, Thread.Sleep);
+
     public void WriteHeld() => Quiet?.Invoke();
 
     /// <summary>Runs it after those before it. It lets no exception out.</summary>

@@ -10,6 +10,9 @@ namespace KvStore.Storage.Engine.Pages;
 /// </summary>
 internal sealed class StorePages
 {
+    /// <summary>With more pages than this beyond the held ones, appends would soon wait for memory.</summary>
+    private const int PacedPagesMax = 3;
+
     private readonly PageWrites _node;
     private readonly object _lock = new();
     /// <summary>In order. Guarded by _lock, as all below.</summary>
@@ -23,6 +26,9 @@ internal sealed class StorePages
     private long _highestAddress;
     private bool _isHurrying;
     private bool _isStopped;
+    /// <summary>The threads in <see cref="WaitForEarlierPages"/>.</summary>
+    private int _waiters;
+    private bool _isUrgent;
 
     /// <param name="node">Writes one page of the node after the other.</param>
     /// <param name="heldMax">So many pages may wait: FASTER blocks every append once its memory is full of pages that
@@ -32,6 +38,8 @@ internal sealed class StorePages
         (_node, _heldMax) = (node, heldMax);
         node.Quiet += WriteHeld;
     }
+
+    public PagePace Pace => _node.Pace;
 
     /// <summary>Pages that are not on the disk yet.</summary>
     public int UnderWay
@@ -112,8 +120,11 @@ internal sealed class StorePages
         lock (_lock)
         {
             var wanted = _finished + _underWay - 1;
+            _waiters++;
             Release(0);
             while (_finished < wanted) Monitor.Wait(_lock);
+            _waiters--;
+            UpdateUrgency();
         }
     }
 
@@ -125,7 +136,18 @@ internal sealed class StorePages
     /// <summary>Under the lock.</summary>
     private void Release(int left)
     {
+        UpdateUrgency();
         while (_held.Count > left) _node.Add(_held.Dequeue());
+    }
+
+    /// <summary>Under the lock. A store that has no memory for held pages has none for paced pages either.</summary>
+    private void UpdateUrgency()
+    {
+        var isUrgent = _underWay > (_heldMax == 0 || _isStopped || _waiters > 0 ? 0 : _heldMax + PacedPagesMax);
+        if (isUrgent == _isUrgent) return;
+        _isUrgent = isUrgent;
+        if (isUrgent) Pace.BeginUrgency();
+        else Pace.EndUrgency();
     }
 
     private void Run(Action write, Action refuse)
@@ -137,6 +159,7 @@ internal sealed class StorePages
         {
             _underWay--;
             _finished++;
+            UpdateUrgency();
             Monitor.PulseAll(_lock);
         }
     }
