@@ -67,10 +67,11 @@ internal sealed record ChangePage(List<(KeyValue Write, ulong Second)> Changes, 
             more = cursor.ReadPage(through);
             var skipped = (int)Math.Min(skip, (ulong)cursor.Count);
             skip -= (ulong)skipped;
-            foreach (var places in Enumerable.Range(skipped, cursor.Count - skipped).Chunk(ReadTogether))
+            for (int next = skipped, read; next < cursor.Count; next += read)
             {
-                cursor.Read(places, values);
-                for (var i = 0; i < places.Length; i++) yield return values[i];
+                read = cursor.Read([.. Enumerable.Range(next, Math.Min(ReadTogether, cursor.Count - next))], values,
+                    largeMax: 1);
+                for (var i = 0; i < read; i++) yield return values[i];
             }
         }
     }

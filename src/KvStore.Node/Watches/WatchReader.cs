@@ -19,6 +19,8 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
     private readonly int[] _foundEnds = new int[WriteCursor.PageWritesMax];
     private readonly KeyValue[] _values = new KeyValue[WriteCursor.PageWritesMax];
     private int _selectedCount;
+    /// <summary>The selected writes whose records are in <see cref="_values"/>.</summary>
+    private int _readFrom, _readTo;
     private long _gatheredBytes;
     private int _gatheredEvents;
     /// <summary>
@@ -68,7 +70,14 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
             _selected[_selectedCount] = i;
             _foundEnds[_selectedCount++] = _found.Count;
         }
-        if (_selectedCount > 0) Cursor.Read(_selected.AsSpan(0, _selectedCount), _values);
+        Read(from: 0);
+    }
+
+    /// <summary>Reads the selected writes together, but the largest records one at a time.</summary>
+    private void Read(int from)
+    {
+        _readFrom = _readTo = from;
+        if (from < _selectedCount) _readTo += Cursor.Read(_selected.AsSpan(from.._selectedCount), _values, largeMax: 1);
     }
 
     private enum StepEnd { WhenUnwanted, AtNextBorder }
@@ -94,7 +103,8 @@ internal sealed class WatchReader(WriteCursor cursor) : IDisposable
             }
             _open = revision;
             if (next == _selectedCount || _selected[next] != i) continue;
-            Gather(i, _values[next], first, _foundEnds[next]);
+            if (next == _readTo) Read(from: next);
+            Gather(i, _values[next - _readFrom], first, _foundEnds[next]);
             first = _foundEnds[next++];
         }
         return true;

@@ -389,6 +389,10 @@ internal sealed class FasterRecordStore : IRecordStore
         {
             return !_disposed && Failure is null && until <= FlushedAddress && pass();
         }
+        catch (ObjectDisposedException) when (_disposed)
+        {
+            return false;
+        }
         finally
         {
             Volatile.Write(ref _reclaiming, 0);
@@ -399,30 +403,23 @@ internal sealed class FasterRecordStore : IRecordStore
     {
         // FASTER waits for ever on a full disk.
         if (_fileSystem.AvailableBytes(_directory) < _options.ReserveBytes + neededBytes) return false;
-        try
+        using var session = NewSession();
+        var (records, copiedBytes, growthMax) = (0, 0, LogBytes + LogBytes / 2);
+        session.Compact(until, CompactionType.Lookup,
+            new FasterFunctions.Liveness((in RecordId id, ReadOnlySpan<byte> record) =>
         {
-            using var session = NewSession();
-            var (records, copiedBytes, growthMax) = (0, 0, LogBytes + LogBytes / 2);
-            session.Compact(until, CompactionType.Lookup,
-                new FasterFunctions.Liveness((in RecordId id, ReadOnlySpan<byte> record) =>
-            {
-                if (++records % ReclaimStretch == 0 && LogBytes < growthMax) _options.Rest();
-                ObjectDisposedException.ThrowIf(_disposed, this);
-                RequireRead();
-                if (!isLive(id, record)) return false;
-                if ((copiedBytes += record.Length) < _options.PageBytes) return true;
-                // Copies that outran the disk would fill the log's memory, and appends would wait for the whole pass.
-                _pages.WaitForEarlierPages();
-                copiedBytes -= _options.PageBytes;
-                return true;
-            }));
+            if (++records % ReclaimStretch == 0 && LogBytes < growthMax) _options.Rest();
+            ObjectDisposedException.ThrowIf(_disposed, this);
             RequireRead();
+            if (!isLive(id, record)) return false;
+            if ((copiedBytes += record.Length) < _options.PageBytes) return true;
+            // Copies that outran the disk would fill the log's memory, and appends would wait for the whole pass.
+            _pages.WaitForEarlierPages();
+            copiedBytes -= _options.PageBytes;
             return true;
-        }
-        catch (ObjectDisposedException) when (_disposed)
-        {
-            return false;
-        }
+        }));
+        RequireRead();
+        return true;
     }
 
     private bool TryRead(Session session, in RecordId id, out byte[] record) => TryRead(session, id, out record, out _);

@@ -1,5 +1,6 @@
 using KvStore.Raft;
 using KvStore.Storage.Engine.Index;
+using KvStore.Storage.Engine.Pieces;
 using KvStore.Storage.FileSystem;
 using KvStore.Storage.Scrubbing;
 using Microsoft.Extensions.Logging;
@@ -257,7 +258,7 @@ public sealed class GroupStore : IDisposable
         ILogger logger)
     {
         fileSystem.CreateDirectory(directory);
-        var records = factory.Open(directory, logger);
+        var records = new PiecewiseRecordStore(factory.Open(directory, logger));
         try
         {
             var state = records.RecoveredState is { } bytes ? Decode(directory, bytes) : null;

@@ -48,6 +48,12 @@ public interface IRecordStore : IDisposable
     /// <summary>Many records together; a missing one is null. 64 at a time is best.</summary>
     void ReadMany(ReadOnlySpan<RecordId> ids, Span<byte[]?> records);
 
+    /// <summary>
+    /// As <see cref="ReadMany"/>, but a record that is stored in pieces may be left null. The caller reads those with
+    /// <see cref="TryRead"/> as it needs them, because many of them would take too much memory.
+    /// </summary>
+    void ReadManySmall(ReadOnlySpan<RecordId> ids, Span<byte[]?> records) => ReadMany(ids, records);
+
     /// <summary>As <see cref="ReadMany"/>, but no thread is held while the disk reads.</summary>
     ValueTask ReadManyAsync(ReadOnlyMemory<RecordId> ids, Memory<byte[]?> records);
 

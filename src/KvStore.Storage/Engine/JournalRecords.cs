@@ -12,7 +12,7 @@ internal static class JournalRecords
     /// <param name="range">The range whose index has filled the page.</param>
     /// <param name="page">A page of the journal.</param>
     /// <param name="writes">Positions in the page.</param>
-    /// <returns>One record per position, or null where the store does not have it.</returns>
+    /// <returns>One record per position, or null as in <see cref="IRecordStore.ReadManySmall"/>.</returns>
     public static byte[]?[] Read(IRecordStore store, RangeDescription range, IndexPage page, ReadOnlySpan<int> writes)
     {
         Span<RecordId> ids = stackalloc RecordId[Leaf.Capacity];
@@ -20,7 +20,7 @@ internal static class JournalRecords
         int values = 0;
         foreach (int write in writes)
             if (!page[write].IsTombstone) ids[values++] = range.IdOf(page[write]);
-        store.ReadMany(ids[..values], records.AsSpan(0, values));
+        store.ReadManySmall(ids[..values], records.AsSpan(0, values));
         for (int i = writes.Length - 1; i >= 0; i--)
             records[i] = page[writes[i]].IsTombstone ? TombstoneOf(range, page, writes[i]) : records[--values];
         return records;

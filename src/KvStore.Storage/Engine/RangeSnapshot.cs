@@ -35,7 +35,8 @@ public sealed class RangeSnapshot : IDisposable
         do
         {
             next = ReadIndex(next, start, end, order, page);
-            if (content == ScanContent.KeysAndValues) _records.ReadMany(IdsOf(page, page.Count, ids).Span, records);
+            if (content == ScanContent.KeysAndValues)
+                _records.ReadManySmall(IdsOf(page, page.Count, ids).Span, records);
             ThrowIfEnded();
             for (int i = 0; i < page.Count; i++) yield return ValueOf(page, i, content, records);
         }
@@ -134,7 +135,16 @@ public sealed class RangeSnapshot : IDisposable
     {
         if (content == ScanContent.KeysOnly) return KeyOnly(page, i);
         var id = IdOf(page[i]);
-        return RangeStore.Read(records[i] ?? throw RangeStore.Missing(id), id, page.Key(i));
+        return RangeStore.Read(records[i] ?? ReadAlone(id), id, page.Key(i));
+    }
+
+    /// <summary>Reads a record that <see cref="IRecordStore.ReadManySmall"/> has left out.</summary>
+    private byte[] ReadAlone(in RecordId id)
+    {
+        ThrowIfEnded();
+        bool isFound = _records.TryRead(id, out byte[] record);
+        ThrowIfEnded();
+        return isFound ? record : throw RangeStore.Missing(id);
     }
 
     /// <summary>The live keys that have a lease, in order, from the index alone.</summary>
@@ -215,11 +225,10 @@ public sealed class RangeSnapshot : IDisposable
             var records = new byte[]?[ids.Length];
             // A store that was closed cannot be read, and has ended its snapshots before.
             ThrowIfEnded();
-            _records.ReadMany(ids, records);
+            _records.ReadManySmall(ids, records);
             ThrowIfEnded();
-            for (int i = 0; i < ids.Length;
-                 i++)
-                yield return (ids[i], Checked(records[i] ?? throw RangeStore.Missing(ids[i]), ids[i]));
+            for (int i = 0; i < ids.Length; i++)
+                yield return (ids[i], Checked(records[i] ?? ReadAlone(ids[i]), ids[i]));
         }
     }
 
@@ -269,7 +278,7 @@ public sealed class RangeSnapshot : IDisposable
             for (int i = 0; i < count; i++)
             {
                 var id = IdOf(page[writes[i]]);
-                yield return (id, Checked(records[i] ?? throw RangeStore.Missing(id), id));
+                yield return (id, Checked(records[i] ?? ReadAlone(id), id));
             }
         }
     }

@@ -12,6 +12,7 @@ public sealed class RangeStore : RangeReader
     private const uint TombstoneFlag = 0x8000_0000;
     /// <summary>Small records are built on the stack, because a buffer per range would not stay in the cache.</summary>
     private const int StackRecordBytesMax = 512;
+    private const int KeptBufferBytesMax = 8 << 20;
 
     /// <summary>The newest revision written, published or not.</summary>
     private Revision _written;
@@ -325,6 +326,7 @@ public sealed class RangeStore : RangeReader
         bool isSmall = length <= StackRecordBytesMax;
         if (!isSmall && _buffer.Length < length) _buffer = new byte[Math.Max(length, _buffer.Length * 2)];
         var record = isSmall ? stackalloc byte[length] : _buffer.AsSpan(0, length);
+        if (!isSmall && _buffer.Length > KeptBufferBytesMax) _buffer = [];
         StoredRecord.Write(record, id, state, kind, key, value, leaseDeadline);
         // Every key was written before it was deleted, so this keeps the backlog from growing under any load.
         if (!_tombstones.IsEmpty) _tombstones.Write(recordsMax: 1);

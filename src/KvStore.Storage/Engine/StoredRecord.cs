@@ -10,6 +10,8 @@ public readonly ref struct StoredRecord
 {
     internal const int HeaderBytes = 48;
     private const byte Format = 1;
+    /// <summary>For a key whose length exceeds two bytes. That length takes the place of the value's.</summary>
+    private const byte LongKeyFormat = 2;
     private const byte TombstoneFlag = 1;
     /// <summary>The lease field holds a deadline. A key never has both.</summary>
     private const byte DeadlineFlag = 2;
@@ -17,7 +19,7 @@ public readonly ref struct StoredRecord
     private const byte LeaseDeadlineFlag = 4;
 
     /// <summary>The longest key that the engine takes (the API's limit is lower).</summary>
-    public const int KeyBytesMax = 8 << 10;
+    public const int KeyBytesMax = 16 << 20;
 
     private readonly ReadOnlySpan<byte> _bytes;
 
@@ -43,7 +45,8 @@ public readonly ref struct StoredRecord
     internal ReadOnlySpan<byte> Bytes => _bytes;
     internal bool HasDeadline => (_bytes[5] & DeadlineFlag) != 0;
     internal ulong LeaseOrDeadline => BinaryPrimitives.ReadUInt64LittleEndian(_bytes[32..]);
-    internal int KeyLength => BinaryPrimitives.ReadUInt16LittleEndian(_bytes[6..]);
+    internal int KeyLength => HasLongKey(_bytes)
+        ? BinaryPrimitives.ReadInt32LittleEndian(_bytes[44..]) : BinaryPrimitives.ReadUInt16LittleEndian(_bytes[6..]);
     /// <summary>The length of the value and its trailer, which the index counts together.</summary>
     internal int ValueLength => _bytes.Length - HeaderBytes - KeyLength;
     private int TrailerLength => (_bytes[5] & LeaseDeadlineFlag) != 0 ? sizeof(ulong) : 0;
@@ -53,6 +56,14 @@ public readonly ref struct StoredRecord
 
     /// <summary>The bytes that a record with this key and value takes.</summary>
     public static int BytesOf(int keyLength, int valueLength) => HeaderBytes + keyLength + valueLength;
+
+    internal static bool HasLongKey(ReadOnlySpan<byte> record) => record[4] == LongKeyFormat;
+
+    /// <summary>The length of a record's head, which is its header and its key, from the header alone.</summary>
+    internal static int HeadBytesOf(ReadOnlySpan<byte> header) => HeaderBytes + new StoredRecord(header).KeyLength;
+
+    /// <summary>Reads the head of a record, unchecked. The value and the lease's deadline are not available.</summary>
+    internal static StoredRecord ViewHead(ReadOnlySpan<byte> head) => new(head);
 
     /// <summary>The id that a record has in a stay, from its own unchecked header.</summary>
     public static RecordId IdIn(Stay stay, ReadOnlySpan<byte> bytes) => bytes.Length < HeaderBytes
@@ -83,22 +94,25 @@ public readonly ref struct StoredRecord
         if (bytes.Length < HeaderBytes) throw Damaged(id, $"it is only {bytes.Length} bytes long");
         uint stored = BinaryPrimitives.ReadUInt32LittleEndian(bytes), computed = Crc32C.Of(bytes[4..]);
         if (stored != computed) throw Damaged(id, $"checksum {computed:x8} instead of {stored:x8}");
-        if (bytes[4] != Format || bytes[5] is not (0 or TombstoneFlag or DeadlineFlag or LeaseDeadlineFlag))
-            throw Damaged(id, $"unknown format {bytes[4]}, flags {bytes[5]}");
         var record = new StoredRecord(bytes);
-        long length = HeaderBytes + (long)record.KeyLength + BinaryPrimitives.ReadUInt32LittleEndian(bytes[44..])
-            + record.TrailerLength;
+        bool hasLongKey = HasLongKey(bytes) && record.KeyLength is > ushort.MaxValue and <= KeyBytesMax;
+        if ((bytes[4] != Format && !hasLongKey)
+            || bytes[5] is not (0 or TombstoneFlag or DeadlineFlag or LeaseDeadlineFlag))
+            throw Damaged(id, $"unknown format {bytes[4]}, flags {bytes[5]}");
+        long length = HeaderBytes + (long)record.KeyLength + record.TrailerLength;
+        length = hasLongKey
+            ? Math.Max(length, bytes.Length) : length + BinaryPrimitives.ReadUInt32LittleEndian(bytes[44..]);
         if (length != bytes.Length) throw Damaged(id, $"{bytes.Length} bytes instead of {length}");
         if (record.Modified != id.Revision || record.Sub != id.Sub)
             throw Damaged(id, $"found the record of revision {record.Modified}, sub {record.Sub} in its place");
         return record;
     }
 
-    /// <summary>Reads a record that has not left memory. Only the length of its key is checked.</summary>
+    /// <summary>Reads a record of the log that is still in memory. Only the length of its key is checked.</summary>
     internal static bool TryView(ReadOnlySpan<byte> bytes, out StoredRecord record)
     {
         record = new StoredRecord(bytes);
-        return bytes.Length >= HeaderBytes && record.ValueLength >= 0;
+        return bytes.Length >= HeaderBytes && !HasLongKey(bytes) && record.ValueLength >= 0;
     }
 
     /// <summary>
@@ -108,17 +122,18 @@ public readonly ref struct StoredRecord
     internal static void Write(Span<byte> target, in RecordId id, in KeyState state, RecordKind kind,
         ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ulong leaseDeadline)
     {
-        target[4] = Format;
+        bool hasLongKey = key.Length > ushort.MaxValue;
+        target[4] = hasLongKey ? LongKeyFormat : Format;
         target[5] = kind == RecordKind.Tombstone ? TombstoneFlag
             : state.Deadline != 0 ? DeadlineFlag
             : leaseDeadline != 0 ? LeaseDeadlineFlag : (byte)0;
-        BinaryPrimitives.WriteUInt16LittleEndian(target[6..], checked((ushort)key.Length));
+        BinaryPrimitives.WriteUInt16LittleEndian(target[6..], (ushort)(hasLongKey ? 0 : key.Length));
         BinaryPrimitives.WriteUInt64LittleEndian(target[8..], id.Revision.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(target[16..], state.Create.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(target[24..], state.Version);
         BinaryPrimitives.WriteUInt64LittleEndian(target[32..], state.Lease | state.Deadline);
         BinaryPrimitives.WriteUInt32LittleEndian(target[40..], id.Sub);
-        BinaryPrimitives.WriteUInt32LittleEndian(target[44..], (uint)value.Length);
+        BinaryPrimitives.WriteUInt32LittleEndian(target[44..], (uint)(hasLongKey ? key.Length : value.Length));
         key.CopyTo(target[HeaderBytes..]);
         value.CopyTo(target[(HeaderBytes + key.Length)..]);
         if (leaseDeadline != 0) BinaryPrimitives.WriteUInt64LittleEndian(target[^sizeof(ulong)..], leaseDeadline);

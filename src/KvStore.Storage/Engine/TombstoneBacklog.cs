@@ -13,11 +13,11 @@ public sealed class TombstoneBacklog
     /// <summary>The tombstones that one step writes, which takes less than a millisecond.</summary>
     public const int StepRecords = 512;
 
-    private const int FirstRunBytes = 256, RunBytes = 32 << 10;
+    private const int FirstRunBytes = 256, RunBytes = 32 << 10, BufferBytes = 8 << 10;
 
     private readonly IRecordStore _records;
     private readonly Queue<Run> _runs = new();
-    private readonly byte[] _buffer = new byte[StoredRecord.BytesOf(StoredRecord.KeyBytesMax, 0)];
+    private readonly byte[] _buffer = new byte[BufferBytes];
     /// <summary>The last of <see cref="_runs"/>, or null if there is none.</summary>
     private Run? _newest;
 
@@ -27,7 +27,7 @@ public sealed class TombstoneBacklog
 
     internal void Add(in RecordId id, ReadOnlySpan<byte> key)
     {
-        int bytes = sizeof(ushort) + key.Length;
+        int bytes = sizeof(int) + key.Length;
         bool continues = _newest is not null && _newest.End == id;
         if (!continues || _newest!.Room < bytes)
             _runs.Enqueue(_newest = new Run(id, Math.Max(bytes, continues ? RunBytes : FirstRunBytes)));
@@ -41,7 +41,8 @@ public sealed class TombstoneBacklog
         {
             var id = run.First;
             var key = run.Take();
-            var record = _buffer.AsSpan(0, StoredRecord.BytesOf(key.Length, 0));
+            int length = StoredRecord.BytesOf(key.Length, 0);
+            var record = (length <= BufferBytes ? _buffer : new byte[length]).AsSpan(0, length);
             StoredRecord.Write(record, id, new KeyState(default, id.Revision, 0, 0), RecordKind.Tombstone, key, [], 0);
             _records.Append(id, record);
             if (run.First == run.End) _runs.Dequeue();
@@ -64,16 +65,16 @@ public sealed class TombstoneBacklog
 
         public void Add(ReadOnlySpan<byte> key)
         {
-            BinaryPrimitives.WriteUInt16LittleEndian(_keys.AsSpan(_added), (ushort)key.Length);
-            key.CopyTo(_keys.AsSpan(_added + sizeof(ushort)));
-            _added += sizeof(ushort) + key.Length;
+            BinaryPrimitives.WriteInt32LittleEndian(_keys.AsSpan(_added), key.Length);
+            key.CopyTo(_keys.AsSpan(_added + sizeof(int)));
+            _added += sizeof(int) + key.Length;
             End = After(End);
         }
 
         public ReadOnlySpan<byte> Take()
         {
-            int length = BinaryPrimitives.ReadUInt16LittleEndian(_keys.AsSpan(_taken));
-            _taken += sizeof(ushort) + length;
+            int length = BinaryPrimitives.ReadInt32LittleEndian(_keys.AsSpan(_taken));
+            _taken += sizeof(int) + length;
             First = After(First);
             return _keys.AsSpan(_taken - length, length);
         }

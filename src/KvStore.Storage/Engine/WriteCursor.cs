@@ -63,16 +63,20 @@ public sealed class WriteCursor : IDisposable
     /// <summary>The records of some writes of the page, read together.</summary>
     /// <param name="writes">Their places in the page.</param>
     /// <param name="values">As many; a deleted key has no value.</param>
+    /// <param name="largeMax">The read stops after this many of the records that are stored in pieces.</param>
+    /// <returns>The number of writes that were read.</returns>
     /// <exception cref="RecordDamagedException">A record is not what was written.</exception>
-    public void Read(ReadOnlySpan<int> writes, Span<KeyValue> values)
+    public int Read(ReadOnlySpan<int> writes, Span<KeyValue> values, int largeMax = int.MaxValue)
     {
         var records = JournalRecords.Read(_records, _description, _page, writes);
         ThrowIfEnded();
         for (int i = 0; i < writes.Length; i++)
         {
             var id = IdOf(_page[writes[i]]);
-            values[i] = RangeStore.Read(records[i] ?? throw RangeStore.Missing(id), id, _page.Key(writes[i]));
+            values[i] = RangeStore.Read(records[i] ?? ReadAlone(id), id, _page.Key(writes[i]));
+            if (records[i] is null && --largeMax == 0) return i + 1;
         }
+        return writes.Length;
     }
 
     /// <summary>What the key of a write was before its revision; false when there was no such key.</summary>
@@ -84,10 +88,7 @@ public sealed class WriteCursor : IDisposable
         if (!_index.TryFind(key, new Revision(_page[write].Modified - 1), out var version) || version.IsTombstone)
             return false;
         var id = IdOf(version);
-        var isFound = _records.TryRead(id, out var record);
-        ThrowIfEnded();
-        if (!isFound) throw RangeStore.Missing(id);
-        value = RangeStore.Read(record, id, key);
+        value = RangeStore.Read(ReadAlone(id), id, key);
         return true;
     }
 
@@ -118,6 +119,13 @@ public sealed class WriteCursor : IDisposable
     public void Dispose() => _pin.Release();
 
     private RecordId IdOf(in VersionSlot version) => _description.IdOf(version);
+
+    private byte[] ReadAlone(in RecordId id)
+    {
+        var isFound = _records.TryRead(id, out var record);
+        ThrowIfEnded();
+        return isFound ? record : throw RangeStore.Missing(id);
+    }
 
     private void ThrowIfEnded()
     {

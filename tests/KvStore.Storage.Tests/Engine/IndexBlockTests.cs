@@ -13,7 +13,7 @@ public sealed class IndexBlockTests
         using var block = new IndexBlockWriter();
         for (var offset = 0; offset < 1 << 20; offset += random.Next(1, 2000))
         {
-            var key = new byte[random.Next(20) == 0 ? StoredRecord.KeyBytesMax : random.Next(6)];
+            var key = new byte[random.Next(20) == 0 ? ushort.MaxValue : random.Next(6)];
             random.GetItems<byte>([0, 255], key);
             var id = new RecordId(new Stay(Number()), new Revision(Number()), (uint)Number());
             var head = new RecordHead

@@ -26,7 +26,7 @@ internal sealed class IndexTables : IKeySource
 
     public ReadOnlySpan<byte> KeyOf(int entry) => Keys[Volatile.Read(ref Entries[entry].Key)];
 
-    public int KeyLengthOf(int entry) => (int)(Entries[entry].Key & KeyBytes.LengthMask);
+    public int KeyLengthOf(int entry) => Keys.LengthOf(Entries[entry].Key);
 
     public ref readonly VersionSlot NewestOf(int entry) => ref Versions[Entries[entry].Newest];
 

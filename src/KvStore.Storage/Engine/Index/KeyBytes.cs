@@ -5,32 +5,39 @@ namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
 /// The bytes of all keys, in chunks. A reference packs place and length into one word, so that a reader never sees half
-/// of one.
+/// of one. A long key has a chunk of its own.
 /// </summary>
 internal sealed class KeyBytes
 {
     private const int ChunkBits = 15;
     private const int ChunkBytes = 1 << ChunkBits;
     private const int LengthBits = 16;
-    /// <summary>The part of a reference that is the key's length.</summary>
-    public const ulong LengthMask = (1 << LengthBits) - 1;
+    /// <summary>The part of a reference that is the key's length. All its bits are set for a long key.</summary>
+    private const ulong LengthMask = (1 << LengthBits) - 1;
+    private const int SharingKeyBytesMax = 8 << 10;
     /// <summary>Cells are multiples of this; freed cells are kept by size.</summary>
     private const int CellBytes = 4;
 
     private byte[][] _chunks = [];
     private int _chunkCount;
-    private int _used = ChunkBytes;
-    private readonly List<ulong>?[] _free = new List<ulong>?[StoredRecord.KeyBytesMax / CellBytes + 1];
+    /// <summary>The chunk that is being filled, and its used bytes.</summary>
+    private int _filling, _used = ChunkBytes;
+    private readonly List<ulong>?[] _free = new List<ulong>?[SharingKeyBytesMax / CellBytes + 1];
+    /// <summary>Only long keys reuse these places, so a reader's outdated reference is never out of bounds.</summary>
+    private readonly Stack<int> _freeChunks = [];
 
     public ReadOnlySpan<byte> this[ulong reference]
     {
         get
         {
             ulong place = reference >> LengthBits;
-            return Volatile.Read(ref _chunks)[place >> ChunkBits].AsSpan((int)(place & (ChunkBytes - 1)),
-                (int)(reference & LengthMask));
+            byte[] chunk = Volatile.Read(ref _chunks)[place >> ChunkBits];
+            return IsLong(reference)
+                ? chunk : chunk.AsSpan((int)(place & (ChunkBytes - 1)), (int)(reference & LengthMask));
         }
     }
+
+    public int LengthOf(ulong reference) => IsLong(reference) ? this[reference].Length : (int)(reference & LengthMask);
 
     /// <summary>Fetches the beginning of a key.</summary>
     public void Fetch(ulong reference)
@@ -41,6 +48,12 @@ internal sealed class KeyBytes
     public ulong Add(ReadOnlySpan<byte> key)
     {
         Invariant.That(key.Length <= StoredRecord.KeyBytesMax);
+        if (key.Length > SharingKeyBytesMax)
+        {
+            if (!_freeChunks.TryPop(out int chunk)) chunk = Grow();
+            Volatile.Write(ref _chunks[chunk], key.ToArray());
+            return (ulong)chunk << (ChunkBits + LengthBits) | LengthMask;
+        }
         ulong place = Allocate(CellOf(key.Length));
         key.CopyTo(_chunks[place >> ChunkBits].AsSpan((int)(place & (ChunkBytes - 1))));
         return place << LengthBits | (uint)key.Length;
@@ -48,9 +61,18 @@ internal sealed class KeyBytes
 
     public void Free(ulong reference)
     {
+        if (IsLong(reference))
+        {
+            int chunk = (int)(reference >> (ChunkBits + LengthBits));
+            Volatile.Write(ref _chunks[chunk], []);
+            _freeChunks.Push(chunk);
+            return;
+        }
         int cell = CellOf((int)(reference & LengthMask));
         (_free[cell / CellBytes] ??= []).Add(reference >> LengthBits);
     }
+
+    private static bool IsLong(ulong reference) => (reference & LengthMask) == LengthMask;
 
     private static int CellOf(int length) => Math.Max(CellBytes, (length + CellBytes - 1) & -CellBytes);
 
@@ -62,13 +84,18 @@ internal sealed class KeyBytes
             free.RemoveAt(free.Count - 1);
             return reused;
         }
-        if (_used + cell > ChunkBytes) Grow();
-        ulong place = ((ulong)(_chunkCount - 1) << ChunkBits) | (uint)_used;
+        if (_used + cell > ChunkBytes)
+        {
+            (_filling, _used) = (Grow(), 0);
+            Volatile.Write(ref _chunks[_filling], new byte[ChunkBytes]);
+        }
+        ulong place = ((ulong)_filling << ChunkBits) | (uint)_used;
         _used += cell;
         return place;
     }
 
-    private void Grow()
+    /// <summary>Returns the place for a new chunk.</summary>
+    private int Grow()
     {
         if (_chunkCount == _chunks.Length)
         {
@@ -76,8 +103,6 @@ internal sealed class KeyBytes
             _chunks.CopyTo(larger, 0);
             Volatile.Write(ref _chunks, larger);
         }
-        Volatile.Write(ref _chunks[_chunkCount], new byte[ChunkBytes]);
-        _chunkCount++;
-        _used = 0;
+        return _chunkCount++;
     }
 }

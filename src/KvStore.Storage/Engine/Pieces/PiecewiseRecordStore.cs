@@ -1,0 +1,167 @@
+using KvStore.Storage.Scrubbing;
+
+namespace KvStore.Storage.Engine.Pieces;
+
+/// <summary>
+/// Stores a record that is too large for a log page, or whose key is too long for a record of the log, as
+/// <see cref="RecordPieces"/>. Its callers see only whole records. Such a record has nothing under its own id, so the
+/// pieces are looked for after a miss, and other reads cost no more than without them.
+/// </summary>
+internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
+{
+    private readonly List<(RecordId, byte[])> _skipped = [];
+
+    /// <summary>A reclaim pass can meet the first pieces of this record before its key is complete.</summary>
+    private volatile Appending? _appending;
+
+    public byte[]? RecoveredState => log.RecoveredState;
+    public long OldestFileEnd => log.OldestFileEnd;
+    public long LogEnd => log.LogEnd;
+    public long LogBytes => log.LogBytes;
+    public IReadOnlyList<(RecordId Id, byte[] Key)> SkippedRecords => _skipped;
+
+    public void ScanRecovered(RecordScan onRecord)
+    {
+        var heads = new HeadAssembler();
+        log.ScanRecovered((in RecordId id, in RecordHead record) =>
+        {
+            if (RecordPieces.NumberOf(id) == 0) onRecord(id, record);
+            else if (heads.Add(id, record.Key) is { } head)
+                onRecord(RecordPieces.OwnerOf(id), RecordHead.Of(StoredRecord.ViewHead(head)) with
+                {
+                    ValueLength = (int)record.Version - head.Length,
+                });
+        });
+        foreach (var (id, key) in log.SkippedRecords)
+        {
+            if (RecordPieces.NumberOf(id) == 0) _skipped.Add((id, key));
+            else if (heads.Add(id, key) is { } head)
+                _skipped.Add((RecordPieces.OwnerOf(id), StoredRecord.ViewHead(head).Key.ToArray()));
+        }
+    }
+
+    public void CompleteRecovery() => log.CompleteRecovery();
+
+    public void BeginLoad() => log.BeginLoad();
+
+    public void Append(in RecordId id, ReadOnlySpan<byte> record)
+    {
+        if (!RecordPieces.AreNeededFor(record))
+        {
+            log.Append(id, record);
+            return;
+        }
+        _appending = new Appending(id, record[..StoredRecord.HeadBytesOf(record)].ToArray());
+        RecordPieces.Append(log, id, record);
+        _appending = null;
+    }
+
+    public bool TryRead(in RecordId id, out byte[] record)
+    {
+        if (log.TryRead(id, out record)) return true;
+        record = Join(id) ?? [];
+        return record.Length > 0;
+    }
+
+    public ValueTask<byte[]?> ReadAsync(RecordId id)
+    {
+        var read = log.ReadAsync(id);
+        if (!read.IsCompletedSuccessfully) return JoinIfMissingAsync(id, read);
+        return read.Result is { } record ? new ValueTask<byte[]?>(record) : JoinAsync(id);
+    }
+
+    public void ReadMany(ReadOnlySpan<RecordId> ids, Span<byte[]?> records)
+    {
+        log.ReadMany(ids, records);
+        for (int i = 0; i < ids.Length; i++) records[i] ??= Join(ids[i]);
+    }
+
+    public void ReadManySmall(ReadOnlySpan<RecordId> ids, Span<byte[]?> records) => log.ReadMany(ids, records);
+
+    public async ValueTask ReadManyAsync(ReadOnlyMemory<RecordId> ids, Memory<byte[]?> records)
+    {
+        await log.ReadManyAsync(ids, records).ConfigureAwait(false);
+        for (int i = 0; i < ids.Length; i++)
+        {
+            if (records.Span[i] is not null) continue;
+            byte[]? joined = await JoinAsync(ids.Span[i]).ConfigureAwait(false);
+            records.Span[i] = joined;
+        }
+    }
+
+    public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed) =>
+        log.BeginCheckpoint(state, completed);
+
+    public bool Reclaim(long until, long liveBytes, IsLive isLive) => log.Reclaim(until, liveBytes, ForPass(isLive));
+
+    public long? ReclaimOldestFile(IsLive isLive) => log.ReclaimOldestFile(ForPass(isLive));
+
+    public IScrubTarget? ScrubCheckpoint() => log.ScrubCheckpoint();
+
+    public IScrubTarget? ScrubRecords(IsLive isNeeded) =>
+        log.ScrubRecords((in RecordId id, ReadOnlySpan<byte> record) =>
+            RecordPieces.NumberOf(id) == 0 ? isNeeded(id, record) : IsOwnerLive(id, record, isNeeded));
+
+    public void Dispose() => log.Dispose();
+
+    private byte[]? Join(in RecordId id)
+    {
+        if (!log.TryRead(RecordPieces.IdOf(id, 1), out byte[] first)) return null;
+        var ids = RecordPieces.IdsAfter(first, id);
+        var others = new byte[]?[ids.Length];
+        log.ReadMany(ids, others);
+        return RecordPieces.Join(first, others);
+    }
+
+    private async ValueTask<byte[]?> JoinAsync(RecordId id)
+    {
+        if (await log.ReadAsync(RecordPieces.IdOf(id, 1)).ConfigureAwait(false) is not { } first) return null;
+        var ids = RecordPieces.IdsAfter(first, id);
+        var others = new byte[]?[ids.Length];
+        await log.ReadManyAsync(ids, others).ConfigureAwait(false);
+        return RecordPieces.Join(first, others);
+    }
+
+    private async ValueTask<byte[]?> JoinIfMissingAsync(RecordId id, ValueTask<byte[]?> read) =>
+        await read.ConfigureAwait(false) ?? await JoinAsync(id).ConfigureAwait(false);
+
+    /// <summary>A pass decides once for all pieces of a record.</summary>
+    private IsLive ForPass(IsLive isLive)
+    {
+        var decided = new Dictionary<RecordId, bool>();
+        return (in RecordId id, ReadOnlySpan<byte> record) =>
+        {
+            if (RecordPieces.NumberOf(id) == 0) return isLive(id, record);
+            var owner = RecordPieces.OwnerOf(id);
+            return decided.TryGetValue(owner, out bool live) ? live : decided[owner] = IsOwnerLive(id, record, isLive);
+        };
+    }
+
+    /// <summary>Asks about the piece's record without its value. A record that has lost its head is dead.</summary>
+    private bool IsOwnerLive(in RecordId id, ReadOnlySpan<byte> piece, IsLive isLive)
+    {
+        var owner = RecordPieces.OwnerOf(id);
+        byte[]? head = _appending is { } appending && appending.Id == owner ? appending.Head : ReadHead(id, piece);
+        if (head is null) return false;
+        var record = StoredRecord.ViewHead(head);
+        var withoutValue = new byte[head.Length];
+        StoredRecord.Write(withoutValue, owner, default, record.IsTombstone ? RecordKind.Tombstone : RecordKind.Value,
+            record.Key, [], 0);
+        return isLive(owner, withoutValue);
+    }
+
+    /// <summary>The given piece is not read again, because the scrubber asks about those that reads skip.</summary>
+    private byte[]? ReadHead(in RecordId given, ReadOnlySpan<byte> piece)
+    {
+        var heads = new HeadAssembler();
+        for (int number = 1; ; number++)
+        {
+            var id = RecordPieces.IdOf(RecordPieces.OwnerOf(given), number);
+            byte[] read = [];
+            if (id != given && !log.TryRead(id, out read)) return null;
+            if (heads.Add(id, StoredRecord.Parse(id == given ? piece : read, id).Key) is { } head) return head;
+        }
+    }
+
+    private sealed record Appending(RecordId Id, byte[] Head);
+}
