@@ -15,6 +15,7 @@ namespace KvStore.Client;
 /// <remarks>
 /// <para>
 /// A key has 1 to 4,096 bytes. A value has at most 1.5 MiB by default, and nodes can be configured for up to 3 MiB.
+/// In an etcd keyspace, a key may be as long as a value, and nodes can be configured for up to 10 MiB.
 /// </para>
 /// <para>
 /// An operation that reaches its deadline throws <see cref="KvTimeoutException"/> or
@@ -26,8 +27,7 @@ namespace KvStore.Client;
 /// </remarks>
 public sealed class KvKeyspace : IKvKeyspace
 {
-    internal const int KeyBytesMax = 4096;
-    internal const int ValueBytesMax = 3 << 20;
+    private const int FenceNameBytesMax = 4096;
 
     private readonly KvClient _client;
     /// <summary>The public methods apply it. The internal and private ones take stored keys.</summary>
@@ -333,10 +333,17 @@ public sealed class KvKeyspace : IKvKeyspace
         return new ScanPager(_client.Dispatcher, Name, options, _client.TimeoutOf(options.Timeout), revision);
     }
 
-    internal static void CheckKey(KvBytes key)
+    /// <summary>
+    /// The limits that can be checked without a new map. The dispatcher checks those that a setting or the cluster
+    /// version decides.
+    /// </summary>
+    internal SizeLimits Limits =>
+        _client.Dispatcher.Topology.LimitsOf(Name) is { IsEtcd: false } ? SizeLimits.Ordinary : SizeLimits.Highest;
+
+    internal void CheckKey(KvBytes key)
     {
-        if (key.Length is 0 or > KeyBytesMax)
-            throw new KvInvalidArgumentException($"key has {key.Length} bytes; it must have 1 to {KeyBytesMax}.");
+        var limits = key.Length <= SizeLimits.Ordinary.KeyBytesMax ? SizeLimits.Ordinary : Limits;
+        if (limits.KeyRefusal(key.Length) is { } refusal) throw new KvInvalidArgumentException(refusal);
     }
 
     internal static KvScanOptions Checked(KvScanOptions options)
@@ -386,10 +393,10 @@ public sealed class KvKeyspace : IKvKeyspace
     private static byte[] Checked(KvFence fence)
     {
         var name = Utf8Text.BytesOf(fence.Lock ?? "", "lock name of the fence");
-        if (name.Length is 0 or > KeyBytesMax)
+        if (name.Length is 0 or > FenceNameBytesMax)
             throw new KvInvalidArgumentException(
                 $"{nameof(KvWriteOptions.Fence)} names a lock of {name.Length} bytes; it must have 1 to "
-                + $"{KeyBytesMax}.");
+                + $"{FenceNameBytesMax}.");
         return fence.Token != 0
             ? name : throw new KvInvalidArgumentException(
                 $"{nameof(KvWriteOptions.Fence)} has token 0; fencing tokens start at 1.");
@@ -435,11 +442,12 @@ public sealed class KvKeyspace : IKvKeyspace
         _ => "increment",
     };
 
-    private static ReadOnlyMemory<byte> Checked(KvBytes value, Operation operation, string field)
+    private ReadOnlyMemory<byte> Checked(KvBytes value, Operation operation, string field)
     {
-        if (value.Length <= ValueBytesMax) return value.Memory;
+        if (value.Length <= SizeLimits.Ordinary.ValueBytesMax
+            || Limits.ValueRefusal(field, value.Length) is not { } refusal) return value.Memory;
         operation.Discard();
-        throw new KvInvalidArgumentException($"{field} has {value.Length} bytes; the limit is {ValueBytesMax}.");
+        throw new KvInvalidArgumentException(refusal);
     }
 
     private static uint StalenessOf(TimeSpan staleness) =>

@@ -21,7 +21,6 @@ using KvStore.Server.Routes;
 using KvStore.Server.Session;
 using KvStore.Server.Telemetry;
 using KvStore.Server.Watches;
-using KvStore.StateMachine.Commands;
 using Microsoft.AspNetCore.Builder;
 
 namespace KvStore.Server;
@@ -74,8 +73,7 @@ internal sealed class ClientApi(
 
     private IEnumerable<ServerServiceDefinition> Services(IEnumerable<ServerServiceDefinition> reports)
     {
-        var limits = new RequestLimits(new CommandLimits { ValueBytesMax = options.ValueBytesMax },
-            TimeSpan.FromSeconds(options.SessionTimeToLiveSeconds), (long)options.LeaseMebibytesMax << 20);
+        var limits = new RequestLimits(options, node);
         var kv = new KvService(node, ranges, router, limits, slow, access.Gate, time);
         var counts = new SessionCounts(operations, slow, time);
         var sessions = new SessionService(node, ranges, kv, limits, _keyspaces, counts, access.Gate, time);

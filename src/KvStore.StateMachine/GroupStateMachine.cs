@@ -108,7 +108,7 @@ public sealed class GroupStateMachine
                 Keyspaces = new KeyspaceCommands(group, Keyspaces, _ranges, _leases, Parts, Expiries, release,
                     _handOffs, _hash),
                 EtcdRevisions = new EtcdRevisions(_ranges, _hash, _entry),
-                Migrations = new MigrationCommands(_ranges, new MigratedLeases(_leases), _hash),
+                Migrations = new MigrationCommands(_ranges, new MigratedLeases(_leases), _hash, _entry),
                 PartCommands = new PartCommands(_ranges, Parts, shares, _rangeCommands, expiry, leaseCommands, _entry),
                 DecisionCommands = new DecisionCommands(_ranges, Parts, Commits, shares, _sessions, fenceGuard,
                     _rangeCommands, _entry),

@@ -13,6 +13,9 @@ namespace KvStore.Backup.Files;
 /// <param name="Version">The key's version, or 0 if the line records a deletion.</param>
 internal readonly record struct BackupEntry(string Keyspace, KvBytes Key, KvBytes Value, string? Lease, ulong Version)
 {
+    /// <summary>Escaping can make text six times as long, and the lines of a file have a limit.</summary>
+    private const int TextBytesMax = 4 << 20;
+
     /// <summary>
     /// When the key's TTL elapses, by the clock of the process that took the backup, or null if it has none. With a
     /// <see cref="Lease"/>, it is the deadline of that lease, and is present only if the lease ends with its keys.
@@ -54,7 +57,7 @@ internal readonly record struct BackupEntry(string Keyspace, KvBytes Key, KvByte
     private static void WriteBytes(Utf8JsonWriter json, ReadOnlySpan<byte> textName, ReadOnlySpan<byte> base64Name,
         ReadOnlySpan<byte> bytes)
     {
-        if (Utf8.IsValid(bytes)) json.WriteString(textName, bytes);
+        if (bytes.Length <= TextBytesMax && Utf8.IsValid(bytes)) json.WriteString(textName, bytes);
         else json.WriteBase64String(base64Name, bytes);
     }
 

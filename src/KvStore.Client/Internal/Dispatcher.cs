@@ -219,6 +219,7 @@ internal sealed class Dispatcher
 
     public void Dispatch(Operation operation)
     {
+        if (!SizeLimits.AreOrdinary(operation) && operation.Sequence == 0 && !_disposed && !Fits(operation)) return;
         if (operation.Sequence != 0 || !operation.IsWrite || _disposed)
         {
             Send(operation, RouteOf(operation));
@@ -239,6 +240,16 @@ internal sealed class Dispatcher
             case SessionLookup.Assigned: Send(operation, route); break;
             case SessionLookup.WaitsForCaller: _opener.Open(route, operation.Keyspace, operation.Key); break;
         }
+    }
+
+    /// <summary>An operation that is too large waits for newer maps, whose limits may be higher, and fails.</summary>
+    private bool Fits(Operation operation)
+    {
+        var limits = Topology.LimitsOf(operation.Keyspace);
+        if ((limits ?? SizeLimits.Ordinary).Refusal(operation) is not { } refusal) return true;
+        if (limits is null || !MayRefuseAfter(operation.MapsAwaited)) WaitForMap(operation);
+        else Fail(operation, new Failure(ErrorCode.InvalidArgument, refusal));
+        return false;
     }
 
     /// <summary>The write is not sent, because a node of an earlier release could store it without its TTL.</summary>

@@ -57,10 +57,10 @@ internal static class KeyIntervals
     /// of the maximum length is one byte too long.
     /// </summary>
     /// <returns>The interval, or null if it can contain no key.</returns>
-    public static KvRange? WithValidStart(KvRange interval)
+    public static KvRange? WithValidStart(KvRange interval, SizeLimits limits)
     {
-        if (interval.Start.Length > KvKeyspace.KeyBytesMax)
-            return Behind(interval, KvRange.Prefix(interval.Start.Memory[..KvKeyspace.KeyBytesMax]).End);
+        if (interval.Start.Length > limits.KeyBytesMax)
+            return Behind(interval, KvRange.Prefix(interval.Start.Memory[..limits.KeyBytesMax]).End);
         return IsEmpty(interval) ? null : interval;
     }
 

@@ -63,6 +63,9 @@ public sealed class KvMigrations
             Keyspace = migration.Keyspace, Id = migration.Id, After = batch.After, Skip = batch.Skip,
             Through = batch.Through, Records = { batch.Entries.Select(ToRecord) },
         };
+        if (_client.Dispatcher.Topology.LimitsOf(migration.Keyspace)
+            ?.RequestRefusal("The batch of writes", request.CalculateSize()) is { } refusal)
+            return Task.FromException<KvMigrationStatus>(new KvInvalidArgumentException(refusal));
         return CallAsync("load", migration.Keyspace, (node, options) => node.LoadAsync(request, options),
             cancellationToken);
     }

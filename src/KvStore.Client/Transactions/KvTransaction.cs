@@ -25,9 +25,6 @@ namespace KvStore.Client.Transactions;
 /// </remarks>
 public sealed class KvTransaction
 {
-    /// <summary>The nodes take 4 MiB, and the rest of the request needs some of it.</summary>
-    internal const int BytesMax = (4 << 20) - (8 << 10);
-
     private readonly Func<KvTransaction, KvWriteOptions?, CancellationToken, ValueTask<KvTransactionResult>> _commit;
     private readonly V1.TransactionRequest _request = new();
 
@@ -119,8 +116,9 @@ public sealed class KvTransaction
         var key = FirstKey(request)
             ?? throw new KvInvalidArgumentException("The transaction must contain at least one key.");
         var bytes = request.ToByteArray();
-        if (bytes.Length > BytesMax)
-            throw new KvInvalidArgumentException($"The transaction has {bytes.Length} bytes; the limit is {BytesMax}.");
+        if (bytes.Length > SizeLimits.Ordinary.RequestBytesMax
+            && keyspace.Limits.RequestRefusal("The transaction", bytes.Length) is { } refusal)
+            throw new KvInvalidArgumentException(refusal);
         var usesTtl = UsesTtl(_request);
         var feature = _request.AcrossRanges ? "a transaction across ranges"
             : UsesUnchangedSince(_request) ? $"the condition {nameof(KvCompare.UnchangedSince)}" : null;

@@ -1,3 +1,5 @@
+using KvStore.StateMachine.Commands;
+
 namespace KvStore.Node.Measures;
 
 /// <summary>The keys of a busy range's most recently sampled requests. Thread-safe.</summary>
@@ -9,7 +11,8 @@ internal sealed class RequestSamples
 
     public void Add(ReadOnlySpan<byte> key)
     {
-        var copy = key.ToArray();
+        // Longer keys occur only in ranges that are never split.
+        var copy = key[..Math.Min(key.Length, CommandLimits.KeyBytesMax)].ToArray();
         lock (_keys)
         {
             if (_keys.Count == Capacity) _keys.Dequeue();

@@ -7,6 +7,7 @@ using KvStore.Node.Memory;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Replicas;
@@ -161,11 +162,14 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     }
 
     /// <summary>
-    /// Counts a batch against the queue's limit; false, and nothing counted, when it would exceed it.
+    /// Counts a batch against the queue's limit; false, and nothing counted, when it would exceed it. A batch that
+    /// only an etcd keyspace accepts may be larger than the limit itself, so it needs only a queue that is not full.
     /// </summary>
     public bool TryQueue(WriteBatch batch, long bytesMax)
     {
-        if (Interlocked.Add(ref _queuedBytes, batch.Commands.Bytes.Length) <= bytesMax) return true;
+        var bytes = batch.Commands.Bytes.Length;
+        var queued = Interlocked.Add(ref _queuedBytes, bytes);
+        if (queued <= bytesMax || (bytes > CommandLimits.BatchBytesMax && queued - bytes < bytesMax)) return true;
         Unqueue(batch);
         return false;
     }

@@ -148,7 +148,8 @@ public sealed class NodeKeyLocks
         if (keys.Count == 0) throw Error(NodeErrorCode.InvalidArgument, "intervals: at least one is required");
         try
         {
-            return TransactionPlan.ForIntervals(keys.Select(span => span.ToGet()), keyspace, map.Ranges);
+            return TransactionPlan.ForIntervals(keys.Select(span => span.ToGet()), keyspace, map.Ranges,
+                CommandLimits.Frozen(map.Find(keyspace) is { IsEtcd: true }, map.ClusterVersion));
         }
         catch (TransactionRefusedException e)
         {

@@ -16,7 +16,6 @@ namespace KvStore.Node.Transactions;
 internal sealed class ParkedWrite : LockWaiter
 {
     private const uint CommandTag = RangeCommands.CommandsFieldNumber << 3 | WireReader.LengthDelimited;
-    private static readonly CommandLimits NoLimits = new() { ValueBytesMax = int.MaxValue };
 
     private readonly WriteBatch _batch;
     private readonly KeyspaceId _keyspace;
@@ -65,7 +64,7 @@ internal sealed class ParkedWrite : LockWaiter
         var bytes = new ArrayBufferWriter<byte>();
         bytes.Write(_head);
         foreach (var position in _pending) bytes.Write(_batch.Commands.Bytes.Span[_commands[position]]);
-        Invariant.That(CommandValidator.Check(bytes.WrittenMemory, NoLimits, out var pending) is null,
+        Invariant.That(CommandValidator.Check(bytes.WrittenMemory, CommandLimits.Highest, out var pending) is null,
             "a part of a valid batch is valid");
         return pending;
     }

@@ -12,8 +12,8 @@ internal static class InputLimits
     /// <summary>Certificates or a private key. The CA bundle of an operating system has about 250 KiB.</summary>
     public const int PemBytesMax = 4 << 20;
 
-    /// <summary>A value on standard input. No request can be larger.</summary>
-    public const int ValueBytesMax = 4 << 20;
+    /// <summary>A value on standard input. No keyspace accepts a larger one.</summary>
+    public const int ValueBytesMax = 10 << 20;
 
     /// <summary>A transaction script, which needs up to four characters per byte of a 4 MiB request.</summary>
     public const int ScriptBytesMax = 20 << 20;

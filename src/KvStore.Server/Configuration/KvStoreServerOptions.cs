@@ -250,8 +250,12 @@ public sealed record KvStoreServerOptions
         Max = 64, DefaultText = "a quarter of the CPU cores")]
     public int ApplyWorkers { get; init; } = Math.Clamp(Environment.ProcessorCount / 4, 1, 64);
 
-    /// <summary>The maximum size of a value in bytes, up to 3 MiB.</summary>
-    [Setting("The maximum size of a value.", Max = 3 << 20)]
+    /// <summary>
+    /// The maximum size of a value, and of a write through the etcd API, in bytes. It can be up to 10 MiB, but only
+    /// etcd keyspaces accept values above 3 MiB.
+    /// </summary>
+    [Setting("The maximum size of a value, and of a write through the etcd API. Only etcd keyspaces accept values "
+        + "above 3 MiB.", Max = 10 << 20)]
     public int ValueBytesMax { get; init; } = 1536 << 10;
 
     /// <summary>The amount of log in MiB after which a group is checkpointed.</summary>

@@ -66,7 +66,7 @@ internal sealed class EtcdApi
             .. services.Select(whenFull.Wrap).Select(service =>
                 EtcdCalls.Wrap(StreamsEndWithServer.Wrap(UnservableCalls.Wrap(service), stopping), callers, calls)),
         ];
-        var methods = new GatewayMethods(Services, new GatewayAdmission(access.Gate, callers));
+        var methods = new GatewayMethods(Services, new GatewayAdmission(access.Gate, callers, options.ValueBytesMax));
         Gateway = new JsonGateway(methods, new EtcdProbes(node, keyspaces, alarms),
             new EtcdMetrics(node, keyspaces, revisions, alarms, disk, calls));
     }

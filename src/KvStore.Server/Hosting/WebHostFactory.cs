@@ -2,6 +2,7 @@ using KvStore.Node;
 using KvStore.Server.Configuration;
 using KvStore.Server.Grpc;
 using KvStore.Server.Health;
+using KvStore.Server.Requests;
 using KvStore.Server.Tls;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
@@ -26,7 +27,7 @@ internal sealed class WebHostFactory(
         // The empty builder reads and watches no configuration files.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddPartOfNode(loggers);
-        builder.Services.AddGrpc();
+        builder.Services.AddGrpc(grpc => grpc.MaxReceiveMessageSize = RequestLimits.MessageBytesMax(options));
         builder.Services.AddNodeHealth(() => node.NotReadyReason);
         // Streams close when the host stops, so the timeout applies only to callers that do not read their response.
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = shutdownTimeout);

@@ -43,7 +43,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
 
     public override Task<GetResponse> Get(GetRequest request, ServerCallContext context)
     {
-        limits.CheckKey(request.Key);
+        limits.CheckKey(request.Key, request.Keyspace, request.Route);
         return Serve(context, request.Consistency, request.Route,
             () => ranges.Resolve(request.Keyspace, request.Key.Span, request.Route),
             range => ReadAsync(range, request, context.CancellationToken),
@@ -52,8 +52,8 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
 
     public override Task<PutResponse> Put(PutRequest request, ServerCallContext context)
     {
-        limits.CheckKey(request.Key);
-        limits.CheckValue(request.Value.Length, "value");
+        limits.CheckKey(request.Key, request.Keyspace, request.Route);
+        limits.CheckValue(request.Value, "value", request.Keyspace, request.Route);
         return Write(context,
             new WriteHead(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
             new Operation
@@ -70,7 +70,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
 
     public override Task<DeleteResponse> Delete(DeleteRequest request, ServerCallContext context)
     {
-        limits.CheckKey(request.Key);
+        limits.CheckKey(request.Key, request.Keyspace, request.Route);
         return Write(context,
             new WriteHead(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
             new Operation { Delete = new DeleteRequest { Key = request.Key } },
@@ -81,9 +81,9 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     public override Task<CompareAndSwapResponse> CompareAndSwap(CompareAndSwapRequest request,
         ServerCallContext context)
     {
-        limits.CheckKey(request.Key);
-        limits.CheckValue(request.Expected.Length, "expected");
-        limits.CheckValue(request.NewValue.Length, "new_value");
+        limits.CheckKey(request.Key, request.Keyspace, request.Route);
+        limits.CheckValue(request.Expected, "expected", request.Keyspace, request.Route);
+        limits.CheckValue(request.NewValue, "new_value", request.Keyspace, request.Route);
         var command = request.Clone();
         (command.Keyspace, command.Route, command.WriteId, command.Fence) = ("", null, null, null);
         return Write(context,
@@ -95,7 +95,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
 
     public override Task<IncrementResponse> Increment(IncrementRequest request, ServerCallContext context)
     {
-        limits.CheckKey(request.Key);
+        limits.CheckKey(request.Key, request.Keyspace, request.Route);
         return Write(context,
             new WriteHead(request.Keyspace, request.Key, request.Route, request.WriteId, request.Fence),
             new Operation
@@ -218,7 +218,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         batch.Operations.Add(operation);
         ReadOnlyMemory<byte> commands = batch.ToByteArray();
         if (operation.Transaction is not null) commands = ImplicitCrossing.Mark(commands, range);
-        return CommandValidator.Check(commands, limits.Commands, out var validated, range.Colocation) is not { } refusal
+        return limits.Check(commands, range, out var validated) is not { } refusal
             ? validated
             : throw new NodeException(
                 NodeError.Of(

@@ -73,19 +73,24 @@ internal sealed class SnapshotService(KvNode node, RangeResolver ranges, ITimeSo
         }
     }
 
-    private SnapshotScope ScopeOf(SnapshotRequest request) => new(
-        KeyspacesOf(request).ConvertAll(name => ranges.Resolve(name, default, null).Keyspace),
-        [.. request.Intervals.Select(BoundsOf)]);
+    private SnapshotScope ScopeOf(SnapshotRequest request)
+    {
+        var firstRanges = KeyspacesOf(request).ConvertAll(name => ranges.Resolve(name, default, null));
+        var limit =
+            CommandLimits.Frozen(firstRanges.TrueForAll(range => range.IsEtcd), ranges.Map.ClusterVersion).LongestKey;
+        return new SnapshotScope(firstRanges.ConvertAll(range => range.Keyspace),
+            [.. request.Intervals.Select((interval, i) => BoundsOf(interval, i, limit))]);
+    }
 
-    private static KeyBounds BoundsOf(KeyInterval interval, int i)
+    private static KeyBounds BoundsOf(KeyInterval interval, int i, int limit)
     {
         var (key, end) = (interval.Key, interval.End);
-        if (key.Length > CommandLimits.KeyBytesMax)
-            throw Invalid($"intervals[{i}].key: {key.Length} bytes; the limit is {CommandLimits.KeyBytesMax}");
+        if (key.Length > limit)
+            throw Invalid($"intervals[{i}].key: {key.Length} bytes; the limit is {limit}");
         if (!interval.HasEnd)
             return key.IsEmpty ? throw Invalid($"intervals[{i}].key: must not be empty") : KeyBounds.Single(key.Span);
-        if (end.Length > CommandLimits.KeyBytesMax + 1)
-            throw Invalid($"intervals[{i}].end: {end.Length} bytes; the limit is {CommandLimits.KeyBytesMax + 1}");
+        if (end.Length > limit + 1)
+            throw Invalid($"intervals[{i}].end: {end.Length} bytes; the limit is {limit + 1}");
         return !end.IsEmpty && key.Span.SequenceCompareTo(end.Span) > 0
             ? throw Invalid($"intervals[{i}].end: must not sort before key") : new KeyBounds(key.Memory, end.Memory);
     }

@@ -19,7 +19,8 @@ internal sealed class TurnService(KvNode node, RangeResolver ranges, Router rout
     public Task TakeAsync(TakeTurnRequest request, IServerStreamWriter<TakeTurnResponse> responses,
         ServerCallContext context)
     {
-        foreach (var key in request.PendingKeys.Prepend(request.Key)) limits.CheckKey(key);
+        foreach (var key in request.PendingKeys.Prepend(request.Key))
+            limits.CheckKey(key, request.Keyspace, route: null);
         return router.ServeAsync(context, new Routing(ReplicaWanted.Leader, CallEffect.Reads),
             () => ranges.Resolve(request.Keyspace, request.Key.Span, null), static range => range.Group,
             range => HoldAsync(range, request, responses, context),

@@ -64,6 +64,7 @@ internal sealed class ClusterService(KvNode node, RangeResolver ranges, Router r
             ClusterId = Convert.ToHexStringLower(node.ClusterId.Span), Revision = map.Revision,
             ClusterVersion = map.ClusterVersion, Recoveries = { map.Recoveries.Select(ToProto) },
             ReplicasPerGroup = (uint)map.ReplicasPerGroup,
+            RequestBytesMax = (uint)RequestLimits.MessageBytesMax(options),
             Keyspaces = { map.Keyspaces.Select(KeyspaceMessages.ToProto) },
             DroppedKeyspaces = { map.Dropped.Recent.Select(KeyspaceMessages.ToProto) },
         };

@@ -36,14 +36,12 @@ internal sealed class MigrationService(KvNode node, RangeResolver ranges, Reques
         }, context);
 
     public override Task<MigrationStatus> Load(LoadRecordsRequest request, ServerCallContext context) =>
-        ProposeAsync(request.Keyspace, () => new Migrate
+        ProposeAsync(request.Keyspace, () =>
         {
-            Migration = request.Id,
-            Load = new()
-            {
-                After = request.After, Skip = request.Skip, Through = request.Through,
-                Records = { request.Records.Select(ToRecord) },
-            },
+            var sizes = limits.Of(RangeOf(request.Keyspace));
+            var load = new LoadRecords { After = request.After, Skip = request.Skip, Through = request.Through };
+            load.Records.Add(request.Records.Select(record => ToRecord(record, sizes)));
+            return new Migrate { Migration = request.Id, Load = load };
         }, context);
 
     public override Task<MigrationStatus> Complete(CompleteMigrationRequest request, ServerCallContext context) =>
@@ -60,14 +58,19 @@ internal sealed class MigrationService(KvNode node, RangeResolver ranges, Reques
     public override Task<MigrationStatus> Abandon(AbandonMigrationRequest request, ServerCallContext context) =>
         ProposeAsync(request.Keyspace, () => new Migrate { Migration = request.Id, Abandon = new() }, context);
 
-    private LoadedRecord ToRecord(KeyValue record)
+    /// <summary>The end of an error message about a record that is too large.</summary>
+    private string Advice => ranges.Map.ClusterVersion < ClusterVersions.LargeEtcdRecords
+        ? $"; the setting ValueBytesMax is capped{RequestLimits.UpgradeAdvice}" : "; raise the setting ValueBytesMax";
+
+    private LoadedRecord ToRecord(KeyValue record, CommandLimits sizes)
     {
-        if (record.Key.Length is 0 or > CommandLimits.KeyBytesMax)
-            throw Invalid($"{Describe(record)} has {record.Key.Length} bytes; keys have 1 to "
-                + $"{CommandLimits.KeyBytesMax}");
-        if (record.Value.Length > limits.Commands.ValueBytesMax)
-            throw Invalid($"{Describe(record)} has a value of {record.Value.Length} bytes, but the setting "
-                + $"ValueBytesMax is {limits.Commands.ValueBytesMax}");
+        if (record.Key.IsEmpty) throw Invalid($"records: a key at revision {record.ModRevision} is empty");
+        if (record.Key.Length > sizes.LongestKey)
+            throw Invalid(
+                $"{Describe(record)} has {record.Key.Length} bytes, but the limit is {sizes.LongestKey}{Advice}");
+        if (record.Value.Length > sizes.ValueBytesMax)
+            throw Invalid($"{Describe(record)} has a value of {record.Value.Length} bytes, but the limit is "
+                + $"{sizes.ValueBytesMax}{Advice}");
         return new LoadedRecord
         {
             Key = record.Key, Value = record.Value, CreateRevision = record.CreateRevision,

@@ -4,7 +4,6 @@ using KvStore.Protocol.V1;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Ranges;
 using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
-using Colocation = KvStore.StateMachine.Placement.Colocation;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 
 namespace KvStore.Server.Routes;
@@ -50,9 +49,6 @@ internal sealed class RangeResolver(KvNode node)
     public string KeyspaceOf(RangeDescriptor range) => Map.Find(range.Keyspace)?.Name
         ?? throw new NodeException(
             new NodeError(NodeErrorCode.EpochNotMatch, $"the keyspace of range {range.Id} has been dropped"));
-
-    /// <summary>Returns the range's colocation rule, or null if this node does not know the range.</summary>
-    public Colocation? ColocationOf(ulong range) => node.Map?.Find(new RangeId(range))?.Colocation;
 
     /// <exception cref="NodeException">There is no such range at that epoch.</exception>
     public RangeDescriptor Find(ulong range, ulong epoch) => Find(Map, range, epoch);

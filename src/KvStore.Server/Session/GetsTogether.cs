@@ -1,7 +1,7 @@
 using KvStore.Node;
 using KvStore.Node.Transactions.Turns;
 using KvStore.Server.Keys;
-using KvStore.StateMachine.Commands;
+using KvStore.Server.Requests;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
@@ -77,15 +77,14 @@ internal sealed class GetsTogether(int count, TtlClock clock, ContendedKeys cont
         return taken;
     }
 
-    public static NodeError? KeyError(ReadOnlySpan<byte> key) =>
+    public static NodeError? KeyError(ReadOnlySpan<byte> key, bool isEtcd) =>
         key.IsEmpty ? new NodeError(NodeErrorCode.InvalidArgument, "key: must not be empty")
-        : key.Length > CommandLimits.KeyBytesMax
-            ? new NodeError(NodeErrorCode.InvalidArgument,
-                $"key: {key.Length} bytes; the limit is {CommandLimits.KeyBytesMax}")
+        : RequestLimits.LongestKeyRead(isEtcd) is var limit && key.Length > limit
+            ? new NodeError(NodeErrorCode.InvalidArgument, $"key: {key.Length} bytes; the limit is {limit}")
         : null;
 
     private static NodeError? Refusal(ReadOnlySpan<byte> key, OwnedRange owned) =>
-        KeyError(key)
+        KeyError(key, owned.Descriptor.IsEtcd)
             ?? (owned.Descriptor.Contains(key)
                 ? null : new NodeError(NodeErrorCode.EpochNotMatch,
                     $"route: range {owned.Descriptor.Id} does not contain this key"));

@@ -180,7 +180,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     private async ValueTask<GetResponse> GetAsync(GetRequest get, RangeDescriptor range,
         CancellationToken cancellationToken)
     {
-        if (GetsTogether.KeyError(get.Key.Span) is { } error) throw new NodeException(error);
+        if (GetsTogether.KeyError(get.Key.Span, range.IsEtcd) is { } error) throw new NodeException(error);
         var answer =
             await node.Reads.GetAsync(
                 new GetQuery(new RangeRoute(range.Id, range.Epoch), get.Key.Memory, (ReadConsistency)get.Consistency,

@@ -11,7 +11,6 @@ using KvStore.Server.Requests;
 using KvStore.Server.Routes;
 using KvStore.Server.Telemetry;
 using KvStore.StateMachine;
-using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Entries;
 
@@ -173,10 +172,13 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     private void Write(ReadOnlyMemory<byte> batch, in BatchHeader header, MonotonicTime now,
         in BatchTelemetry telemetry, SessionOutput output)
     {
-        var colocation = header.HasTransactions ? ranges.ColocationOf(header.Range) : null;
-        if (CommandValidator.Check(batch, limits.Commands, out var validated, colocation) is { } refusal)
+        var range = node.Map?.Find(new RangeId(header.Range));
+        if (limits.Check(batch, range, out var validated) is { } refusal)
         {
-            Refuse(header, NodeError.Of(refusal), telemetry, output);
+            // A range that this node does not know yet may belong to a new etcd keyspace, so the caller tries again.
+            Refuse(header, range is null && limits.SuitsEtcd(batch)
+                ? new NodeError(NodeErrorCode.EpochNotMatch, $"route: there is no range {header.Range}")
+                : NodeError.Of(refusal), telemetry, output);
             return;
         }
 

@@ -6,7 +6,6 @@ using KvStore.Protocol.V1;
 using KvStore.Server.Access;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
-using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
@@ -307,12 +306,12 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
     {
         if (!create.Key.IsEmpty && !(create.Start.IsEmpty && create.End.IsEmpty))
             throw Bad("key: cannot be combined with start or end");
-        Check("key", create.Key);
-        Check("start", create.Start);
-        Check("end", create.End);
         var first = create.Key.IsEmpty ? create.Start : create.Key;
         var range = create.Route is { } route
             ? ranges.Find(route.RangeId, route.Epoch) : ranges.Resolve(create.Keyspace, first.Span, null);
+        Check("key", create.Key, range.IsEtcd);
+        Check("start", create.Start, range.IsEtcd);
+        Check("end", create.End, range.IsEtcd);
         var start = create.Route is not null && first.IsEmpty ? range.Start : first.Memory;
         var end = create.Key.IsEmpty ? create.End.Memory : (byte[])[.. create.Key.Span, 0];
         var kinds = (create.NoPuts ? WatchKinds.None : WatchKinds.Puts)
@@ -329,10 +328,10 @@ internal sealed class WatchStream(KvNode node, RangeResolver ranges, IServerStre
         };
     }
 
-    private static void Check(string name, ByteString key)
+    private static void Check(string name, ByteString key, bool isEtcd)
     {
-        if (key.Length > CommandLimits.KeyBytesMax + 1)
-            throw Bad($"{name}: {key.Length} bytes; the limit is {CommandLimits.KeyBytesMax}");
+        var limit = RequestLimits.LongestKeyRead(isEtcd);
+        if (key.Length > limit + 1) throw Bad($"{name}: {key.Length} bytes; the limit is {limit}");
     }
 
     private static NodeException Bad(string message) => new(new NodeError(NodeErrorCode.InvalidArgument, message));

@@ -31,7 +31,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         if (range.IsMigrating) return MigrationCommands.Closed;
         if (command.Fence.IsPresent && fences.Check(range, command.Fence) is { } refused) return refused;
         if (command.Kind == CommandKind.Transaction) return transactions.Execute(range, command);
-        if (command.Key.Length is 0 or > CommandLimits.KeyBytesMax || !range.Descriptor.Contains(command.Key)
+        if (command.Key.IsEmpty || IsTooLong(range, command.Key) || !range.Descriptor.Contains(command.Key)
             || (command.Ttl.IsPresent && command.Ttl.Refusal(command.Lease) is not null))
             return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
         if (!parts.IsEmpty && parts.FindHolder(range.Descriptor.Keyspace, command.Key) is { } holder)
@@ -47,6 +47,9 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
             _ => Increment(range, command.Key, command.Delta, command.Ttl),
         };
     }
+
+    private bool IsTooLong(HostedRange range, ReadOnlySpan<byte> key) => key.Length > CommandLimits.KeyBytesMax
+        && key.Length > CommandLimits.Frozen(range.Descriptor.IsEtcd, entry.ClusterVersion).LongestKey;
 
     private CommandResult Put(HostedRange range, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, TtlRequest ttl,
         ulong lease = LeaseAttachments.None, ulong version = 0, CommandResult success = default)

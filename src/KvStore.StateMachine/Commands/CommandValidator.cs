@@ -36,8 +36,8 @@ public static class CommandValidator
     {
         ArgumentNullException.ThrowIfNull(limits);
         validated = default;
-        if (rangeCommands.Length > CommandLimits.BatchBytesMax)
-            return TooLong("the batch", rangeCommands.Length, CommandLimits.BatchBytesMax);
+        if (rangeCommands.Length > limits.LargestBatch)
+            return TooLong("the batch", rangeCommands.Length, limits.LargestBatch);
         var batch = RangeCommandsView.Read(rangeCommands.Span);
         if (batch.Malformed) return Invalid("the batch is not well-formed protobuf");
         if (batch.UnknownField != 0) return Unknown("the batch", batch.UnknownField);
@@ -107,7 +107,7 @@ public static class CommandValidator
         {
             TransactionFields.Check(command.Transaction);
             var transaction = Transaction.Parser.ParseFrom(command.Transaction);
-            TransactionRules.Check(transaction, colocation, limits.ValueBytesMax);
+            TransactionRules.Check(transaction, colocation, limits);
             if (transaction.AcrossRanges) features |= Features.AcrossRanges;
             if (transaction.Turn != 0) features |= Features.Turn;
             Inspect(transaction, ref leases, ref features);
@@ -151,8 +151,8 @@ public static class CommandValidator
     private static CommandRefusal? CheckContent(scoped in CommandView command, int i, CommandLimits limits)
     {
         if (command.Key.IsEmpty) return Invalid(Text($"{Name(command.Kind, i)}.key is empty"));
-        if (command.Key.Length > CommandLimits.KeyBytesMax)
-            return TooLong(Name(command.Kind, i) + ".key", command.Key.Length, CommandLimits.KeyBytesMax);
+        if (command.Key.Length > limits.LongestKey)
+            return TooLong(Name(command.Kind, i) + ".key", command.Key.Length, limits.LongestKey);
         if (command.Value.Length > limits.ValueBytesMax)
             return TooLong(Name(command.Kind, i) + (command.Kind == CommandKind.Put ? ".value" : ".new_value"),
                 command.Value.Length, limits.ValueBytesMax);

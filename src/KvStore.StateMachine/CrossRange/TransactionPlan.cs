@@ -50,10 +50,10 @@ internal sealed class TransactionPlan
     /// <summary>Plans the locks of a snapshot or a reservation. Only the key and end of each interval count.</summary>
     /// <exception cref="TransactionRefusedException">There is no interval, or one is invalid.</exception>
     public static TransactionPlan ForIntervals(IEnumerable<TransactionGet> intervals, KeyspaceId keyspace,
-        IEnumerable<RangeDescriptor> ranges)
+        IEnumerable<RangeDescriptor> ranges, CommandLimits? limits = null)
     {
         var reads = new Transaction { Success = { intervals.Select(get => new TransactionOperation { Get = get }) } };
-        TransactionRules.Check(reads, colocation: null);
+        TransactionRules.Check(reads, colocation: null, limits);
         return Cut(reads, keyspace, ranges);
     }
 

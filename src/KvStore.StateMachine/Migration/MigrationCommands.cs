@@ -2,6 +2,7 @@ using System.Text;
 using Google.Protobuf;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Entries;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
@@ -12,7 +13,8 @@ namespace KvStore.StateMachine.Migration;
 /// Applies the steps of a migration from etcd. Each step may be applied twice, or late. The refusals are part of the
 /// state hash, so their wording must be the same in every release.
 /// </summary>
-internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases, EffectHash hash)
+internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases, EffectHash hash,
+    EntryContext entry)
 {
     /// <summary>The revision of an empty etcd.</summary>
     private static readonly Revision First = new(1);
@@ -36,7 +38,8 @@ internal sealed class MigrationCommands(RangeTable ranges, MigratedLeases leases
             return Refused("a recovery or a restore has changed the revision of the keyspace; abandon the migration "
                 + "and start it again");
         var refusal = command.Load is { } load
-            ? migration.Load(range, load, hash) : Complete(range, migration, command.Complete);
+            ? migration.Load(range, load, CommandLimits.Frozen(range.Descriptor.IsEtcd, entry.ClusterVersion), hash)
+            : Complete(range, migration, command.Complete);
         return refusal is null ? Progress(range) : Refused(refusal);
     }
 

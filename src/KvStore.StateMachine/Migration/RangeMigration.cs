@@ -44,9 +44,9 @@ internal sealed class RangeMigration(MigrationState state)
     }
 
     /// <summary>Stores the records that are new. Returns why nothing was stored, or null.</summary>
-    public string? Load(HostedRange range, LoadRecords command, EffectHash hash)
+    public string? Load(HostedRange range, LoadRecords command, CommandLimits limits, EffectHash hash)
     {
-        if (Refusal(command) is { } refusal) return refusal;
+        if (Refusal(command, limits) is { } refusal) return refusal;
         var (revision, position) = (command.Records.FirstOrDefault()?.ModRevision, command.Skip);
         foreach (var record in command.Records)
         {
@@ -68,7 +68,7 @@ internal sealed class RangeMigration(MigrationState state)
         return null;
     }
 
-    private string? Refusal(LoadRecords command)
+    private string? Refusal(LoadRecords command, CommandLimits limits)
     {
         if (command.Through > CounterLimits.StartAboveMax) return "the revision is too large";
         var previous = command.After + 1;
@@ -76,7 +76,7 @@ internal sealed class RangeMigration(MigrationState state)
         {
             if (record.ModRevision < previous || record.ModRevision > command.Through + 1)
                 return "the records are not in order of revision, or lie outside the stated revisions";
-            if (record.Key.Length is 0 or > CommandLimits.KeyBytesMax) return "a key is empty or too long";
+            if (record.Key.IsEmpty || record.Key.Length > limits.LongestKey) return "a key is empty or too long";
             if (record.Version != 0 && (record.CreateRevision == 0 || record.CreateRevision > record.ModRevision))
                 return "a key was not created at or before its last modification";
             previous = record.ModRevision;

@@ -22,7 +22,8 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
         var keyspace = range.Descriptor.Keyspace;
         try
         {
-            var key = TransactionRules.Check(transaction, range.Descriptor.Colocation);
+            var key = TransactionRules.Check(transaction, range.Descriptor.Colocation,
+                CommandLimits.Frozen(range.Descriptor.IsEtcd, entry.ClusterVersion));
             // If the transaction may leave the range without across_ranges, the leader has set that field.
             if (!transaction.AcrossRanges
                 && !new ColocationUnit(range.Descriptor.Colocation, key.Span).LiesIn(range.Descriptor)

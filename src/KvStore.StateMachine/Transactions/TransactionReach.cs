@@ -1,3 +1,4 @@
+using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.Commands;
@@ -23,7 +24,7 @@ internal static class TransactionReach
     /// <exception cref="TransactionRefusedException">The transaction leaves the range and breaks a rule.</exception>
     public static bool CrossesImplicitly(Transaction transaction, RangeDescriptor range) =>
         !transaction.AcrossRanges && !LiesIn(transaction, range)
-        && range.Contains(TransactionRules.Check(transaction, range.Colocation).Span);
+        && range.Contains(TransactionRules.Check(transaction, range.Colocation, CommandLimits.Highest).Span);
 
     private static bool IsInsidePrefix(ReadOnlySpan<byte> bound) =>
         !bound.IsEmpty && bound[..^1].Contains(ShardingRule.Separator);

@@ -14,22 +14,22 @@ namespace KvStore.StateMachine.Transactions;
 internal sealed class TransactionRules
 {
     private readonly Colocation? _colocation;
-    private readonly int _valueBytesMax;
+    private readonly CommandLimits _limits;
     /// <summary>The first key that the transaction names: all others have to be of its unit.</summary>
     private ReadOnlyMemory<byte>? _first;
 
     /// <param name="colocation">Null: not known here; apply will know.</param>
-    /// <param name="valueBytesMax">Apply does not check it, since nodes may differ.</param>
-    private TransactionRules(Colocation? colocation, int valueBytesMax)
+    /// <param name="limits">Apply passes only the frozen ones, since nodes may differ.</param>
+    private TransactionRules(Colocation? colocation, CommandLimits limits)
     {
         _colocation = colocation;
-        _valueBytesMax = valueBytesMax;
+        _limits = limits;
     }
 
     /// <returns>A key of the transaction's unit.</returns>
     /// <exception cref="TransactionRefusedException">A rule is broken; the message says where.</exception>
     public static ReadOnlyMemory<byte> Check(Transaction transaction, Colocation? colocation,
-        int valueBytesMax = int.MaxValue)
+        CommandLimits? limits = null)
     {
         if (!transaction.Reservation.IsEmpty && !transaction.AcrossRanges)
             throw TransactionRefusedException.Invalid($"reservation: requires across_ranges");
@@ -37,7 +37,7 @@ internal sealed class TransactionRules
             throw TransactionRefusedException.Invalid($"turn: requires across_ranges");
         if (transaction.Reservation.Length > TransactionLimits.ReservationBytesMax)
             throw TransactionRefusedException.Invalid($"reservation: is not a token that ReserveKeys has returned");
-        var rules = new TransactionRules(transaction.AcrossRanges ? null : colocation, valueBytesMax);
+        var rules = new TransactionRules(transaction.AcrossRanges ? null : colocation, limits ?? CommandLimits.Default);
         rules.CheckTransaction(transaction);
         DuplicateWrites.Check(transaction);
         return rules._first ?? throw TransactionRefusedException.Invalid($"the transaction names no key");
@@ -121,21 +121,21 @@ internal sealed class TransactionRules
 
     private void CheckValue(ByteString value)
     {
-        if (value.Length > _valueBytesMax)
+        if (value.Length > _limits.ValueBytesMax)
             throw TransactionRefusedException.Invalid(
-                $"value is {value.Length} bytes long; the limit is {_valueBytesMax}");
+                $"value is {value.Length} bytes long; the limit is {_limits.ValueBytesMax}");
     }
 
     private void CheckKeys(ByteString key, ByteString? end)
     {
-        if (key.Length > CommandLimits.KeyBytesMax)
+        if (key.Length > _limits.LongestKey)
             throw TransactionRefusedException.Invalid(
-                $"key is {key.Length} bytes long; the limit is {CommandLimits.KeyBytesMax}");
+                $"key is {key.Length} bytes long; the limit is {_limits.LongestKey}");
         if (key.IsEmpty && (end is null || _colocation == Colocation.ByPrefix))
             throw TransactionRefusedException.Invalid($"key is empty");
-        if (end is { Length: > CommandLimits.KeyBytesMax + 1 })
+        if (end is not null && end.Length > _limits.LongestKey + 1)
             throw TransactionRefusedException.Invalid(
-                $"end is {end.Length} bytes long; the limit is {CommandLimits.KeyBytesMax + 1}");
+                $"end is {end.Length} bytes long; the limit is {_limits.LongestKey + 1}");
         if (end is { IsEmpty: false } && end.Span.SequenceCompareTo(key.Span) <= 0)
             throw TransactionRefusedException.Invalid(
                 $"end: {KeyText.Of(end.Span)} does not lie above key {KeyText.Of(key.Span)}");

@@ -22,12 +22,15 @@ internal sealed class MigrationScene(EtcdProcess etcd, KvTestCluster cluster) : 
 
     public static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 
-    public static async Task<MigrationScene> StartAsync(int nodes = 1, params string[] etcdOptions)
+    public static Task<MigrationScene> StartAsync(int nodes = 1, params string[] etcdOptions) =>
+        StartAsync(new KvTestClusterOptions { Nodes = nodes }, etcdOptions);
+
+    public static async Task<MigrationScene> StartAsync(KvTestClusterOptions options, params string[] etcdOptions)
     {
         var etcd = await EtcdProcess.StartAsync(etcdOptions);
         try
         {
-            return new MigrationScene(etcd, await KvTestCluster.StartAsync(nodes));
+            return new MigrationScene(etcd, await KvTestCluster.StartAsync(options));
         }
         catch
         {

@@ -54,6 +54,26 @@ public sealed class SnapshotTests : IDisposable
     }
 
     [EtcdFact]
+    public async Task The_largest_records_are_migrated_saved_for_etcd_and_restored_from_etcd()
+    {
+        var options = LargeRecordTests.Options();
+        await using var scene = await StartAsync(options, "--max-request-bytes", $"{LargeRecordTests.RequestBytesMax}");
+        await scene.Source.PutAsync(new() { Key = Bytes("large"), Value = LargeRecordTests.Value });
+        await scene.Source.PutAsync(new() { Key = LargeRecordTests.LongKey, Value = Bytes("v") });
+        var migration = await scene.CutOverAsync();
+        Assert.True(migration.ExitCode == 0, migration.Error);
+
+        await EtcdctlAsync("--endpoints", scene.Cluster.Endpoints[0], "snapshot", "save", In("kvstore.db"));
+        await using (var second = await StartEtcdAsync(In("kvstore.db"), scene.Etcd.Endpoint))
+            await EtcdctlAsync("--endpoints", second.Endpoint, "snapshot", "save", In("etcd.db"));
+        await using var last = await KvTestCluster.StartAsync(options);
+        await RestoreAsync(last, In("etcd.db"), exitCode: 0);
+        using var target = EtcdProcess.Connect(last.Endpoints[0]);
+        var all = new RangeRequest { Key = Unbounded, RangeEnd = Unbounded };
+        LargeRecordTests.AssertBoth((await new KV.KVClient(target).RangeAsync(all)).Kvs);
+    }
+
+    [EtcdFact]
     public async Task Users_and_roles_go_from_etcd_to_KvStore_and_back()
     {
         await using var scene = await StartAsync(nodes: 1, "--bcrypt-cost", "4");

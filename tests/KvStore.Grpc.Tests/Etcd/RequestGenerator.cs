@@ -15,7 +15,8 @@ internal sealed class RequestGenerator(Random random, StoreFacts facts)
     /// <summary>At most 12, because etcd's sort keeps equal elements in key order only up to that number.</summary>
     private static readonly ByteString[] Keys =
     [
-        ByteString.CopyFrom(0), .. Texts("a", "a\0", "a/1", "a/2", "a0", "b", "b/1", "c", "z"),
+        ByteString.CopyFrom(0), .. Texts("a", "a\0", "a/1", "a/2", "a0", "b", "c", "z"),
+        ByteString.CopyFromUtf8("b/".PadRight(66_000, '1')),
         ByteString.CopyFrom(0x80), ByteString.CopyFrom(0xff, 0xff),
     ];
 

@@ -1,4 +1,5 @@
 using KvStore.Node.Consensus;
+using KvStore.Node.Tests.StateMachine.Transactions;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
@@ -34,6 +35,18 @@ public sealed class EtcdKeyspaceTests : IDisposable
         Assert.Equal(2UL, Write(Put("a", "1")).Revision.Value);
         Apply(new() { StartAbove = new() { Number = 1000 } });
         Assert.Equal((1000UL, 1001UL), Revisions);
+    }
+
+    [Theory, InlineData(3, CommandStatus.InvalidArgument), InlineData(4, CommandStatus.Ok)]
+    public void Long_keys_need_cluster_version_4(uint version, CommandStatus status)
+    {
+        _version = version;
+        Create();
+        var key = new string('k', 70_000);
+        Assert.Equal(status, Write(Put(key, "1")).Status);
+        Assert.Equal(status, Write(Txn.Command(Txn.Of(Txn.Put(key, "2")))).Status);
+        _group.InstallOwnSnapshot();
+        Assert.Equal(status == CommandStatus.Ok ? "2" : null, _group.Get(key));
     }
 
     [Fact]

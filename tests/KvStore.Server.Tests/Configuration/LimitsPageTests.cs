@@ -35,7 +35,11 @@ public sealed class LimitsPageTests
         var settings = new KvStoreServerOptions();
         var node = settings.ToNodeOptions();
         yield return ("Key size", $"1 to {Count(CommandLimits.KeyBytesMax)} bytes", Invalid);
-        yield return ("Value size", $"{Size(settings.ValueBytesMax)} (`ValueBytesMax`, at most 3 MiB)", Invalid);
+        yield return ("Value size",
+            $"{Size(settings.ValueBytesMax)} (`ValueBytesMax`, at most {Size(CommandLimits.OrdinaryValueBytesMax)})",
+            Invalid);
+        yield return ("Key or value in an etcd keyspace",
+            $"`ValueBytesMax`, at most {Size(CommandLimits.EtcdBytesMax)}, from cluster version 4 on", Invalid);
         yield return ("Size of a request, batch or transaction", Size(CommandLimits.BatchBytesMax), Invalid);
         var rest = CommandLimits.BatchBytesMax - TransactionLimits.ResponseBytesMax;
         yield return ("Size of a transaction's response",

@@ -53,7 +53,7 @@ public sealed class JsonGatewayTests(SingleNode node) : IClassFixture<SingleNode
 
     [Theory]
     [InlineData("/v3/kv/put", 7 << 20)]
-    [InlineData("/v3/watch", 2 << 20)]
+    [InlineData("/v3/watch", 7 << 20)]
     public async Task An_oversized_request_is_refused(string path, int bytes)
     {
         var (status, error) = await SendAsync(path, $$"""{"key":"{{new string('A', bytes)}}"}""");

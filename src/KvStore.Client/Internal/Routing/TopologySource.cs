@@ -31,6 +31,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
     private long _refreshedAt;
     private uint _clusterVersion;
     private Topology _current = Topology.Empty;
+    private volatile FrozenDictionary<string, SizeLimits> _limits = FrozenDictionary<string, SizeLimits>.Empty;
 
     public Topology Current => Volatile.Read(ref _current);
 
@@ -53,6 +54,9 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
 
     /// <summary>Called when a map named a new leader.</summary>
     public Action? LeaderChanged { get; set; }
+
+    /// <summary>The size limits of a keyspace, or null if the newest map does not have it.</summary>
+    public SizeLimits? LimitsOf(string keyspace) => _limits.GetValueOrDefault(keyspace);
 
     /// <summary>
     /// Asks for a map unless that is under way already; complete when a node has answered or all asked have failed.
@@ -132,6 +136,7 @@ internal sealed class TopologySource(ConnectionTable connections, string[] seeds
                 return false;
             }
             Volatile.Write(ref _clusterVersion, Math.Max(_clusterVersion, map.ClusterVersion));
+            if (map.Revision >= known.Revision) _limits = SizeLimits.Of(map);
             var leaderChanged = false;
             foreach (var group in map.Groups)
             {

@@ -51,7 +51,7 @@ internal sealed class KeyspaceSnapshot : IKvSnapshot
 
     public async ValueTask<KvEntry?> GetAsync(KvBytes key, CancellationToken cancellationToken = default)
     {
-        KvKeyspace.CheckKey(key);
+        _keyspace.CheckKey(key);
         var revision = RevisionOf(key);
         // The range had never been written, and a read at revision 0 would return the newest state.
         if (revision == 0) return null;

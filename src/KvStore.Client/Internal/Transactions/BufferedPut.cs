@@ -14,12 +14,11 @@ internal sealed record BufferedPut(KvBytes Key, KvBytes Value, KvLeaseId Lease, 
     public KvEntry Entry => new(Key, Value, 0, 0, 0, Lease) { TimeToLive = TimeToLive };
 
     /// <exception cref="KvInvalidArgumentException">The key, the value or an option is invalid.</exception>
-    public static BufferedPut Of(KvBytes key, KvBytes value, KvWriteOptions? options)
+    public static BufferedPut Of(KvKeyspace keyspace, KvBytes key, KvBytes value, KvWriteOptions? options)
     {
-        KvKeyspace.CheckKey(key);
-        if (value.Length > KvKeyspace.ValueBytesMax)
-            throw new KvInvalidArgumentException(
-                $"value has {value.Length} bytes; the limit is {KvKeyspace.ValueBytesMax}.");
+        keyspace.CheckKey(key);
+        if (keyspace.Limits.ValueRefusal("value", value.Length) is { } refusal)
+            throw new KvInvalidArgumentException(refusal);
         if (options is { Fence: not null } or { Timeout: not null } or { Version: not 0 })
             throw new KvInvalidArgumentException(
                 "A write in a transaction accepts only a lease or a TTL. Set the fence and the timeout in "

@@ -20,7 +20,7 @@ internal sealed class CommitCalls(KvKeyspace keyspace, TimeSpan timeout, Cancell
         if (turn is not null)
             conditions = conditions.OrderBy(each => !each.Message.Key.Span.SequenceEqual(turn.Key.Span));
         var transaction = keyspace.Transaction().AcrossRanges().When(conditions)
-            .Then(writes?.ToOperations() ?? []).TakingOver(reservation).InTurn(turn?.Id ?? 0);
+            .Then(writes?.ToOperations(keyspace.Limits) ?? []).TakingOver(reservation).InTurn(turn?.Id ?? 0);
         if (transaction.IsEmpty) return true;
         var commit = new KvWriteOptions { Timeout = timeout, Fence = fence };
         return (await transaction.CommitAsync(commit, cancellationToken).ConfigureAwait(false)).Succeeded;

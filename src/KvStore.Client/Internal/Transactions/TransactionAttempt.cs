@@ -79,7 +79,7 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
 
     public void Put(KvBytes key, KvBytes value, KvWriteOptions? options = null)
     {
-        var put = BufferedPut.Of(key, value, options);
+        var put = BufferedPut.Of(_keyspace, key, value, options);
         lock (_gate)
         {
             ThrowIfClosed();
@@ -89,7 +89,7 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
 
     public void Delete(KvBytes key)
     {
-        KvKeyspace.CheckKey(key);
+        _keyspace.CheckKey(key);
         lock (_gate)
         {
             ThrowIfClosed();
@@ -114,7 +114,7 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
         lock (_gate)
         {
             var sum = Counter.Add(Find(key), delta);
-            Writes.Put(BufferedPut.Of(key, Counter.ToValue(sum), options));
+            Writes.Put(BufferedPut.Of(_keyspace, key, Counter.ToValue(sum), options));
             return sum;
         }
     }
@@ -127,7 +127,7 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
             await IncrementAsync(key, delta, options, cancellationToken).ConfigureAwait(false);
             return;
         }
-        var addition = BufferedPut.Of(key, default, options) with { Delta = delta };
+        var addition = BufferedPut.Of(_keyspace, key, default, options) with { Delta = delta };
         lock (_gate)
         {
             ThrowIfClosed();
@@ -155,7 +155,7 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
             await foreach (var _ in ScanAsync(range, keysOnly, cancellationToken).ConfigureAwait(false)) count++;
             return count;
         }
-        if (KeyIntervals.WithValidStart(range) is not { } interval) return 0;
+        if (KeyIntervals.WithValidStart(range, _keyspace.Limits) is not { } interval) return 0;
         var pages = _keyspace.Pager(new KvScanOptions { Timeout = run.Timeout })
             .CountPagesAsync(KeyIntervals.Copy(interval), TokenOf(cancellationToken));
         await foreach (var page in pages.ConfigureAwait(false))
@@ -170,7 +170,7 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var own = WritesWithin(range);
-        if (KeyIntervals.WithValidStart(range) is not { } interval) yield break;
+        if (KeyIntervals.WithValidStart(range, _keyspace.Limits) is not { } interval) yield break;
         var left = options.Limit > 0 ? options.Limit : long.MaxValue;
         // Buffered deletes may hide stored keys, so the limit can only size the pages.
         var pageSize = options is { PageSize: 0, Limit: > 0 and < int.MaxValue } && !own.DeletesIntervals
@@ -233,7 +233,7 @@ internal sealed class TransactionAttempt(RunSettings run, int number, HotKeys? h
     /// <summary>Makes a key known to <see cref="Find"/>. If the key is hot, it first waits for a turn.</summary>
     private async ValueTask FetchAsync(KvBytes key, ReadScope scope, CancellationToken cancellationToken)
     {
-        KvKeyspace.CheckKey(key);
+        _keyspace.CheckKey(key);
         KvBytes copy;
         Turn? awaited;
         lock (_gate)

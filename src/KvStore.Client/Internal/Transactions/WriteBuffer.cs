@@ -54,8 +54,7 @@ internal sealed class WriteBuffer
     public void Delete(KvRange interval)
     {
         foreach (var key in _keys.Keys.Where(key => KeyIntervals.Contains(interval, key)).ToList()) _keys.Remove(key);
-        if (KeyIntervals.WithValidStart(interval) is { } valid)
-            _deleted = KeyIntervals.Union(_deleted.Append(KeyIntervals.Copy(valid)));
+        _deleted = KeyIntervals.Union(_deleted.Append(KeyIntervals.Copy(interval)));
     }
 
     /// <summary>Returns whether the key was written. The put is null if the last write was a delete.</summary>
@@ -78,7 +77,7 @@ internal sealed class WriteBuffer
     /// <summary>
     /// Returns operations that write no key twice, as the nodes require. Deleted intervals are cut around the puts.
     /// </summary>
-    public IEnumerable<KvOperation> ToOperations()
+    public IEnumerable<KvOperation> ToOperations(SizeLimits limits)
     {
         foreach (var (key, put) in _keys) yield return put?.ToOperation() ?? KvOperation.Delete(key);
         foreach (var interval in _deleted)
@@ -86,11 +85,11 @@ internal sealed class WriteBuffer
             var rest = interval;
             foreach (var key in PutsIn(interval).Select(put => put.Key).Order(KeyIntervals.KeyOrder))
             {
-                if (KeyIntervals.WithValidStart(rest with { End = key }) is { } before)
+                if (KeyIntervals.WithValidStart(rest with { End = key }, limits) is { } before)
                     yield return KvOperation.Delete(before);
                 rest = rest with { Start = KvRange.Single(key).End };
             }
-            if (KeyIntervals.WithValidStart(rest) is { } last) yield return KvOperation.Delete(last);
+            if (KeyIntervals.WithValidStart(rest, limits) is { } last) yield return KvOperation.Delete(last);
         }
     }
 

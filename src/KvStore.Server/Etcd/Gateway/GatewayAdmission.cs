@@ -7,12 +7,14 @@ namespace KvStore.Server.Etcd.Gateway;
 /// <summary>
 /// Authenticates a gateway request before its body is read, because parsing JSON costs far more than sending it.
 /// </summary>
-internal sealed class GatewayAdmission(AccessGate gate, EtcdCallers callers)
+/// <param name="requestBytesMax">The size limit of a request that may write.</param>
+internal sealed class GatewayAdmission(AccessGate gate, EtcdCallers callers, int requestBytesMax)
 {
-    /// <summary>Leaves room for gRPC's limit of 4 MiB in base64.</summary>
-    private const int BodyBytesMax = 6 << 20;
     /// <summary>The limit of the calls that need no sign-in. The largest holds a name and a password.</summary>
     private const int OpenBodyBytesMax = 64 << 10;
+
+    /// <summary>Leaves room for base64, of the largest write or of gRPC's usual limit of 4 MiB.</summary>
+    private int BodyBytesMax => Math.Max(6 << 20, 2 * requestBytesMax);
 
     /// <summary>Returns the maximum size of the request's body.</summary>
     /// <exception cref="RpcException">The call needs a user, and the caller is none.</exception>

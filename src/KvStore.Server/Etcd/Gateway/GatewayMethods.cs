@@ -61,8 +61,7 @@ internal sealed class GatewayMethods : ServiceBinderBase
         return StreamAsync<TResponse>(http, async responses =>
         {
             var call = new GatewayCall(method.FullName, http);
-            await _admission.AdmitAsync(method, call).ConfigureAwait(false);
-            var requests = RequestsOf(method, http);
+            var requests = RequestsOf(method, http, await _admission.AdmitAsync(method, call).ConfigureAwait(false));
             try
             {
                 await handler!(requests, responses, call).ConfigureAwait(false);
@@ -79,7 +78,7 @@ internal sealed class GatewayMethods : ServiceBinderBase
         where TRequest : class
     {
         var bytesMax = await _admission.AdmitAsync(method, call).ConfigureAwait(false);
-        return await RequestsOf(method, call.GetHttpContext()).ReadSingleAsync(bytesMax).ConfigureAwait(false);
+        return await RequestsOf(method, call.GetHttpContext(), bytesMax).ReadSingleAsync().ConfigureAwait(false);
     }
 
     private static async Task StreamAsync<TResponse>(HttpContext http, Func<IServerStreamWriter<TResponse>, Task> run)
@@ -104,8 +103,8 @@ internal sealed class GatewayMethods : ServiceBinderBase
 
     /// <summary>The descriptors are built at the first request, so a node that serves no JSON does not pay.</summary>
     private static JsonRequests<TRequest> RequestsOf<TRequest, TResponse>(Method<TRequest, TResponse> method,
-        HttpContext http)
-        where TRequest : class => new(http, Descriptors.Inputs[method.FullName]);
+        HttpContext http, int bytesMax)
+        where TRequest : class => new(http, Descriptors.Inputs[method.FullName], bytesMax);
 
     private static class Descriptors
     {

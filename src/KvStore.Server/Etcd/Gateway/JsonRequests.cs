@@ -10,11 +10,14 @@ using Microsoft.AspNetCore.Http;
 namespace KvStore.Server.Etcd.Gateway;
 
 /// <summary>Reads the body of a gateway request as one message, or as a sequence of messages.</summary>
-internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type) : IAsyncStreamReader<T>
+internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, int bytesMax) : IAsyncStreamReader<T>
     where T : class
 {
-    /// <summary>A streamed request holds at most two keys. An incomplete one is parsed again as it grows.</summary>
-    private const int StreamedBytesMax = 64 << 10;
+    /// <summary>
+    /// An incomplete request of a stream is parsed again as it grows. Above this size, which only long keys need, that
+    /// happens only after a closing brace, and a limited number of times.
+    /// </summary>
+    private const int LongBytes = 64 << 10, LongParsesMax = 16;
 
     private readonly Lock _lock = new();
     private Task _reading = Task.CompletedTask;
@@ -24,7 +27,7 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type) 
 
     /// <summary>Reads the whole body. An empty body is an empty message.</summary>
     /// <exception cref="RpcException">The body is too large, or is not a valid request.</exception>
-    public async Task<T> ReadSingleAsync(int bytesMax)
+    public async Task<T> ReadSingleAsync()
     {
         if (http.Request.ContentLength > bytesMax) throw EtcdError.RequestTooLarge.ToException();
         var (reader, body) = (http.Request.BodyReader, new ArrayBufferWriter<byte>());
@@ -63,21 +66,25 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type) 
     private async Task<bool> ReadNextAsync(CancellationToken cancellationToken)
     {
         var reader = http.Request.BodyReader;
-        while (true)
+        for (long seen = 0, longParses = 0; ;)
         {
             var read = await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
             var (rest, examined) = (read.Buffer, read.Buffer.End);
             try
             {
                 if (read.IsCanceled) throw new OperationCanceledException();
-                if (TakeMessage(ref rest, read.IsCompleted) is { } request)
+                var mayBeComplete =
+                    seen <= LongBytes || read.IsCompleted || rest.Slice(seen).PositionOf((byte)'}') is not null;
+                if (mayBeComplete && TakeMessage(ref rest, read.IsCompleted) is { } request)
                 {
                     (Current, examined) = (request, rest.Start);
                     return true;
                 }
 
                 if (read.IsCompleted) return false;
-                if (rest.Length > StreamedBytesMax) throw EtcdError.RequestTooLarge.ToException();
+                if (mayBeComplete && seen > LongBytes) longParses++;
+                seen = rest.Length;
+                if (seen > bytesMax || longParses > LongParsesMax) throw EtcdError.RequestTooLarge.ToException();
             }
             finally
             {

@@ -6,7 +6,6 @@ using KvStore.Etcd.V3;
 using KvStore.Node;
 using KvStore.Node.Watches;
 using KvStore.Server.Access;
-using KvStore.StateMachine.Commands;
 using KvStore.Storage.Engine;
 using static KvStore.Etcd.V3.WatchCreateRequest.Types;
 
@@ -56,8 +55,6 @@ internal sealed class WatchRequests(KvNode node, EtcdKeyspace keyspace, EtcdRevi
         if (request.StartRevision < 0) return new WatchStep.Refuse(EtcdError.Compacted.Status.Detail);
         var interval = new EtcdInterval(request.Key.IsEmpty ? FirstKey : request.Key, request.RangeEnd);
         if (interval.IsEmpty) return new WatchStep.Refuse("mvcc: watcher range is empty");
-        if (Math.Max(interval.Key.Length, interval.End.Length) > CommandLimits.KeyBytesMax + 1)
-            return new WatchStep.Refuse($"etcdserver: a key has at most {CommandLimits.KeyBytesMax} bytes");
         var query = QueryOf(request, interval);
         try
         {

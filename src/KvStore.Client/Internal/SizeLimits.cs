@@ -1,0 +1,65 @@
+using System.Collections.Frozen;
+using KvStore.Protocol.V1;
+using OperationKind = KvStore.Protocol.Wire.OperationKind;
+
+namespace KvStore.Client.Internal;
+
+/// <summary>
+/// The sizes that no node accepts in a keyspace. The client checks them, because a node refuses a whole batch with the
+/// writes of other callers, and closes the stream after a message that is too large.
+/// </summary>
+internal sealed record SizeLimits(int KeyBytesMax, int ValueBytesMax, int RequestBytesMax)
+{
+    /// <summary>The room that the rest of a message needs beside an operation.</summary>
+    private const int FramingBytes = 8 << 10;
+    private const int EtcdBytesMax = 10 << 20;
+    private const uint EtcdClusterVersion = 4;
+
+    public static readonly SizeLimits Ordinary = new(4096, 3 << 20, (4 << 20) - FramingBytes);
+
+    /// <summary>The limits of an etcd keyspace with the highest setting of the nodes.</summary>
+    public static readonly SizeLimits Highest =
+        new(EtcdBytesMax, EtcdBytesMax, (21 << 20) - FramingBytes) { IsEtcd = true };
+
+    public bool IsEtcd { get; private init; }
+
+    /// <summary>What would raise the limits, as the end of an error message.</summary>
+    private string Advice { get; init; } = "";
+
+    /// <summary>Returns the limits of each keyspace, as the node that sent the map enforces them.</summary>
+    public static FrozenDictionary<string, SizeLimits> Of(ClusterMap map)
+    {
+        var requestBytesMax = Math.Max(Ordinary.RequestBytesMax, (int)map.RequestBytesMax - FramingBytes);
+        var etcd = map.ClusterVersion < EtcdClusterVersion
+            ? Ordinary with { IsEtcd = true, Advice = " Run kvctl cluster upgrade to raise the limit." }
+            : requestBytesMax >= Highest.RequestBytesMax ? Highest
+            : Highest with { RequestBytesMax = requestBytesMax, Advice = " Raise the nodes' setting ValueBytesMax." };
+        var large = map.Keyspaces.Where(keyspace => keyspace.Etcd).Select(keyspace => keyspace.Name).ToHashSet();
+        return map.Ranges.Select(range => range.Keyspace).Distinct()
+            .ToFrozenDictionary(name => name, name => large.Contains(name) ? etcd : Ordinary, StringComparer.Ordinal);
+    }
+
+    /// <summary>Whether every keyspace accepts the sizes of an operation.</summary>
+    public static bool AreOrdinary(Operation operation) => operation.Key.Length <= Ordinary.KeyBytesMax
+        && operation.Value.Length + operation.Expectation.ExpectedValue.Length <= Ordinary.ValueBytesMax;
+
+    /// <summary>Returns why the operation is too large, or null.</summary>
+    public string? Refusal(Operation operation)
+    {
+        var (key, value, expected) =
+            (operation.Key.Length, operation.Value.Length, operation.Expectation.ExpectedValue.Length);
+        return KeyRefusal(key) ?? (operation.Kind == OperationKind.Transaction
+            ? RequestRefusal("The transaction", value)
+            : ValueRefusal("value", value) ?? ValueRefusal("expected value", expected)
+                ?? RequestRefusal("The request", (long)key + value + expected));
+    }
+
+    public string? KeyRefusal(int bytes) =>
+        bytes == 0 || bytes > KeyBytesMax ? $"key has {bytes} bytes; it must have 1 to {KeyBytesMax}.{Advice}" : null;
+
+    public string? ValueRefusal(string field, int bytes) =>
+        bytes > ValueBytesMax ? $"{field} has {bytes} bytes; the limit is {ValueBytesMax}.{Advice}" : null;
+
+    public string? RequestRefusal(string subject, long bytes) =>
+        bytes > RequestBytesMax ? $"{subject} has {bytes} bytes; the limit is {RequestBytesMax}.{Advice}" : null;
+}
