@@ -1,4 +1,3 @@
-using KvStore.Raft;
 using KvStore.Server.Diagnostics;
 using KvStore.StateMachine.Placement;
 
