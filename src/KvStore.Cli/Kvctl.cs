@@ -93,6 +93,8 @@ internal static class Kvctl
         root.Add(KeyspaceCommand.Build(builder));
         root.Add(RangeCommand.Build(builder));
         root.Add(TransferCommand.Build(builder));
+        root.Add(TopCommand.Build(builder));
+        root.Add(SlowCommand.Build(builder));
         root.Add(EventsCommand.Build(builder));
         root.Add(DebugCommand.Build(builder));
         root.Add(BenchCommand.Build(builder));

@@ -202,6 +202,10 @@ public sealed class KvNode : IDisposable
 
     internal TransactionCounts TransactionCounts => _runtime.Transactions.Counts;
 
+    internal LockOwners LockOwners => _runtime.Transactions.Owners;
+
+    internal IEnumerable<GroupReplica> LedReplicas => _replicas.View.Replicas.Where(replica => replica.View.IsLeader);
+
     internal Transactions.Turns.KeyTurns Turns => _runtime.Transactions.Turns;
 
     internal KnownUsers Users { get; }

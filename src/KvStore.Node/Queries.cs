@@ -1,3 +1,4 @@
+using KvStore.Node.Measures;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 
@@ -19,7 +20,10 @@ public enum ReadConsistency
 }
 
 public readonly record struct GetQuery(RangeRoute Route, ReadOnlyMemory<byte> Key, ReadConsistency Consistency,
-    TimeSpan MaxStaleness, Revision? At);
+    TimeSpan MaxStaleness, Revision? At)
+{
+    internal CallTrace? Trace { get; init; }
+}
 
 public readonly record struct GetAnswer(KeyValue? Value, Revision Revision);
 
@@ -38,6 +42,8 @@ public readonly record struct ScanQuery(RangeRoute Route, ReadOnlyMemory<byte> S
 
     /// <summary>The interval for <see cref="ScanAnswer.TotalCount"/>, or null if no count is wanted.</summary>
     public (ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)? Counted { get; init; }
+
+    internal CallTrace? Trace { get; init; }
 }
 
 public enum ScanResultKind { Records, Count }

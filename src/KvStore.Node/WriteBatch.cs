@@ -18,8 +18,10 @@ public abstract class WriteBatch
     /// <summary>Whether the batch is part of a bulk load, which counts as background work.</summary>
     internal bool IsBulk { get; init; }
 
-    /// <summary>Known once it is applied.</summary>
-    internal WriteTimes Times { get; set; }
+    internal CallOrigin Origin { get; init; }
+
+    /// <summary>Complete when the outcome is reported.</summary>
+    internal CallStages Stages;
 
     /// <summary>Set when the batch first waits for a hand-off, so that repeated waits share one limit.</summary>
     internal MonotonicTime? WaitsForHandOffUntil { get; set; }

@@ -28,7 +28,7 @@ namespace KvStore.Server;
 /// <summary>Creates the gRPC services of the client port and wraps them in authorization and tracing.</summary>
 internal sealed class ClientApi(
     KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
-    OperationCounts operations, SlowCalls slow, ITimeSource time)
+    OperationCounts operations, CallRecorder calls, ITimeSource time)
 {
     private readonly OpenStreams _streams = new();
     private readonly KeyspaceNames _keyspaces = new(node);
@@ -62,7 +62,7 @@ internal sealed class ClientApi(
         }
         // The watch service and the health service close their streams themselves.
         services.Add(whenFull.Wrap(Local.Add(Guarded(Protocol.V1.Watch.BindService(_watches)))));
-        var etcd = new EtcdApi(options, node, ranges, router, access, counted, whenFull, disk, time, stopping);
+        var etcd = new EtcdApi(options, node, ranges, router, access, counted, whenFull, disk, calls, time, stopping);
         return ([.. services, .. etcd.Services], etcd.Gateway);
     }
 
@@ -74,10 +74,10 @@ internal sealed class ClientApi(
     private IEnumerable<ServerServiceDefinition> Services(IEnumerable<ServerServiceDefinition> reports)
     {
         var limits = new RequestLimits(options, node);
-        var kv = new KvService(node, ranges, router, limits, slow, access.Gate, time);
-        var counts = new SessionCounts(operations, slow, time);
+        var kv = new KvService(node, ranges, router, limits, calls, access.Gate, time);
+        var counts = new SessionCounts(operations, calls);
         var sessions = new SessionService(node, ranges, kv, limits, _keyspaces, counts, access.Gate, time);
-        var locks = new LockRequests(node, router, access.Claims, time);
+        var locks = new LockRequests(node, router, access.Claims, calls, time);
         var renewals = new GroupRenewals(node, access.Claims, time);
         var cluster = new ClusterService(node, ranges, router, options, time);
         return

@@ -36,9 +36,9 @@ internal static partial class ServerLog
 
     [LoggerMessage(9, LogLevel.Warning,
         "Slow: {Operation} took {Total} ms: queue {Queue}, log {Log}, quorum {Quorum}, apply {Apply}, answer {Answer} "
-        + "(batch size {Count}, {Withheld} earlier slow batches were not logged).")]
+        + "and lock wait {LockWait} (batch size {Count}, {Withheld} earlier slow batches were not logged).")]
     public static partial void SlowWrite(ILogger logger, string operation, long total, long queue, long log,
-        long quorum, long apply, long answer, int count, long withheld);
+        long quorum, long apply, long answer, long lockWait, int count, long withheld);
 
     [LoggerMessage(10, LogLevel.Warning,
         "Slow: {Operation} took {Total} ms (batch size {Count}, error: {Error}, {Withheld} earlier slow batches were "

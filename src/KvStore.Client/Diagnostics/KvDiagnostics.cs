@@ -1,7 +1,9 @@
+using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Client.Internal;
 using KvStore.Client.Internal.Routing;
 using KvStore.Protocol.Surveys;
+using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Diagnostics;
 
@@ -53,6 +55,43 @@ public sealed class KvDiagnostics
         return new KvInspection([.. found.Answers.Select(answer => answer.Value)],
             [.. found.Missing.Select(KvMissingNode.From)]);
     }
+
+    /// <summary>
+    /// Returns the hottest keys, prefixes, users and clients, and the largest prefixes. It requires an admin
+    /// permission, and hides the keys that the caller may not read.
+    /// </summary>
+    /// <exception cref="KvInvalidArgumentException">An option is out of range.</exception>
+    /// <exception cref="KvNotFoundException">The keyspace does not exist.</exception>
+    /// <exception cref="KvPermissionDeniedException">The caller may not see metrics or read the prefix.</exception>
+    public async Task<KvTopReport> TopAsync(KvTopOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        options ??= new KvTopOptions();
+        if (options is not { Limit: >= 1 and <= TopLists.LimitMax, Depth: >= 1, Window.TotalMilliseconds: >= 1 })
+            throw new KvInvalidArgumentException(
+                $"The limit must be from 1 to {TopLists.LimitMax}, and the depth and the window must be positive.");
+        var request = new TopRequest
+        {
+            Order = (TopOrder)options.Order, Limit = (uint)options.Limit, Depth = (uint)options.Depth,
+            WindowMs = (uint)Math.Min(options.Window.TotalMilliseconds, uint.MaxValue),
+            Keyspace = options.Keyspace ?? (options.Prefix.Length > 0 ? _client.Options.DefaultKeyspace : ""),
+            Prefix = ByteString.CopyFrom(options.Prefix.Span),
+        };
+        return new KvTopReport(await SurveyAsync("top",
+            (nodes, timeout) => TopSurvey.ReadAsync(nodes, request, timeout, cancellationToken), cancellationToken)
+            .ConfigureAwait(false));
+    }
+
+    /// <summary>
+    /// Returns recent slow calls with their stages and causes, slow disks, and locks that are held for long. It
+    /// requires an admin permission, and hides the keys that the caller may not read.
+    /// </summary>
+    /// <param name="since">Omits calls and syncs that ended longer ago. Null omits none.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvPermissionDeniedException">The caller may not see metrics.</exception>
+    public async Task<KvSlowReport> SlowAsync(TimeSpan? since = null, CancellationToken cancellationToken = default) =>
+        new(await SurveyAsync("slow calls",
+            (nodes, timeout) => SlowSurvey.ReadAsync(nodes, since ?? TimeSpan.MaxValue, timeout, cancellationToken),
+            cancellationToken).ConfigureAwait(false));
 
     /// <summary>Runs a survey with the client's timeout, and translates the refusal of all nodes.</summary>
     internal async Task<T> SurveyAsync<T>(string what, Func<AllNodes, TimeSpan, Task<T>> survey,

@@ -284,7 +284,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         var next = 0;
         foreach (var batch in waiting.Batches)
         {
-            batch.Times = waiting.Times;
+            batch.Stages.Add(waiting.Times);
             Replica.Load.CountWrites(batch.Commands);
             var own = results.Slice(next, batch.Commands.Count);
             if (MeetsKeyLock(own) && batch is not RepeatedBatch) services.Park(Replica, batch, own.ToArray());
@@ -292,7 +292,11 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             next += batch.Commands.Count;
         }
         _entryResponses.Flush();
-        foreach (var command in waiting.GroupCommands) command.Completed(waiting.Index, results[next++], null);
+        foreach (var command in waiting.GroupCommands)
+        {
+            command.Times = waiting.Times;
+            command.Completed(waiting.Index, results[next++], null);
+        }
         Invariant.That(next == results.Length, "every command has a result");
     }
 

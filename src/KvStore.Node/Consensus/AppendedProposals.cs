@@ -41,7 +41,15 @@ internal sealed class AppendedProposals(LogIndex index, Term term, List<WriteBat
 
     public void Fail(NodeError error)
     {
-        foreach (var batch in Batches) batch.Failed(error);
-        foreach (var command in GroupCommands) command.Completed(LogIndex.None, default, error);
+        foreach (var batch in Batches)
+        {
+            batch.Stages.Add(Times);
+            batch.Failed(error);
+        }
+        foreach (var command in GroupCommands)
+        {
+            command.Times = Times;
+            command.Completed(LogIndex.None, default, error);
+        }
     }
 }

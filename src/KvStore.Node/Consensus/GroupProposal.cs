@@ -1,3 +1,4 @@
+using KvStore.Node.Measures;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
@@ -11,6 +12,9 @@ namespace KvStore.Node.Consensus;
 internal sealed record GroupProposal(GroupCommand Command, MonotonicTime Deadline,
     Action<LogIndex, CommandResult, NodeError?> Completed)
 {
+    /// <summary>The times of the command's log entry, which are set before the callback is called.</summary>
+    public WriteTimes Times { get; set; }
+
     /// <summary>
     /// Whether the command creates an object whose id is the log index. An entry can contain only one such command.
     /// </summary>

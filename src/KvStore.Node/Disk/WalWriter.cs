@@ -90,9 +90,8 @@ internal sealed class WalWriter : NodeWorker
         }
         if (!_batch.IsEmpty)
         {
-            var begin = _measures is null ? default : _time.Now;
-            _wal.Write(_batch);
-            _measures?.LogSyncs.Add(_time.Now - begin);
+            if (_measures is null) _wal.Write(_batch);
+            else WriteMeasured(_measures);
             _batch.Clear();
         }
         foreach (var submission in submissions)
@@ -103,10 +102,23 @@ internal sealed class WalWriter : NodeWorker
         return AfterWrite();
     }
 
+    private void WriteMeasured(NodeMeasures measures)
+    {
+        var begin = _time.Now;
+        measures.SlowSyncs.Begin(begin);
+        _wal.Write(_batch);
+        var end = _time.Now;
+        measures.SlowSyncs.End(end);
+        measures.LogSyncs.Add(end - begin);
+    }
+
     private MonotonicTime? AfterWrite()
     {
         var now = _time.Now;
+        // The WAL also syncs while it is idle, and the next write waits for that.
+        _measures?.SlowSyncs.Begin(now);
         var again = _wal.Idle(now);
+        _measures?.SlowSyncs.End(_time.Now);
         _disk = LevelOf(_wal);
         KeepToTarget(now);
         if ((!_wal.HasRoom || _wal.IsAtTarget) && (again is null || again > CheckInterval)) again = CheckInterval;

@@ -27,6 +27,15 @@ public sealed class LockWait
     internal string Lock { get; }
     internal ulong Lease { get; }
 
+    /// <summary>Whether the claim was put into the queue, because another claim held the lock.</summary>
+    internal bool HasQueued
+    {
+        get
+        {
+            lock (_owner.Gate) return _claimed is not null;
+        }
+    }
+
     /// <summary>The caller waits no longer: it will not be called. The claim stays as it is.</summary>
     public void Stop()
     {

@@ -1,6 +1,7 @@
 using KvStore.Node.Apply;
 using KvStore.Node.Consensus;
 using KvStore.Node.HandOffs;
+using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions;
@@ -30,18 +31,18 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
 
     private ValueTask<TAnswer> ReadAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
         TimeSpan maxStaleness, TQuery query, Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read,
-        KeysOf<TQuery> keysOf, CancellationToken cancellationToken)
+        KeysOf<TQuery> keysOf, CancellationToken cancellationToken, CallTrace? trace = null)
     {
         nodeFailure.ThrowIfReported();
         return consistency != ReadConsistency.Stale && replicas.View.Map is { HandOffs.Count: > 0 }
-            ? ReadDuringHandOffAsync(route, consistency, maxStaleness, query, read, keysOf, cancellationToken)
-            : ReadAsync(Find(route), consistency, maxStaleness, query, read, keysOf, cancellationToken);
+            ? ReadDuringHandOffAsync(route, consistency, maxStaleness, query, read, keysOf, trace, cancellationToken)
+            : ReadAsync(Find(route), consistency, maxStaleness, query, read, keysOf, trace, cancellationToken);
     }
 
     /// <summary>Waits while the range is closed or has not arrived yet, and then starts again.</summary>
     private async ValueTask<TAnswer> ReadDuringHandOffAsync<TQuery, TAnswer>(RangeRoute route,
         ReadConsistency consistency, TimeSpan maxStaleness, TQuery query,
-        Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read, KeysOf<TQuery> keysOf,
+        Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read, KeysOf<TQuery> keysOf, CallTrace? trace,
         CancellationToken cancellationToken)
     {
         var until = time.Now + lockPatience;
@@ -51,7 +52,8 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
                 throw new NodeException(MovingRoutes.StillMoving(route));
             try
             {
-                return await ReadAsync(Find(route), consistency, maxStaleness, query, read, keysOf, cancellationToken);
+                return await ReadAsync(
+                    Find(route), consistency, maxStaleness, query, read, keysOf, trace, cancellationToken);
             }
             catch (NodeException e) when (e.Error.Code != NodeErrorCode.NotLeader && !IsSettled())
             {
@@ -68,18 +70,18 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     /// </summary>
     private async ValueTask<TAnswer> ReadAsync<TQuery, TAnswer>(GroupReplica replica, ReadConsistency consistency,
         TimeSpan maxStaleness, TQuery query,
-        Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read, KeysOf<TQuery>? keysOf,
+        Func<ReadPath, GroupReplica, TQuery, ValueTask<TAnswer>> read, KeysOf<TQuery>? keysOf, CallTrace? trace,
         CancellationToken cancellationToken)
     {
         if (replica.StoppedReason is not null) throw new NodeException(replica.StoppedError());
         NodeError? refusal = null;
         if (!MayServeNow(replica, consistency, maxStaleness, out var until, out var waitFor))
-            (until, refusal) = await WaitAsync(replica, consistency, until, waitFor, cancellationToken);
+            (until, refusal) = await WaitAsync(replica, consistency, until, waitFor, trace, cancellationToken);
         while (true)
         {
             if (refusal is null && keysOf is not null && consistency != ReadConsistency.Stale
                 && FindLocks(replica, query, keysOf) is { } locked)
-                refusal = await locked.WaitAsync(cancellationToken);
+                refusal = await AwaitLocksAsync(locked, trace, cancellationToken);
             if (refusal is not null) throw new NodeException(refusal);
             TAnswer answer;
             var lastHandOff = replica.Machine?.HandOffs.LastEnded;
@@ -97,7 +99,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
             if (until is null || time.Now < until) return answer;
             // The process was stopped while it read, and the lease ran out: the answer may be old, and a quorum is
             // asked.
-            (until, refusal) = await WaitAsync(replica, consistency, null, LogIndex.None, cancellationToken);
+            (until, refusal) = await WaitAsync(replica, consistency, null, LogIndex.None, trace, cancellationToken);
         }
     }
 
@@ -110,6 +112,20 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         var machine = replica.Machine ?? throw new NodeException(Switching(replica));
         return machine.Parts.Open is { } open && keysOf(this, query) is var (route, keys)
             ? lockedReads.Find(open, Owned(replica, route, ReadConsistency.Stale).Descriptor, keys) : null;
+    }
+
+    private async ValueTask<NodeError?> AwaitLocksAsync(ReadWaiter locked, CallTrace? trace,
+        CancellationToken cancellationToken)
+    {
+        var begin = time.Now;
+        try
+        {
+            return await locked.WaitAsync(cancellationToken);
+        }
+        finally
+        {
+            trace?.Stages.Add(new CallStages { LockWait = time.Now - begin, Conflict = locked.Conflict });
+        }
     }
 
     /// <summary>
@@ -142,27 +158,38 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
     /// Until when what is read now is covered by the lease, null: for ever; or why the replica cannot serve it.
     /// </summary>
     private async ValueTask<(MonotonicTime? LeaseUntil, NodeError? Refusal)> WaitAsync(GroupReplica replica,
-        ReadConsistency consistency, MonotonicTime? leaseUntil, LogIndex waitFor, CancellationToken cancellationToken)
+        ReadConsistency consistency, MonotonicTime? leaseUntil, LogIndex waitFor, CallTrace? trace,
+        CancellationToken cancellationToken)
     {
         if (replica.StoppedReason is not null) return (null, replica.StoppedError());
         var acceptsLease = leaseTrust.Holds && consistency is ReadConsistency.Follower or ReadConsistency.Bounded;
         var waiter = new ReadWaiter { Index = waitFor, Proof = acceptsLease ? ReadProof.Lease : ReadProof.Quorum };
         if (leaseUntil is not null && replicas.View.FindApplier(replica.Group) is { } applier)
-        {
             replica.ApplyWorker.Post(ApplyJob.Read(applier, waiter));
+        else if (consistency is ReadConsistency.Linearizable or ReadConsistency.Quorum && !replica.View.IsLeader)
+            return (null, replica.NotLeaderError());
+        else
+        {
+            leaseUntil = null;
+            replica.Loop.Post(LoopInput.Read(replica, waiter));
+        }
+        var begin = time.Now;
+        try
+        {
             return (leaseUntil, await waiter.WaitAsync(cancellationToken));
         }
-        if (consistency is ReadConsistency.Linearizable or ReadConsistency.Quorum && !replica.View.IsLeader)
-            return (null, replica.NotLeaderError());
-        replica.Loop.Post(LoopInput.Read(replica, waiter));
-        return (null, await waiter.WaitAsync(cancellationToken));
+        finally
+        {
+            if (trace is not null)
+                (leaseUntil is null ? ref trace.Stages.Replication : ref trace.Stages.Apply) += time.Now - begin;
+        }
     }
 
     public ValueTask<GetAnswer> GetAsync(in GetQuery query, CancellationToken cancellationToken) =>
         ReadAsync(query.Route, query.Consistency, query.MaxStaleness, query,
             static (path, replica, query) => path.GetAsync(replica, query),
             static (path, query) => query.At is null ? (query.Route, path.Awaited(new KeySpan(query.Key))) : null,
-            cancellationToken);
+            cancellationToken, query.Trace);
 
     /// <summary>
     /// Calls <paramref name="read"/> once the range may be served at this consistency and the keys have no write lock.
@@ -174,7 +201,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         ReadAsync(route, consistency, maxStaleness, (route, query, read, keys, consistency),
             static (path, replica, asked) =>
                 asked.read(path.Owned(replica, asked.route, asked.consistency), asked.query),
-            static (_, asked) => (asked.route, asked.keys), cancellationToken);
+            static (_, asked) => (asked.route, asked.keys), cancellationToken, keys.Trace);
 
     /// <summary>The same for a read that may touch any key, and so waits for all write locks of the range.</summary>
     public ValueTask<TAnswer> ReadRangeAsync<TQuery, TAnswer>(RangeRoute route, ReadConsistency consistency,
@@ -249,7 +276,7 @@ internal sealed class ReadPath(ReplicaRegistry replicas, LeaseTrust leaseTrust, 
         nodeFailure.ThrowIfReported();
         return ReadAsync(Find(group), consistency, TimeSpan.Zero, (inspect, cancellationToken),
             static (path, replica, asked) => path.InspectAsync(replica, asked.inspect, asked.cancellationToken),
-            keysOf: null, cancellationToken);
+            keysOf: null, trace: null, cancellationToken);
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using KvStore.Node.Measures;
 using KvStore.Raft;
 
 namespace KvStore.Node.Reads;
@@ -24,6 +25,9 @@ internal sealed class ReadWaiter
 
     /// <summary>The proof that the read accepts for its index.</summary>
     public ReadProof Proof { get; init; }
+
+    /// <summary>The first lock in the way of a read that waits for key locks.</summary>
+    public LockConflict? Conflict { get; set; }
 
     public bool IsDone => _completion.Task.IsCompleted;
 

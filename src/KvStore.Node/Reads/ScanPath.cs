@@ -28,7 +28,8 @@ internal sealed class ScanPath(ReplicaRegistry replicas, ReadPath reads, NodeTra
     private ValueTask<ScanAnswer?> TryScanAsync(ScanQuery query, CancellationToken cancellationToken) =>
         reads.ReadRangeAsync(query.Route, query.Consistency, query.MaxStaleness, (Path: this, Query: query),
             static (owned, asked) => asked.Path.TryReadAsync(owned.ForClients(), asked.Query),
-            query.At is null ? reads.Awaited(KeysOf(query)) : AwaitedKeys.None, cancellationToken);
+            (query.At is null ? reads.Awaited(KeysOf(query)) : AwaitedKeys.None) with { Trace = query.Trace },
+            cancellationToken);
 
     private async Task<ScanAnswer> ScanBusyIntervalAsync(ScanQuery query, CancellationToken cancellationToken)
     {

@@ -11,7 +11,7 @@ namespace KvStore.Node.Transactions;
 internal sealed class AttemptIds(NodeId node, Func<DateTimeOffset> wallClock)
 {
     /// <summary>No group decides on reservations and snapshots.</summary>
-    private static readonly GroupId NoCoordinator = new(uint.MaxValue);
+    public static readonly GroupId NoCoordinator = new(uint.MaxValue);
 
     private ulong _counter;
 

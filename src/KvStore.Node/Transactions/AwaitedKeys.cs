@@ -1,3 +1,5 @@
+using KvStore.Node.Measures;
+
 namespace KvStore.Node.Transactions;
 
 /// <summary>The keys whose write locks a read must wait for, and how long it may wait.</summary>
@@ -7,4 +9,7 @@ public readonly record struct AwaitedKeys(IEnumerable<KeySpan> Keys, TimeSpan Pa
 {
     /// <summary>For reads of history, which open transactions cannot change.</summary>
     public static AwaitedKeys None => new([], TimeSpan.Zero);
+
+    /// <summary>Receives all waits of the read, or is null.</summary>
+    internal CallTrace? Trace { get; init; }
 }

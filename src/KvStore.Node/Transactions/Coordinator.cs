@@ -2,7 +2,9 @@ using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
+using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
+using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.CrossRange;
@@ -25,7 +27,7 @@ namespace KvStore.Node.Transactions;
 /// </remarks>
 internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Participants participants,
     LeaseAdmissions leases, AttemptIds ids, CommitDelivery delivery, TransactionCounts counts, MovingWrites moving,
-    Action<GroupReplica, AttemptId> releasing)
+    LockOwners owners, ITimeSource time, Action<GroupReplica, AttemptId> releasing)
 {
     private readonly HashSet<AttemptId> _running = [];
 
@@ -64,6 +66,7 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         }
         var id = ids.Next(replica.Group, term, machine.Commits.Floor);
         _running.Add(id);
+        owners.Begin(id, request.Batch.Origin, time.Now);
         Prepare(new Attempt(request, id, new TransactionAttempt(request.Plan, id)));
     }
 
@@ -72,8 +75,10 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
         var part = attempt.PartsAsked++;
         var group = attempt.Parts[part].Group;
         var command = attempt.Steps.Prepare(part, ids.UnixSecond);
+        var sent = time.Now;
         participants.Call(group, command, attempt.Request.Batch.Deadline, (result, error) =>
         {
+            attempt.Request.Batch.Stages.Add(participants.StagesOf(group, command.PreparePart, sent, result, error));
             if (!MayContinue(attempt, group, result, error)) return;
             attempt.Steps.Prepared(part, result);
             if (attempt.PartsAsked < attempt.Parts.Count) Prepare(attempt);
@@ -83,7 +88,7 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
 
     private void Rerun(Attempt attempt, IReadOnlyList<int> parts)
     {
-        var left = parts.Count;
+        var (left, sent) = (parts.Count, time.Now);
         if (left == 0) Decide(attempt);
         foreach (var part in parts)
         {
@@ -92,7 +97,9 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
             {
                 if (!IsRunning(attempt.Id) || !MayContinue(attempt, group, result, error)) return;
                 attempt.Steps.Reran(part, result);
-                if (--left == 0) Decide(attempt);
+                if (--left > 0) return;
+                attempt.Request.Batch.Stages.Replication += time.Now - sent;
+                Decide(attempt);
             });
         }
     }
@@ -116,9 +123,15 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
     /// </summary>
     private void Abort(Attempt attempt)
     {
-        _running.Remove(attempt.Id);
+        End(attempt);
         for (var part = 0; part < attempt.PartsAsked; part++)
             participants.Call(attempt.Parts[part].Group, attempt.Steps.Finish(part, default));
+    }
+
+    private void End(Attempt attempt)
+    {
+        _running.Remove(attempt.Id);
+        owners.End(attempt.Id, time.Now);
     }
 
     private void Restart(CrossRangeRequest request)
@@ -138,25 +151,26 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
     private void Decide(Attempt attempt)
     {
         var request = attempt.Request;
-        var proposal = new GroupProposal(request.Decide(attempt.Steps, ids.UnixSecond), request.Batch.Deadline,
+        attempt.Decision = new GroupProposal(request.Decide(attempt.Steps, ids.UnixSecond), request.Batch.Deadline,
             (_, result, error) => calls.Post(() => Decided(attempt, result, error)));
-        request.Replica.Loop.Post(LoopInput.Propose(request.Replica, proposal));
+        request.Replica.Loop.Post(LoopInput.Propose(request.Replica, attempt.Decision));
         releasing(request.Replica, attempt.Id);
     }
 
     private void Decided(Attempt attempt, CommandResult result, NodeError? error)
     {
         var request = attempt.Request;
+        request.Batch.Stages.Add(attempt.Decision!.Times);
         if (error is not null)
         {
             // After an unknown outcome, only the log can release the parts.
-            if (error.OutcomeUnknown) _running.Remove(attempt.Id);
+            if (error.OutcomeUnknown) End(attempt);
             else Abort(attempt);
             Fail(request, error);
             return;
         }
 
-        _running.Remove(attempt.Id);
+        End(attempt);
         var finishes = Enumerable.Range(0, attempt.Parts.Count)
             .Where(part => attempt.Parts[part].Group != request.Replica.Group)
             .Select(part => (attempt.Parts[part].Group, Command: attempt.Steps.Finish(part, result))).ToList();
@@ -193,5 +207,8 @@ internal sealed class Coordinator(Func<NodeView> view, GroupCalls calls, Partici
 
         /// <summary>How many of the first parts have been sent a Prepare, and so may hold locks.</summary>
         public int PartsAsked { get; set; }
+
+        /// <summary>Null until the Decide is proposed.</summary>
+        public GroupProposal? Decision { get; set; }
     }
 }

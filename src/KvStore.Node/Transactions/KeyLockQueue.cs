@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
+using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
@@ -167,7 +168,8 @@ internal sealed class KeyLockQueue
         var prepare = (WaitingPrepare)waiter;
         if (FindEarlier(prepare, prepare.Place!.Previous) is { } earlier)
         {
-            prepare.BlockingWaiter = earlier;
+            (prepare.BlockingWaiter, prepare.BlockedSince) = (earlier, _time.Now);
+            prepare.Conflict ??= earlier.Conflict;
             (earlier.Followers ??= []).Add(prepare);
         }
         else if (Open is { } open && open.Find(prepare.Id) is null
@@ -193,7 +195,8 @@ internal sealed class KeyLockQueue
 
     private void Block(LockWaiter waiter, OpenPart part)
     {
-        waiter.BlockingPart = part;
+        (waiter.BlockingPart, waiter.BlockedSince) = (part, _time.Now);
+        waiter.Conflict ??= LockConflict.Of(part, waiter.Locks);
         _parts.Add(part, waiter);
         // An earlier leader has prepared this part, and its caller has not received the answer.
         if (_prepares.TryGetValue(part.Id, out var owner) && owner.IsBlocked) Propose(owner);
@@ -201,6 +204,7 @@ internal sealed class KeyLockQueue
 
     private void Unblock(LockWaiter waiter)
     {
+        if (waiter.IsBlocked) waiter.Waited += _time.Now - waiter.BlockedSince;
         if (waiter.BlockingPart is { } part) _parts.Remove(part, waiter);
         waiter.BlockingWaiter?.Followers?.Remove(waiter);
         (waiter.BlockingPart, waiter.BlockingWaiter) = (null, null);
@@ -255,6 +259,7 @@ internal sealed class KeyLockQueue
     private void Withdraw(ParkedWrite write)
     {
         Leave(write);
+        write.ReportWait();
         _propose(write.Batch);
     }
 
@@ -281,12 +286,14 @@ internal sealed class KeyLockQueue
 
     private void Answer(ParkedWrite write)
     {
+        Unblock(write);
         write.Answer();
         Leave(write);
     }
 
     private void Fail(LockWaiter waiter, NodeError error)
     {
+        Unblock(waiter);
         waiter.Fail(error);
         Leave(waiter);
     }

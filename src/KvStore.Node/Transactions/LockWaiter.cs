@@ -1,3 +1,4 @@
+using KvStore.Node.Measures;
 using KvStore.Raft;
 using KvStore.StateMachine.CrossRange;
 
@@ -23,8 +24,16 @@ internal abstract class LockWaiter(MonotonicTime arrived)
     /// <summary>The later waiters whose <see cref="BlockingWaiter"/> it is.</summary>
     public List<LockWaiter>? Followers { get; set; }
 
+    /// <summary>The first lock that it has waited for, directly or behind another waiter.</summary>
+    public LockConflict? Conflict { get; set; }
+
     /// <summary>False while it is proposed, when only the result can remove it from the queue.</summary>
     public bool IsBlocked => BlockingPart is not null || BlockingWaiter is not null;
+
+    /// <summary>The time that it has spent blocked, up to the last time that it was unblocked.</summary>
+    public TimeSpan Waited { get; set; }
+
+    public MonotonicTime BlockedSince { get; set; }
 
     public abstract KeyLocks Locks { get; }
 

@@ -1,4 +1,5 @@
 using KvStore.Node.Calls;
+using KvStore.Node.Measures;
 using KvStore.Node.Reads;
 using KvStore.Node.Time;
 using KvStore.Raft;
@@ -46,6 +47,9 @@ internal sealed class LockedReads
         if (locks is null) return null;
         var now = _time.Now;
         var read = new LockedRead(locks, now, now + awaited.Patience);
+        var (holder, first) = locks[0];
+        read.Waiter.Conflict = first.End is { } end
+            ? LockConflict.Of(holder, new KeyBounds(first.Key, end)) : LockConflict.Of(holder, first.Key);
         _calls.Post(() => Add(read));
         return read.Waiter;
     }

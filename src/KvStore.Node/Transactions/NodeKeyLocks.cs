@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using KvStore.Node.Calls;
 using KvStore.Node.HandOffs;
+using KvStore.Node.Measures;
 using KvStore.Node.Time;
 using KvStore.Raft;
 using KvStore.StateMachine;
@@ -23,11 +24,15 @@ public sealed class NodeKeyLocks
     private readonly Participants _participants;
     private readonly AttemptIds _ids;
     private readonly HandOffWaits _handOffWaits;
+    private readonly LockOwners _owners;
     private readonly ITimeSource _time;
 
     internal NodeKeyLocks(Func<ClusterMap?> map, GroupCalls calls, Participants participants, AttemptIds ids,
-        HandOffWaits handOffWaits, ITimeSource time) =>
-        (_map, _calls, _participants, _ids, _handOffWaits, _time) = (map, calls, participants, ids, handOffWaits, time);
+        HandOffWaits handOffWaits, LockOwners owners, ITimeSource time)
+    {
+        (_map, _calls, _participants, _ids) = (map, calls, participants, ids);
+        (_handOffWaits, _owners, _time) = (handOffWaits, owners, time);
+    }
 
     /// <summary>
     /// Keeps other writers away from the keys until a transaction with the token takes the locks over, or for a second.
@@ -35,10 +40,14 @@ public sealed class NodeKeyLocks
     /// </summary>
     /// <exception cref="NodeException">The keys are invalid, or could not be locked before the deadline.</exception>
     public Task<KeyReservation> ReserveAsync(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys,
-        MonotonicTime deadline) => FollowMovesAsync(() => TryReserveAsync(keyspace, keys, deadline), deadline);
+        MonotonicTime deadline) => ReserveAsync(keyspace, keys, deadline, trace: null);
+
+    internal Task<KeyReservation> ReserveAsync(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys,
+        MonotonicTime deadline, CallTrace? trace) =>
+        FollowMovesAsync(() => TryReserveAsync(keyspace, keys, deadline, trace), deadline);
 
     private async Task<KeyReservation> TryReserveAsync(KeyspaceId keyspace, IReadOnlyList<KeySpan> keys,
-        MonotonicTime deadline)
+        MonotonicTime deadline, CallTrace? trace)
     {
         var plan = Plan(keyspace, keys);
         var lifetime = _calls.RoundTrips.Stretch(KeyLockTimes.ReservationLifetime, plan.Parts.Count);
@@ -46,10 +55,11 @@ public sealed class NodeKeyLocks
         _calls.Post(() =>
         {
             var id = _ids.NextWithoutCoordinator();
+            if (trace is not null) _owners.AddReservation(id, trace.Origin);
             var token = ReservationToken.Of(id, plan.Parts.Select(part => part.Group));
             var attempt = new TransactionAttempt(plan, id);
             var steps = plan.Parts.Select((part, i) => new Step(part.Group, attempt, i,
-                () => attempt.PrepareReservation(i, token, Microseconds(lifetime)))).ToList();
+                () => attempt.PrepareReservation(i, token, Microseconds(lifetime)), trace)).ToList();
             Lock(steps, 0, deadline, error =>
             {
                 if (error is not null) done.SetException(new NodeException(error));
@@ -162,8 +172,10 @@ public sealed class NodeKeyLocks
     private void Lock(List<Step> steps, int next, MonotonicTime deadline, Action<NodeError?> completed)
     {
         var step = steps[next];
-        _participants.Call(step.Group, step.Prepare(), deadline, (result, error) =>
+        var (command, sent) = (step.Prepare(), _time.Now);
+        _participants.Call(step.Group, command, deadline, (result, error) =>
         {
+            step.Trace?.Stages.Add(_participants.StagesOf(step.Group, command.PreparePart, sent, result, error));
             if (error is not null || result.Status != CommandStatus.Ok)
             {
                 Release(steps[..(next + 1)], static _ => { });
@@ -204,7 +216,8 @@ public sealed class NodeKeyLocks
     private static NodeException Error(NodeErrorCode code, string message) => new(new NodeError(code, message));
 
     /// <summary>The locks of one keyspace in one group.</summary>
-    private sealed record Step(GroupId Group, TransactionAttempt Attempt, int Part, Func<GroupCommand> Prepare)
+    private sealed record Step(GroupId Group, TransactionAttempt Attempt, int Part, Func<GroupCommand> Prepare,
+        CallTrace? Trace = null)
     {
         public MonotonicTime LockedAt { get; set; }
     }

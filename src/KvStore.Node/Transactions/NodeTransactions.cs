@@ -2,6 +2,7 @@ using KvStore.Node.Calls;
 using KvStore.Node.Consensus;
 using KvStore.Node.HandOffs;
 using KvStore.Node.Leases;
+using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Node.Transactions.Turns;
@@ -48,15 +49,17 @@ internal sealed class NodeTransactions : ICallInterceptor
         var ids = new AttemptIds(options.Id, services.WallClock);
         Torn = new TornTransactions(services.WallClock, logger);
         Reads = new LockedReads(calls, _time, Counts);
-        _participants = new Participants(calls, _time);
+        _participants = new Participants(view, calls, _time);
         _delivery = new CommitDelivery(_participants, Torn);
-        _coordinator =
-            new Coordinator(view, calls, _participants, leases, ids, _delivery, Counts, moving, Releasing);
-        KeyLocks = new NodeKeyLocks(() => view().Map, calls, _participants, ids, handOffWaits, _time);
+        _coordinator = new Coordinator(
+            view, calls, _participants, leases, ids, _delivery, Counts, moving, Owners, _time, Releasing);
+        KeyLocks = new NodeKeyLocks(() => view().Map, calls, _participants, ids, handOffWaits, Owners, _time);
         Turns = new KeyTurns(view, calls, _time);
     }
 
     public TransactionCounts Counts { get; } = new();
+
+    public LockOwners Owners { get; } = new();
 
     public TornTransactions Torn { get; }
 

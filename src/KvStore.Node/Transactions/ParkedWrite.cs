@@ -1,5 +1,6 @@
 using System.Buffers;
 using Google.Protobuf;
+using KvStore.Node.Measures;
 using KvStore.Raft;
 using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
@@ -72,7 +73,7 @@ internal sealed class ParkedWrite : LockWaiter
     /// <summary>Records the results of <see cref="Pending"/>.</summary>
     public void Take(CommandResult[] results, WriteBatch applied)
     {
-        _batch.Times = applied.Times with { Appended = _batch.Times.Appended };
+        _batch.Stages.Add(applied.Stages);
         for (var i = 0; i < results.Length; i++) _results[_pending[i]] = results[i];
         if (_pending.RemoveAll(position => !IsLocked(position)) > 0) _locks = null;
     }
@@ -85,13 +86,23 @@ internal sealed class ParkedWrite : LockWaiter
         _locks = null;
     }
 
-    public void Answer() => _batch.Applied(_results);
+    /// <summary>Adds the wait to the stages of the caller's batch. Call it once, at the end of the wait.</summary>
+    public void ReportWait() => _batch.Stages.Add(new CallStages { LockWait = Waited, Conflict = Conflict });
+
+    public void Answer()
+    {
+        ReportWait();
+        _batch.Applied(_results);
+    }
 
     public override void Fail(NodeError error)
     {
         // A definite error would misreport the commands that were applied. The others keep their retryable status.
         if (error.OutcomeUnknown || _results.All(result => result.Status == CommandStatus.KeyLocked))
+        {
+            ReportWait();
             _batch.Failed(error);
+        }
         else Answer();
     }
 

@@ -1,14 +1,18 @@
 using System.Text;
 using KvStore.Node.Calls;
+using KvStore.Node.Measures;
+using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.CrossRange;
 using KvStore.StateMachine.Protos.Commands;
 
 namespace KvStore.Node.Transactions;
 
 /// <summary>Sends the idempotent commands of transactions. Callbacks run on the worker of the calls.</summary>
-internal sealed class Participants(GroupCalls calls, ITimeSource time)
+internal sealed class Participants(Func<NodeView> view, GroupCalls calls, ITimeSource time)
 {
     public void Call(GroupId group, GroupCommand command, MonotonicTime deadline,
         Action<CommandResult, NodeError?> completed) =>
@@ -17,6 +21,21 @@ internal sealed class Participants(GroupCalls calls, ITimeSource time)
     /// <summary>Sends a command that a later sweep, question or expiry makes up for if it is lost.</summary>
     public void Call(GroupId group, GroupCommand command, Action<CommandResult, NodeError?>? completed = null) =>
         Call(group, command, time.Now + KeyLockTimes.CallTimeout, completed ?? (static (_, _) => { }));
+
+    /// <summary>Divides the time of a Prepare that has just returned into lock wait and replication.</summary>
+    public CallStages StagesOf(GroupId group, PreparePart prepare, MonotonicTime sent, in CommandResult result,
+        NodeError? error)
+    {
+        var elapsed = time.Now - sent;
+        // A Prepare that times out gets no answer, but a local replica of the group shows what is in its way.
+        if (error is { Code: NodeErrorCode.DeadlineExceeded } && FindConflict(group, prepare) is { } conflict)
+            return new CallStages { LockWait = elapsed, Conflict = conflict };
+        var stages = error is null && result.Status == CommandStatus.Ok
+            ? PrepareWaits.Read(result, new KeyspaceId(prepare.KeyspaceId)) : default;
+        if (stages.LockWait > elapsed) stages.LockWait = elapsed;
+        stages.Replication = elapsed - stages.LockWait;
+        return stages;
+    }
 
     /// <summary>
     /// Returns the caller's error for a Prepare that has failed. The error is definite, and it names no leader or
@@ -41,5 +60,13 @@ internal sealed class Participants(GroupCalls calls, ITimeSource time)
                 ? (NodeErrorReason)result.NodeReason : NodeErrorReason.Other),
             RetryAfter = code == NodeErrorCode.DeadlineExceeded ? default : TimeSpan.FromMilliseconds(100),
         };
+    }
+
+    private LockConflict? FindConflict(GroupId group, PreparePart prepare)
+    {
+        if (view().Find(group)?.Machine?.Parts.Open is not { } open) return null;
+        var (id, wanted) = (AttemptId.From(prepare.Attempt), KeyLocks.Of(prepare));
+        return open.Conflicts(wanted, prepare.TakesOver).FirstOrDefault(part => part.Id != id) is { } holder
+            ? LockConflict.Of(holder, wanted) : null;
     }
 }

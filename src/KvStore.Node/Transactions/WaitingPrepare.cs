@@ -29,7 +29,9 @@ internal sealed class WaitingPrepare(GroupProposal proposal, MonotonicTime arriv
 
     public bool IsAbandoned(MonotonicTime now) => now > Proposal.Deadline || now - _heardAt > CallerSilenceMax;
 
-    public void Answer(LogIndex index, in CommandResult result) => Proposal.Completed(index, result, null);
+    public void Answer(LogIndex index, in CommandResult result) => Proposal.Completed(index,
+        result.Status == CommandStatus.Ok && Waited > TimeSpan.Zero
+            ? PrepareWaits.Append(result, Waited, Conflict) : result, null);
 
     /// <summary>
     /// An overload is answered as a result, because <see cref="Calls.GroupCalls"/> would repeat the call after an error

@@ -358,6 +358,11 @@ public sealed record KvStoreServerOptions
         + "when the configuration file changes.", Min = 0, Max = 3_600_000)]
     public int SlowCallMilliseconds { get; init; } = 1000;
 
+    /// <summary>The duration in milliseconds above which a call is kept for kvctl slow, or 0 to keep none.</summary>
+    [Setting("The duration above which a call, or a key lock that is still held, is listed by `kvctl slow`. 0 lists "
+        + "none. Reloaded when the configuration file changes.", Min = 0, Max = 3_600_000)]
+    public int SlowCallHistoryMilliseconds { get; init; } = 100;
+
     /// <summary>For fault tests only: the drift of the node's clock, in parts per million.</summary>
     [Setting("For fault tests only. Makes the node's clock run faster than the machine's by this many parts per "
         + "million, or slower if negative.", Min = -500_000, Max = 500_000)]

@@ -12,7 +12,7 @@ internal sealed class LiveSettings
     public static readonly string[] Changing = [nameof(KvStoreServerOptions.LogLevels),
         nameof(KvStoreServerOptions.SlowCallMilliseconds), nameof(KvStoreServerOptions.AuditPrefixes),
         nameof(KvStoreServerOptions.ShareOperationsPerSecond), nameof(KvStoreServerOptions.ShareBytesPerSecond),
-        nameof(KvStoreServerOptions.SharesOfUsers)];
+        nameof(KvStoreServerOptions.SharesOfUsers), nameof(KvStoreServerOptions.SlowCallHistoryMilliseconds)];
 
     private readonly string? _file;
     private readonly Func<KvStoreServerOptions> _read;

@@ -15,6 +15,7 @@ using KvStore.Server.Grpc;
 using KvStore.Server.Memory;
 using KvStore.Server.Metrics;
 using KvStore.Server.Routes;
+using KvStore.Server.Telemetry;
 
 namespace KvStore.Server.Etcd;
 
@@ -24,7 +25,8 @@ internal sealed class EtcdApi
     /// <param name="native">The native handlers with their authorization, all registered already.</param>
     /// <param name="stopping">Cancelled when the server stops.</param>
     public EtcdApi(KvStoreServerOptions options, KvNode node, RangeResolver ranges, Router router, NodeAccess access,
-        LocalServices native, CallsWhenFull whenFull, DiskSpace disk, ITimeSource time, CancellationToken stopping)
+        LocalServices native, CallsWhenFull whenFull, DiskSpace disk, CallRecorder recorder, ITimeSource time,
+        CancellationToken stopping)
     {
         var ports = EtcdPortList.Parse(options.EtcdPorts)!;
         var keyspaces = new EtcdKeyspaces(ranges, ports, access.Gate);
@@ -57,7 +59,7 @@ internal sealed class EtcdApi
             Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges, ports),
                 new MemberRemoval(node, native))),
             Auth.BindService(new EtcdAuthService(keyspaces, headers, access.Gate, access.EtcdAccounts, passwords)),
-            KvStore.Etcd.V3.Locking.Lock.BindService(new EtcdLockService(queues)),
+            KvStore.Etcd.V3.Locking.Lock.BindService(new EtcdLockService(queues, keyspaces, recorder)),
             KvStore.Etcd.V3.Locking.Election.BindService(new EtcdElectionService(queues, watches)),
         ];
         var calls = new CallMetrics();

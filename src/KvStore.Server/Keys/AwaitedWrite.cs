@@ -10,7 +10,7 @@ internal delegate TResponse Respond<out TResponse>(in CommandResult result, Resp
 
 /// <summary>A unary write and the response that its caller awaits.</summary>
 internal sealed class AwaitedWrite<TResponse>(WriteCompletions completions, RangeDescriptor range,
-    Respond<TResponse> respond) : UnaryWrite(completions)
+    Respond<TResponse> respond) : UnaryWrite(completions, range)
 {
     private readonly TaskCompletionSource<TResponse> _response = new();
 
@@ -31,7 +31,7 @@ internal sealed class AwaitedWrite<TResponse>(WriteCompletions completions, Rang
                 respond(Result,
                     new ResponseHeader
                     {
-                        RangeId = range.Id.Value, Epoch = range.Epoch, Revision = Result.Revision.Value,
+                        RangeId = Range!.Id.Value, Epoch = Range.Epoch, Revision = Result.Revision.Value,
                     });
         }
         catch (Exception e)

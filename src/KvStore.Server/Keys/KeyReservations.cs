@@ -6,21 +6,27 @@ using KvStore.Node.Transactions;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Server.Telemetry;
 
 namespace KvStore.Server.Keys;
 
 /// <summary>Implements Kv.ReserveKeys. The node that receives the call serves it, even if it leads no group.</summary>
 internal static class KeyReservations
 {
-    public static async Task<ReserveKeysResponse> ReserveAsync(KvNode node, RangeResolver ranges, ITimeSource time,
-        ReserveKeysRequest request, ServerCallContext context)
+    public static async Task<ReserveKeysResponse> ReserveAsync(KvNode node, RangeResolver ranges, CallRecorder calls,
+        ITimeSource time, ReserveKeysRequest request, ServerCallContext context)
     {
+        RecordedCall? recorded = null;
         try
         {
-            var keyspace = ranges.Resolve(request.Keyspace, default, route: null).Keyspace;
             KeySpan[] keys = [.. request.Intervals.Select(SpanOf)];
-            var reservation = await node.KeyLocks.ReserveAsync(keyspace, keys, CallTime.Deadline(context, time))
-                .ConfigureAwait(false);
+            var first = keys.FirstOrDefault().Key;
+            var range = ranges.Resolve(request.Keyspace, first.Span, route: null);
+            recorded = calls.Begin(
+                new ServedCall("reserve_keys", CallOrigins.Of(context), range, time.Now) { MaySpanGroups = true },
+                first);
+            var reservation = await node.KeyLocks
+                .ReserveAsync(range.Keyspace, keys, CallTime.Deadline(context, time), recorded).ConfigureAwait(false);
             if (context.CancellationToken.IsCancellationRequested) node.KeyLocks.Release(reservation);
             return new ReserveKeysResponse
             {
@@ -30,7 +36,12 @@ internal static class KeyReservations
         }
         catch (NodeException e)
         {
+            recorded?.Fail(e);
             throw Errors.ToRpc(e.Error);
+        }
+        finally
+        {
+            recorded?.Dispose();
         }
     }
 

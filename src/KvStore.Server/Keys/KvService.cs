@@ -4,6 +4,7 @@ using Grpc.Net.Client;
 using KvStore.Node;
 using KvStore.Node.Time;
 using KvStore.Protocol.V1;
+using KvStore.Protocol.Wire;
 using KvStore.Server.Access;
 using KvStore.Server.Grpc;
 using KvStore.Server.Requests;
@@ -21,7 +22,7 @@ namespace KvStore.Server.Keys;
 /// Implements the unary calls of kvstore.v1.Kv on every node. A call that this node cannot serve is forwarded.
 /// </summary>
 internal sealed class KvService(KvNode node, RangeResolver ranges, Router router, RequestLimits limits,
-    SlowCalls slow, AccessGate gate, ITimeSource time) : Kv.KvBase
+    CallRecorder calls, AccessGate gate, ITimeSource time) : Kv.KvBase
 {
     // The error trailers for calls that exceed their deadline. They are serialized once and shared.
     private static readonly string NotProposed =
@@ -36,8 +37,8 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     private readonly ScanService _scans = new(node, ranges);
     private readonly SnapshotService _snapshots = new(node, ranges, time, SnapshotService.ClientHoldsMax);
     private readonly HistoryService _history = new(node, ranges, time);
-    private readonly TurnService _turns = new(node, ranges, router, limits, time);
-    private readonly WriteCompletions _completions = new(slow, time);
+    private readonly TurnService _turns = new(node, ranges, router, limits, calls, time);
+    private readonly WriteCompletions _completions = new(calls);
     private readonly WriteProposals _proposals =
         new(node.Writes.Propose, TimeProvider.System) { RoundTrips = node.RoundTrips };
 
@@ -46,7 +47,7 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
         limits.CheckKey(request.Key, request.Keyspace, request.Route);
         return Serve(context, request.Consistency, request.Route,
             () => ranges.Resolve(request.Keyspace, request.Key.Span, request.Route),
-            range => ReadAsync(range, request, context.CancellationToken),
+            range => ReadAsync(range, request, context),
             (channel, options) => new Kv.KvClient(channel).GetAsync(request, options).ResponseAsync);
     }
 
@@ -121,14 +122,14 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
     }
 
     public override Task<ReserveKeysResponse> ReserveKeys(ReserveKeysRequest request, ServerCallContext context) =>
-        KeyReservations.ReserveAsync(node, ranges, time, request, context);
+        KeyReservations.ReserveAsync(node, ranges, calls, time, request, context);
 
     public override Task TakeTurn(TakeTurnRequest request, IServerStreamWriter<TakeTurnResponse> responseStream,
         ServerCallContext context) => _turns.TakeAsync(request, responseStream, context);
 
     public override Task<ScanResponse> Scan(ScanRequest request, ServerCallContext context) =>
         Serve(context, request.Consistency, ScanService.RouteOf(request), () => _scans.RangeOf(request),
-            range => _scans.PageAsync(range, request, context.CancellationToken).AsTask(),
+            range => ScanAsync(range, request, context),
             (channel, options) => new Kv.KvClient(channel).ScanAsync(request, options).ResponseAsync);
 
     public override Task<CompactResponse> Compact(CompactRequest request, ServerCallContext context) =>
@@ -186,7 +187,8 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             var now = time.Now;
             var write = new AwaitedWrite<TResponse>(_completions, range, respond)
             {
-                Kind = operation.OperationCase, Begin = now, Commands = CommandsOf(range, head, operation),
+                Kind = (OperationKind)operation.OperationCase, Begin = now, Origin = CallOrigins.Of(context),
+                Commands = CommandsOf(range, head, operation),
                 Deadline = now + CallTime.Left(context), IsRouted = head.Route is not null,
             };
             // Cancellation or the deadline fails the call, but does not stop the write.
@@ -228,15 +230,23 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
                     }));
     }
 
-    private async Task<GetResponse> ReadAsync(RangeDescriptor range, GetRequest request,
-        CancellationToken cancellationToken)
+    private async Task<GetResponse> ReadAsync(RangeDescriptor range, GetRequest request, ServerCallContext context)
     {
-        var answer =
-            await node.Reads.GetAsync(
-                new GetQuery(new RangeRoute(range.Id, range.Epoch), request.Key.Memory,
-                    (ReadConsistency)request.Consistency,
-            TimeSpan.FromMilliseconds(request.MaxStalenessMs),
-            request.Revision == 0 ? null : new Revision(request.Revision)), cancellationToken).ConfigureAwait(false);
+        using var recorded = calls.Begin("get", CallOrigins.Of(context), range, request.Key.Memory);
+        var query = new GetQuery(new RangeRoute(range.Id, range.Epoch), request.Key.Memory,
+            (ReadConsistency)request.Consistency, TimeSpan.FromMilliseconds(request.MaxStalenessMs),
+            request.Revision == 0 ? null : new Revision(request.Revision)) { Trace = recorded };
+        GetAnswer answer;
+        try
+        {
+            answer = await node.Reads.GetAsync(query, context.CancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            recorded.Fail(e);
+            throw;
+        }
+        recorded.Bytes = answer.Value?.Value.Length ?? 0;
         return new GetResponse
         {
             Header = new ResponseHeader
@@ -246,6 +256,20 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             Kv = answer.Value is { } value ? CommandResponses.ToProto(value, new TtlClock(node, range.Group)) : null,
             Contended = node.Turns.Contended.Contains(range.Keyspace, request.Key.Span),
         };
+    }
+
+    private async Task<ScanResponse> ScanAsync(RangeDescriptor range, ScanRequest request, ServerCallContext context)
+    {
+        using var recorded = calls.Begin("scan", CallOrigins.Of(context), range, request.Start.Memory);
+        try
+        {
+            return await _scans.PageAsync(range, request, recorded, context.CancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            recorded.Fail(e);
+            throw;
+        }
     }
 
     private Task<TResponse> Serve<TResponse>(ServerCallContext context, Consistency consistency, Route? route,

@@ -3,6 +3,7 @@ using KvStore.Node;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Server.Telemetry;
 using KvStore.StateMachine.Ranges;
 using KvStore.Storage.Engine;
 using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
@@ -36,7 +37,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
         return LastBefore(request.Keyspace, position.Key);
     }
 
-    public async ValueTask<ScanResponse> PageAsync(RangeDescriptor range, ScanRequest request,
+    public async ValueTask<ScanResponse> PageAsync(RangeDescriptor range, ScanRequest request, RecordedCall recorded,
         CancellationToken cancellationToken)
     {
         var position = ScanPosition.Of(request);
@@ -62,7 +63,7 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
             (ReadConsistency)request.Consistency, TimeSpan.FromMilliseconds(request.MaxStalenessMs), at)
             {
                 Selection = selection, After = isSorted && !request.Resume.IsEmpty ? position.Key : default,
-                Counted = request.TotalCount ? (request.Start.Memory, request.End.Memory) : null,
+                Counted = request.TotalCount ? (request.Start.Memory, request.End.Memory) : null, Trace = recorded,
             }, cancellationToken).ConfigureAwait(false);
         var response = new ScanResponse
         {
@@ -74,7 +75,11 @@ internal sealed class ScanService(KvNode node, RangeResolver ranges)
             Next = Next(range, request, answer, position.Range == 0 ? range.Id.Value : position.Range),
         };
         var clock = new TtlClock(node, range.Group);
-        foreach (var value in answer.Values) response.Kvs.Add(CommandResponses.ToProto(value, clock));
+        foreach (var value in answer.Values)
+        {
+            response.Kvs.Add(CommandResponses.ToProto(value, clock));
+            recorded.Bytes += value.Key.Length + value.Value.Length;
+        }
         return response;
     }
 

@@ -5,13 +5,14 @@ using KvStore.Node.Transactions.Turns;
 using KvStore.Protocol.V1;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Server.Telemetry;
 using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 
 namespace KvStore.Server.Keys;
 
 /// <summary>Implements Kv.TakeTurn. The turn lasts no longer than the call, which the key's leader serves.</summary>
 internal sealed class TurnService(KvNode node, RangeResolver ranges, Router router, RequestLimits limits,
-    ITimeSource time)
+    CallRecorder calls, ITimeSource time)
 {
     /// <summary>Heartbeats let a caller distinguish a long queue from an unresponsive node.</summary>
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromMilliseconds(500);
@@ -36,20 +37,43 @@ internal sealed class TurnService(KvNode node, RangeResolver ranges, Router rout
     private async Task<bool> HoldAsync(RangeDescriptor range, TakeTurnRequest request,
         IServerStreamWriter<TakeTurnResponse> responses, ServerCallContext context)
     {
-        var cancellation = context.CancellationToken;
-        using var turn = node.Turns.Take(range, request.Key, request.PendingKeys, CallTime.Deadline(context, time));
+        var (cancellation, origin) = (context.CancellationToken, CallOrigins.Of(context));
+        using var turn =
+            node.Turns.Take(range, request.Key, request.PendingKeys, CallTime.Deadline(context, time), origin);
+        var recorded = calls.Begin("take_turn", origin, range, request.Key.Memory);
+        TurnGrant grant;
+        try
+        {
+            grant = await AwaitGrantAsync(turn, responses, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            recorded.Fail(e);
+            throw;
+        }
+        finally
+        {
+            if (turn.Conflict is { } conflict)
+                (recorded.Stages.LockWait, recorded.Stages.Conflict) = (time.Now - recorded.Call.Begin, conflict);
+            recorded.Dispose();
+        }
+        await responses.WriteAsync(ResponseOf(grant)).ConfigureAwait(false);
+        await turn.Ended.WaitAsync(cancellation).ConfigureAwait(false);
+        return true;
+    }
+
+    private static async Task<TurnGrant> AwaitGrantAsync(KeyTurn turn, IServerStreamWriter<TakeTurnResponse> responses,
+        CancellationToken cancellation)
+    {
         Task granted = turn.Granted;
         while (true)
         {
             await granted.WaitAsync(HeartbeatInterval, cancellation)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
-            if (granted.IsCompleted) break;
-            await responses.WriteAsync(new TakeTurnResponse()).ConfigureAwait(false);
+            if (granted.IsCompleted) return await turn.Granted.ConfigureAwait(false);
+            await responses.WriteAsync(new TakeTurnResponse(), CancellationToken.None).ConfigureAwait(false);
         }
-        await responses.WriteAsync(ResponseOf(await turn.Granted.ConfigureAwait(false))).ConfigureAwait(false);
-        await turn.Ended.WaitAsync(cancellation).ConfigureAwait(false);
-        return true;
     }
 
     private static TakeTurnResponse ResponseOf(TurnGrant grant) => new()

@@ -1,13 +1,14 @@
 using KvStore.Node;
-using KvStore.Protocol.V1;
+using KvStore.Protocol.Wire;
 using KvStore.Raft;
 using KvStore.Server.Telemetry;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Keys;
 
 /// <summary>A batch of one command that one caller awaits.</summary>
-internal abstract class UnaryWrite(WriteCompletions completions) : WriteBatch
+internal abstract class UnaryWrite(WriteCompletions completions, RangeDescriptor? range = null) : WriteBatch
 {
     /// <summary>
     /// Set to 1 when the outcome is known. The node reports it exactly once (<see cref="WriteBatch"/>).
@@ -16,6 +17,8 @@ internal abstract class UnaryWrite(WriteCompletions completions) : WriteBatch
 
     /// <summary>The batcher to notify of this write's outcome, or null before the write is proposed.</summary>
     public WriteProposals? ProposedBy { private get; set; }
+
+    protected RangeDescriptor? Range => range;
 
     protected CommandResult Result { get; private set; }
 
@@ -33,13 +36,15 @@ internal abstract class UnaryWrite(WriteCompletions completions) : WriteBatch
         Decide();
     }
 
-    public required Operation.OperationOneofCase Kind { get; init; }
+    public required OperationKind Kind { get; init; }
 
     /// <summary>The time at which the node received the write.</summary>
     public required MonotonicTime Begin { get; init; }
 
-    /// <summary>Logs the write if it was slow. Called just before the response is sent.</summary>
-    public void LogIfSlow(SlowCalls slow, MonotonicTime now) => slow.Look(Kind, 1, Begin, now, Times, Error?.Code);
+    /// <summary>Called just before the response is sent.</summary>
+    public void Record(CallRecorder calls, MonotonicTime now) =>
+        calls.Record(new ServedCall(SessionCounts.NameOf(Kind), Origin, range, Begin), this,
+            Error is null ? [Result] : [], Error?.Code, now);
 
     /// <summary>Completes the caller's task, whose continuation runs inline.</summary>
     public abstract void Complete();

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using KvStore.Node.Time;
 using KvStore.Server.Telemetry;
 
 namespace KvStore.Server.Keys;
@@ -8,7 +7,7 @@ namespace KvStore.Server.Keys;
 /// Completes unary writes on the thread pool instead of the apply worker. One log entry finishes many writes, and a
 /// work item costs more than a response, so each work item completes several writes.
 /// </summary>
-internal sealed class WriteCompletions(SlowCalls slow, ITimeSource time) : IThreadPoolWorkItem
+internal sealed class WriteCompletions(CallRecorder calls) : IThreadPoolWorkItem
 {
     private const int WritesPerItem = 16;
 
@@ -36,10 +35,10 @@ internal sealed class WriteCompletions(SlowCalls slow, ITimeSource time) : IThre
 
     void IThreadPoolWorkItem.Execute()
     {
-        var now = time.Now;
+        var now = calls.Now;
         for (var i = 0; i < WritesPerItem && _writes.TryDequeue(out var write); i++)
         {
-            write.LogIfSlow(slow, now);
+            write.Record(calls, now);
             write.Complete();
             Interlocked.Decrement(ref _waiting);
         }

@@ -19,7 +19,7 @@ internal sealed class ElectionService(LockRequests requests, TimeSpan leaderless
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     public override Task<AcquireLockResponse> Campaign(AcquireLockRequest request, ServerCallContext context) =>
-        requests.ServeAsync(context, request.Name, CallEffect.Writes, () => requests.AcquireAsync(request, context),
+        requests.ServeAsync(context, request.Name, CallEffect.Writes, () => requests.ClaimAsync(request, context),
             (channel, options) => new Election.ElectionClient(channel).CampaignAsync(request, options).ResponseAsync);
 
     public override async Task<ProclaimResponse> Proclaim(ProclaimRequest request, ServerCallContext context)

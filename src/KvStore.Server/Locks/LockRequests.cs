@@ -8,13 +8,17 @@ using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Requests;
 using KvStore.Server.Routes;
+using KvStore.Server.Telemetry;
+using KvStore.StateMachine;
 using KvStore.StateMachine.Leases;
+using KvStore.StateMachine.Locks;
 using KvStore.StateMachine.Sessions;
 
 namespace KvStore.Server.Locks;
 
 /// <summary>The logic that the lock and election services share: deadlines, errors and waiting for a claim.</summary>
-internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claims, ITimeSource time)
+internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claims, CallRecorder calls,
+    ITimeSource time)
 {
     /// <summary>
     /// The part of a call's deadline that is reserved for withdrawing its claim and sending the response.
@@ -57,7 +61,18 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
         }
     }
 
-    public async Task<AcquireLockResponse> AcquireAsync(AcquireLockRequest request, ServerCallContext context)
+    /// <summary>Claims a lock. Unlike a candidate's wait in an election, the wait counts as contention.</summary>
+    public Task<AcquireLockResponse> AcquireAsync(AcquireLockRequest request, ServerCallContext context)
+    {
+        var (origin, key, begin) = (CallOrigins.Of(context), LockKeys.KeyOf(request.Name), time.Now);
+        calls.Operations.Add(origin, KeyspaceId.System, key, key.Length + request.Value.Length, begin);
+        return ClaimAsync(request, context,
+            waited: () => calls.AddLockWait(origin, KeyspaceId.System, key, time.Now - begin, time.Now));
+    }
+
+    /// <param name="waited">Is called when a claim that had to queue has stopped waiting.</param>
+    public async Task<AcquireLockResponse> ClaimAsync(AcquireLockRequest request, ServerCallContext context,
+        Action? waited = null)
     {
         await claims.AdmitClaimAsync(context, new LeaseId(request.Lease), request.Name).ConfigureAwait(false);
         var completion = new TaskCompletionSource<LockAnswer>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -77,6 +92,7 @@ internal sealed class LockRequests(KvNode node, Router router, ClaimAccess claim
         finally
         {
             claim?.Stop();
+            if (claim is { HasQueued: true }) waited?.Invoke();
         }
         return request.WaitEnd == WaitEnd.KeepPlace
             ? new AcquireLockResponse { Waiting = true }

@@ -10,6 +10,7 @@ using KvStore.Raft;
 using KvStore.Server.Access;
 using KvStore.Server.Grpc;
 using KvStore.Server.Requests;
+using KvStore.Server.Telemetry;
 using KvStore.Server.Tls;
 using Microsoft.AspNetCore.Http;
 
@@ -122,6 +123,8 @@ internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<N
     {
         var headers = new Metadata { { Header, "1" } };
         if (Caller.Of(context) is { Address.Length: > 0 } caller) headers.Add(Callers.Header, Callers.TextOf(caller));
+        if (CallOrigins.AddressOf(CallOrigins.Of(context).Client) is { Length: > 0 } client)
+            headers.Add(CallOrigins.Header, client);
         if (Caller.Of(context).Vouch is { } vouch) headers.Add(Accounts.EtcdTokens.Header, vouch());
         if (Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } span } activity)
         {

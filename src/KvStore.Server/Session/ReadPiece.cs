@@ -23,6 +23,9 @@ internal sealed class ReadPiece(ReadOnlyMemory<byte> batch, SessionOutput output
     /// <summary>How many gets are not answered yet.</summary>
     public int Left { get; set; }
 
+    /// <summary>The part of the batch that the last reading has answered, until it is taken.</summary>
+    public ReadOnlyMemory<byte> Answered => batch[_from.._next];
+
     /// <summary>The keys that remain to be read. They are collected only if somebody enumerates them.</summary>
     public IEnumerable<KeySpan> Keys()
     {

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using KvStore.Node;
+using KvStore.Node.Measures;
 using KvStore.Node.Memory;
 using KvStore.Protocol.Wire;
 using KvStore.StateMachine.Commands;
@@ -51,6 +52,9 @@ internal sealed class SessionOutput(IServerStreamWriter<RawResponse> writer, Act
 
     /// <summary>A node that is short of memory lets fewer answers wait.</summary>
     public MemoryPressure? Memory { get; init; }
+
+    /// <summary>The session's user and client.</summary>
+    public CallOrigin Origin { get; init; }
 
     /// <summary>Whether answers may be made: the client takes those that are there.</summary>
     public bool HasRoom => Volatile.Read(ref _queuedBytes)

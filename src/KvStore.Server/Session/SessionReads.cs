@@ -35,6 +35,7 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
         SessionOutput output, CancellationToken cancellationToken)
     {
         var answered = 0;
+        RecordedCall? recorded = null;
         try
         {
             var range = ranges.Find(header.Range, header.Epoch);
@@ -47,6 +48,8 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
 
             var route = new RangeRoute(range.Id, range.Epoch);
             var piece = new ReadPiece(batch, output, new TtlClock(node, range.Group), node.Turns.Contended);
+            recorded = telemetry.Calls.Begin(telemetry.CallOf(0, header.Count, output.Origin, range), FirstKey(batch));
+            recorded.SkipsSampling = true;
             while (answered < header.Count)
             {
                 piece.Left = header.Count - answered;
@@ -55,12 +58,13 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                 {
                     isRead = await node.Reads.ReadRangeAsync(route, ReadConsistency.Linearizable, TimeSpan.Zero, piece,
                         static (owned, piece) => piece.ReadAsync(owned.ForClients()),
-                            new AwaitedKeys(piece.Keys(), LockPatience(piece.Left)), cancellationToken)
-                        .ConfigureAwait(false);
+                        new AwaitedKeys(piece.Keys(), LockPatience(piece.Left)) { Trace = recorded },
+                        cancellationToken).ConfigureAwait(false);
                 }
                 catch (NodeException e) when (e.Error.LockedKeys is { Count: > 0 } locked)
                 {
                     piece.GiveUp(locked);
+                    recorded.Fail(e);
                     continue;
                 }
                 if (!isRead)
@@ -69,11 +73,13 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                     continue;
                 }
 
+                var requests = piece.Answered;
                 var (buffer, gets) = piece.Take();
                 SessionWire.Require(gets > 0);
                 if (node.RangeReports.CountReads(range, gets) is { IsEmpty: false } selection)
                     SampleKeys(batch.Span, answered, gets, selection);
-                telemetry.End(answered, gets, error: null);
+                var now = telemetry.End(answered, gets, error: null);
+                telemetry.Calls.Operations.AddGets(recorded.Call, requests.Span, gets, buffer.Written, now);
                 answered += gets;
                 if (answered < header.Count) output.PostPart(buffer);
                 else output.PostAndWrite(buffer);
@@ -82,9 +88,21 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
         catch (Exception e)
         {
             var error = ErrorOf(e);
+            recorded?.Error = error.Code;
             telemetry.End(answered, header.Count - answered, error.Code);
             output.Refuse(header.Ids.AsSpan(answered, header.Count - answered), error);
         }
+        finally
+        {
+            recorded?.Dispose();
+        }
+    }
+
+    private static ReadOnlyMemory<byte> FirstKey(ReadOnlyMemory<byte> batch)
+    {
+        var gets = new GetSequence(batch.Span);
+        return gets.MoveNext() && batch.Span.Overlaps(gets.Current.Key, out var start)
+            ? batch.Slice(start, gets.Current.Key.Length) : default;
     }
 
     /// <summary>A locked key must not hold up the other gets of its batch for long.</summary>
@@ -131,6 +149,10 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
         {
             var operation = batch.Operations[i];
             var result = new OperationResult { Id = operation.Id };
+            var key = operation.Get?.Key ?? operation.Scan?.Start;
+            using var recorded =
+                telemetry.Calls.Begin(telemetry.CallOf(i, 1, output.Origin, range), key?.Memory ?? default);
+            recorded.SkipsSampling = key is null;
             try
             {
                 if (buffer.Length >= SessionOutput.PieceBytesMax)
@@ -140,14 +162,16 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
                 }
 
                 if (!output.HasRoom) await output.RoomAsync(cancellationToken).ConfigureAwait(false);
-                await AnswerAsync(operation, batch.TimeoutMs, range, result, cancellationToken).ConfigureAwait(false);
+                await AnswerAsync(operation, batch.TimeoutMs, range, result, recorded, cancellationToken)
+                    .ConfigureAwait(false);
             }
             catch (Exception e)
             {
                 result.Error = Errors.ToProto(ErrorOf(e));
             }
 
-            telemetry.End(i, 1, (NodeErrorCode?)result.Error?.Code);
+            recorded.Error = (NodeErrorCode?)result.Error?.Code;
+            telemetry.End(i, 1, recorded.Error);
             buffer.Write(result);
         }
 
@@ -155,15 +179,16 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
     }
 
     private async ValueTask AnswerAsync(Operation operation, uint timeoutMilliseconds, RangeDescriptor range,
-        OperationResult result, CancellationToken cancellationToken)
+        OperationResult result, RecordedCall recorded, CancellationToken cancellationToken)
     {
         switch (operation.OperationCase)
         {
             case Operation.OperationOneofCase.Get:
-                result.Get = await GetAsync(operation.Get, range, cancellationToken).ConfigureAwait(false);
+                result.Get = await GetAsync(operation.Get, range, recorded, cancellationToken).ConfigureAwait(false);
                 break;
             case Operation.OperationOneofCase.Scan:
-                result.Scan = await _scans.PageAsync(range, operation.Scan, cancellationToken).ConfigureAwait(false);
+                result.Scan =
+                    await _scans.PageAsync(range, operation.Scan, recorded, cancellationToken).ConfigureAwait(false);
                 break;
             case Operation.OperationOneofCase.OpenSession:
                 result.OpenSession =
@@ -177,15 +202,15 @@ internal sealed class SessionReads(KvNode node, RangeResolver ranges, KvService 
         }
     }
 
-    private async ValueTask<GetResponse> GetAsync(GetRequest get, RangeDescriptor range,
+    private async ValueTask<GetResponse> GetAsync(GetRequest get, RangeDescriptor range, RecordedCall recorded,
         CancellationToken cancellationToken)
     {
         if (GetsTogether.KeyError(get.Key.Span, range.IsEtcd) is { } error) throw new NodeException(error);
-        var answer =
-            await node.Reads.GetAsync(
-                new GetQuery(new RangeRoute(range.Id, range.Epoch), get.Key.Memory, (ReadConsistency)get.Consistency,
-            TimeSpan.FromMilliseconds(get.MaxStalenessMs), get.Revision == 0 ? null : new Revision(get.Revision)),
-            cancellationToken).ConfigureAwait(false);
+        var query = new GetQuery(new RangeRoute(range.Id, range.Epoch), get.Key.Memory,
+            (ReadConsistency)get.Consistency, TimeSpan.FromMilliseconds(get.MaxStalenessMs),
+            get.Revision == 0 ? null : new Revision(get.Revision)) { Trace = recorded };
+        var answer = await node.Reads.GetAsync(query, cancellationToken).ConfigureAwait(false);
+        recorded.Bytes = answer.Value?.Value.Length ?? 0;
         var clock = new TtlClock(node, range.Group);
         return new GetResponse
         {

@@ -32,6 +32,7 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
         var output = new SessionOutput(responses, gate.IsOn ? bytes => gate.Shares?.Answered(caller, bytes) : null)
         {
             IsBulk = context.RequestHeaders.Get(CallHeaders.Bulk) is not null, Memory = node.Memory,
+            Origin = CallOrigins.Of(context),
         };
         var (reads, access) =
             (new SessionReads(node, ranges, service, caller, time), new BatchAccess(gate, ranges, caller));
@@ -182,10 +183,11 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
             return;
         }
 
-        node.Writes.Propose(new SessionWrite(output, header.Ids, header.Kinds, telemetry)
+        node.Writes.Propose(new SessionWrite(output, header.Ids, header.Kinds, telemetry, range)
         {
             Commands = validated,
             IsBulk = output.IsBulk,
+            Origin = output.Origin,
             Deadline = now + CallTime.Of(header.TimeoutMilliseconds),
         });
     }

@@ -3,25 +3,28 @@ using KvStore.Protocol.Wire;
 using KvStore.Server.Keys;
 using KvStore.Server.Telemetry;
 using KvStore.StateMachine.Commands;
+using KvStore.StateMachine.Placement;
 
 namespace KvStore.Server.Session;
 
 /// <summary>A batch of writes of one session, on its way through the log.</summary>
-internal sealed class SessionWrite(SessionOutput output, ulong[] ids, OperationKind[] kinds, BatchTelemetry telemetry)
-    : WriteBatch
+internal sealed class SessionWrite(SessionOutput output, ulong[] ids, OperationKind[] kinds, BatchTelemetry telemetry,
+    RangeDescriptor? range) : WriteBatch
 {
+    private ServedCall Call => telemetry.CallOf(0, Commands.Count, Origin, range);
+
     public override void Applied(ReadOnlySpan<CommandResult> results) => BufferResults(results).Flush();
 
     public override void Failed(NodeError error)
     {
-        telemetry.End(0, Commands.Count, error.Code);
+        telemetry.Calls.Record(Call, this, results: [], error.Code, telemetry.End(0, Commands.Count, error.Code));
         output.Refuse(ids.AsSpan(0, Commands.Count), error);
     }
 
     internal override IResponseBuffer BufferResults(ReadOnlySpan<CommandResult> results)
     {
         for (var i = 0; i < results.Length; i++) telemetry.End(i, CommandResponses.ErrorOf(results[i])?.Code);
-        telemetry.Answered(0, results.Length, Times);
+        telemetry.Calls.Record(Call, this, results, error: null, telemetry.Answered(0, results.Length));
         output.Buffer(ids, kinds, results);
         return output;
     }

@@ -5,6 +5,7 @@ using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
 using KvStore.Raft;
 using KvStore.Server.Session;
+using RangeDescriptor = KvStore.StateMachine.Placement.RangeDescriptor;
 
 namespace KvStore.Server.Telemetry;
 
@@ -37,14 +38,20 @@ internal readonly struct BatchTelemetry
         var current = Activity.Current;
         for (var i = 0; i < operations.Length; i++)
         {
-            operations[i] =
-                OperationTelemetry.Begin(counts.NameOf(header.Kinds[i]), keyspace, traces.CallerOf(header.Ids[i]));
+            operations[i] = OperationTelemetry.Begin(
+                SessionCounts.NameOf(header.Kinds[i]), keyspace, traces.CallerOf(header.Ids[i]));
             // They stand side by side, and none is the parent of what this thread does next.
             Activity.Current = current;
         }
 
         return new BatchTelemetry(counts, header.Kinds, begin, operations);
     }
+
+    public CallRecorder Calls => _counts.Calls;
+
+    /// <summary>Describes the operations from one on, for <see cref="Calls"/>.</summary>
+    public ServedCall CallOf(int index, int count, CallOrigin origin, RangeDescriptor? range) =>
+        new(SessionCounts.NameOf(_kinds[index]), origin, range, _begin) { BatchSize = count };
 
     /// <summary>One operation has its result. <see cref="Answered"/> counts it.</summary>
     public void End(int index, NodeErrorCode? error)
@@ -54,22 +61,21 @@ internal readonly struct BatchTelemetry
     }
 
     /// <summary>Operations from one on have the same result, and are counted.</summary>
-    public void End(int index, int count, NodeErrorCode? error)
+    /// <returns>The current time.</returns>
+    public MonotonicTime End(int index, int count, NodeErrorCode? error)
     {
         if (error is not null || _operations is not null)
             for (var i = index; i < index + count; i++) End(i, error);
-        Answered(index, count, default, error);
+        return Answered(index, count);
     }
 
     /// <summary>Counts operations that have their results, from one on.</summary>
     /// <param name="index">The first of them.</param>
     /// <param name="count">So many.</param>
-    /// <param name="times">Of writes that were applied; else default.</param>
-    /// <param name="error">Why all of them failed; null: not all did.</param>
-    public void Answered(int index, int count, in WriteTimes times, NodeErrorCode? error = null)
+    /// <returns>The current time.</returns>
+    public MonotonicTime Answered(int index, int count)
     {
-        var now = _counts.Now;
-        _counts.Slow.Look(_kinds[index], count, _begin, now, times, error);
+        var now = Calls.Now;
         var duration = now - _begin;
         var end = index + count;
         while (index < end)
@@ -78,5 +84,6 @@ internal readonly struct BatchTelemetry
             while (index < end && _kinds[index] == kind) index++;
             _counts.Answered(kind, duration, index - first);
         }
+        return now;
     }
 }

@@ -1,26 +1,22 @@
 using KvStore.Node.Measures;
-using KvStore.Node.Time;
 using KvStore.Protocol.V1;
 using KvStore.Protocol.Wire;
-using KvStore.Raft;
 using KvStore.Server.Metrics;
 
 namespace KvStore.Server.Telemetry;
 
 /// <summary>How the kinds of a session's operations are called, and where they are counted.</summary>
-internal sealed class SessionCounts(OperationCounts counts, SlowCalls slow, ITimeSource time)
+internal sealed class SessionCounts(OperationCounts counts, CallRecorder calls)
 {
     private const int Kinds = (int)OperationKind.Transaction + 1;
 
-    private readonly string[] _names = [
+    private static readonly string[] Names = [
         .. Enumerable.Range(0, Kinds).Select(kind => OperationTelemetry.NameOf(((OperationKind)kind).ToString()))];
     private readonly DurationCounts?[] _durations = new DurationCounts?[Kinds];
 
-    public SlowCalls Slow => slow;
+    public CallRecorder Calls => calls;
 
-    public MonotonicTime Now => time.Now;
-
-    public string NameOf(OperationKind kind) => _names[(int)kind];
+    public static string NameOf(OperationKind kind) => Names[(int)kind];
 
     public void Answered(OperationKind kind, TimeSpan duration, int times) =>
         (_durations[(int)kind] ??= counts.Of(NameOf(kind))).Add(duration, times);

@@ -1,44 +1,59 @@
 using KvStore.Node;
 using KvStore.Node.Measures;
 using KvStore.Raft;
+using KvStore.Server.Configuration;
+using KvStore.Server.Diagnostics.Slow;
 using Microsoft.Extensions.Logging;
 
 namespace KvStore.Server.Telemetry;
 
 /// <summary>
-/// Writes to the log which calls took long, and where their time went. At most one line a second: when one is slow,
-/// thousands are. Thread-safe.
+/// Divides the time of slow calls by stage, and passes them to the history and to the log. It logs at most one line per
+/// second, because thousands of calls are slow when one is. The log never names a key. Thread-safe.
 /// </summary>
 internal sealed class SlowCalls(ILogger logger)
 {
     private static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
 
-    private long _limit = long.MaxValue;
+    private long _logLimit = long.MaxValue;
+    private long _historyLimit = long.MaxValue;
     private long _nextLine = long.MinValue;
     private long _withheld;
 
-    /// <summary>Calls that take longer are slow; null: none is.</summary>
-    public TimeSpan? Limit { set => Volatile.Write(ref _limit, value?.Ticks ?? long.MaxValue); }
+    public SlowCallHistory History { get; } = new();
 
-    /// <summary>Looks at calls that have been answered together.</summary>
-    /// <param name="kind">What the first of them was, in the protocol's words or the session's.</param>
-    /// <param name="count">So many.</param>
-    /// <param name="begin">When the node had read them.</param>
-    /// <param name="end">When they were answered.</param>
-    /// <param name="times">Of writes that were applied; else default.</param>
-    /// <param name="error">Why they failed; null: they did not.</param>
-    public void Look<TKind>(TKind kind, int count, MonotonicTime begin, MonotonicTime end, in WriteTimes times,
-        NodeErrorCode? error)
-        where TKind : struct, Enum
+    /// <summary>Calls that take longer go into the history. Null if the history is disabled.</summary>
+    public TimeSpan? HistoryLimit =>
+        Volatile.Read(ref _historyLimit) is < long.MaxValue and var ticks ? new TimeSpan(ticks) : null;
+
+    public void Change(KvStoreServerOptions options)
     {
-        if ((end - begin).Ticks <= Volatile.Read(ref _limit) || !MayWrite(end, out var withheld)) return;
-        var operation = OperationTelemetry.NameOf(kind.ToString());
-        var total = Milliseconds(begin, end);
-        if (times.Applied == default) ServerLog.SlowCall(logger, operation, total, count, error, withheld);
+        Volatile.Write(ref _logLimit, TicksOf(options.SlowCallMilliseconds));
+        Volatile.Write(ref _historyLimit, TicksOf(options.SlowCallHistoryMilliseconds));
+
+        static long TicksOf(int limit) => limit == 0 ? long.MaxValue : limit * TimeSpan.TicksPerMillisecond;
+    }
+
+    public bool IsSlow(TimeSpan duration) =>
+        duration.Ticks > Math.Min(Volatile.Read(ref _logLimit), Volatile.Read(ref _historyLimit));
+
+    /// <param name="rest">The stage that gets the time that was not measured.</param>
+    public void Add(in ServedCall call, ReadOnlySpan<byte> key, in CallStages measured, CallStage rest,
+        NodeErrorCode? error, MonotonicTime now)
+    {
+        var duration = now - call.Begin;
+        Span<TimeSpan> stages = stackalloc TimeSpan[(int)CallStage.Other + 1];
+        measured.Divide(call.Begin, now, rest, stages);
+        if (duration > HistoryLimit) History.Add(call, key, stages, measured.Conflict, error, now);
+        if (duration.Ticks <= Volatile.Read(ref _logLimit) || !MayWrite(now, out var withheld)) return;
+        if (rest != CallStage.Queue || (error is not null && measured.Apply == TimeSpan.Zero))
+            ServerLog.SlowCall(logger, call.Operation, Milliseconds(duration), call.BatchSize, error, withheld);
         else
-            ServerLog.SlowWrite(logger, operation, total, Milliseconds(begin, times.Appended),
-                Milliseconds(times.Appended, times.Logged), Milliseconds(times.Logged, times.Committed),
-                Milliseconds(times.Committed, times.Applied), Milliseconds(times.Applied, end), count, withheld);
+            ServerLog.SlowWrite(logger, call.Operation, Milliseconds(duration),
+                Milliseconds(stages[(int)CallStage.Queue]), Milliseconds(stages[(int)CallStage.Sync]),
+                Milliseconds(stages[(int)CallStage.Replication]), Milliseconds(stages[(int)CallStage.Apply]),
+                Milliseconds(stages[(int)CallStage.Other]), Milliseconds(stages[(int)CallStage.LockWait]),
+                call.BatchSize, withheld);
     }
 
     private bool MayWrite(MonotonicTime now, out long withheld)
@@ -56,6 +71,5 @@ internal sealed class SlowCalls(ILogger logger)
         return true;
     }
 
-    private static long Milliseconds(MonotonicTime from, MonotonicTime to) =>
-        (long)Math.Round((to - from).TotalMilliseconds);
+    private static long Milliseconds(TimeSpan duration) => (long)Math.Round(duration.TotalMilliseconds);
 }

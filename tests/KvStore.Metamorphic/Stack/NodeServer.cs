@@ -28,7 +28,7 @@ internal sealed class NodeServer : ServiceBinderBase, IDisposable
         _router = new Router(node, clock, tls: null, static _ => false) { Timers = time };
         _access = new NodeAccess(node, ranges, _router, options, clock, new FairShares(clock), audit: null, time);
         var api = new ClientApi(options, node, ranges, _router, _access, new OperationCounts(),
-            new SlowCalls(NullLogger.Instance), clock);
+            new CallRecorder(new SlowCalls(NullLogger.Instance), clock), clock);
         var disk = new DiskSpace(static () => long.MaxValue, Reserve: 0);
         foreach (var service in api.Create(reports: [], disk, CancellationToken.None).Services)
             service.BindService(this);

@@ -1,5 +1,6 @@
 using KvStore.Node;
 using KvStore.Protocol.V1;
+using KvStore.Protocol.Wire;
 using KvStore.Raft;
 using KvStore.Server.Hosting;
 using KvStore.Server.Keys;
@@ -18,7 +19,7 @@ public sealed class AwaitedWriteTests
         new(new RangeId(7), 3, new GroupId(2), new KeyspaceId(1), default, default);
 
     private readonly WriteCompletions _completions =
-        new(new SlowCalls(NullLogger.Instance), new BootTimeSource());
+        new(new CallRecorder(new SlowCalls(NullLogger.Instance), new BootTimeSource()));
 
     [Fact]
     public async Task A_response_that_cannot_be_made_fails_its_own_call_alone()
@@ -51,6 +52,6 @@ public sealed class AwaitedWriteTests
     private AwaitedWrite<T> Write<T>(Respond<T> respond) =>
         new(_completions, Range, respond)
         {
-            Commands = default, Deadline = default, Begin = default, Kind = Operation.OperationOneofCase.Put,
+            Commands = default, Deadline = default, Begin = default, Kind = OperationKind.Put,
         };
 }

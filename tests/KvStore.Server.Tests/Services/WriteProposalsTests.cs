@@ -12,7 +12,7 @@ public sealed class WriteProposalsTests
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     private readonly WriteCompletions _completions =
-        new(new SlowCalls(NullLogger.Instance), new BootTimeSource());
+        new(new CallRecorder(new SlowCalls(NullLogger.Instance), new BootTimeSource()));
     private readonly ManualTimer _timer = new();
 
     /// <summary>

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Node.Measures;
 using KvStore.Raft;
 
 namespace KvStore.Node.Transactions.Turns;
@@ -15,6 +16,11 @@ internal sealed class KeyTurn(ulong id, IReadOnlyList<ByteString> pendingKeys, M
     public IReadOnlyList<ByteString> PendingKeys => pendingKeys;
 
     public MonotonicTime Deadline => deadline;
+
+    public CallOrigin Origin { get; init; }
+
+    /// <summary>Set when the turn is queued behind others. Any thread may read it.</summary>
+    public LockConflict? Conflict { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>Faults with <see cref="NodeException"/>.</summary>
     public Task<TurnGrant> Granted => _granted.Task;

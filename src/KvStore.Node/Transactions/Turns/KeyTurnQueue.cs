@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
 using KvStore.Raft;
 using KvStore.StateMachine;
@@ -42,7 +43,12 @@ internal sealed class KeyTurnQueue(KeyspaceId keyspace, ByteString key)
     /// <summary>Readers alone must not keep a key contended, because they can run concurrently.</summary>
     public bool IsContended => _writeLead > 0;
 
-    public void Add(KeyTurn turn) => _waiters.AddLast(turn);
+    public void Add(KeyTurn turn)
+    {
+        if (!IsEmpty)
+            turn.Conflict = new LockConflict(keyspace, key.Memory, Kind: null, default) { Owner = _holder?.Origin };
+        _waiters.AddLast(turn);
+    }
 
     /// <summary>Removes a turn whose caller has left, whether it is waiting or has been granted.</summary>
     public void Release(KeyTurn turn)

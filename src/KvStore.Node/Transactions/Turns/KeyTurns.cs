@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using KvStore.Node.Calls;
+using KvStore.Node.Measures;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
@@ -31,7 +32,7 @@ internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSourc
     /// <param name="pendingKeys">The keys whose values the caller can take from commits in progress.</param>
     /// <exception cref="NodeException">The request is invalid, or this node is not the leader.</exception>
     public KeyTurn Take(RangeDescriptor range, ByteString key, IReadOnlyList<ByteString> pendingKeys,
-        MonotonicTime deadline)
+        MonotonicTime deadline, CallOrigin origin = default)
     {
         if (pendingKeys.Count > PendingKeysMax)
             throw Error(NodeErrorCode.InvalidArgument,
@@ -43,7 +44,7 @@ internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSourc
             ?? throw Error(NodeErrorCode.NotLeader, $"this node has no replica of group {range.Group}");
         if (!replica.View.IsLeader) throw new NodeException(replica.NotLeaderError());
         var turn = new KeyTurn(Interlocked.Increment(ref _lastId), pendingKeys, deadline,
-            released => Post(range.Keyspace, key, queue => queue.Release(released)));
+            released => Post(range.Keyspace, key, queue => queue.Release(released))) { Origin = origin };
         calls.Post(() => Add(turn, replica, range.Keyspace, key));
         return turn;
     }
@@ -57,7 +58,7 @@ internal sealed class KeyTurns(Func<NodeView> view, GroupCalls calls, ITimeSourc
             if (keyspace is { } known) Post(known, decided.Key, queue => queue.Settle(decided));
         })
         {
-            Commands = batch.Commands, Deadline = batch.Deadline,
+            Commands = batch.Commands, Deadline = batch.Deadline, Origin = batch.Origin,
         };
         // The commit of the next turn must follow this one in the log.
         propose(commit);

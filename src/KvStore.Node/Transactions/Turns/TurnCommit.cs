@@ -55,7 +55,6 @@ internal sealed class TurnCommit : WriteBatch
     public override void Applied(ReadOnlySpan<CommandResult> results)
     {
         Decide(results[0] is { Status: CommandStatus.Ok, Succeeded: true });
-        _batch.Times = Times;
         _batch.Applied(results);
     }
 
@@ -67,6 +66,7 @@ internal sealed class TurnCommit : WriteBatch
 
     private void Decide(bool hasSucceeded)
     {
+        _batch.Stages = Stages;
         HasSucceeded = hasSucceeded;
         _isDecided = true;
         _decided(this);

@@ -26,9 +26,10 @@ internal sealed class ClaimQueues(LocalServices etcd, KeyWatches watches)
     /// A call that fails or is cancelled while it waits removes its claim.
     /// </summary>
     /// <param name="lease">The lease of the claim. For 0, a lease of one minute is granted.</param>
+    /// <param name="queued">Is called if the claim has to wait.</param>
     /// <returns>The claim, which is null if it was deleted or its lease expired during the wait.</returns>
     public async Task<(ResponseHeader Header, KeyValue? Claim)> AcquireAsync(ByteString name, long lease,
-        ByteString value, ServerCallContext context)
+        ByteString value, ServerCallContext context, Action? queued = null)
     {
         if (lease == 0) lease = await GrantAsync(context).ConfigureAwait(false);
         var put = new PutRequest { Key = KeyOf(name, lease), Value = value, Lease = lease };
@@ -45,6 +46,7 @@ internal sealed class ClaimQueues(LocalServices etcd, KeyWatches watches)
         if (joined.Responses[2].ResponseRange.Kvs[0].Key == claim.Key
             && (claim.Version > 1 || !context.CancellationToken.IsCancellationRequested))
             return (joined.Header, claim);
+        queued?.Invoke();
         try
         {
             return await WaitAsync(name, claim, context).ConfigureAwait(false);

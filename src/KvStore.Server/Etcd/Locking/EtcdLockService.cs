@@ -1,18 +1,34 @@
 using Google.Protobuf;
 using Grpc.Core;
 using KvStore.Etcd.V3.Locking;
+using KvStore.Node.Measures;
+using KvStore.Raft;
+using KvStore.Server.Telemetry;
+using KvStore.StateMachine;
 
 namespace KvStore.Server.Etcd.Locking;
 
 /// <summary>Implements v3lockpb.Lock.</summary>
-internal sealed class EtcdLockService(ClaimQueues queues) : KvStore.Etcd.V3.Locking.Lock.LockBase
+internal sealed class EtcdLockService(ClaimQueues queues, EtcdKeyspaces keyspaces, CallRecorder calls)
+    : KvStore.Etcd.V3.Locking.Lock.LockBase
 {
     public override async Task<LockResponse> Lock(LockRequest request, ServerCallContext context)
     {
-        var (header, claim) =
-            await queues.AcquireAsync(request.Name, request.Lease, ByteString.Empty, context).ConfigureAwait(false);
-        return claim is not null ? new LockResponse { Header = header, Key = claim.Key }
-            : throw new RpcException(new Status(StatusCode.Unknown, "mutex: session is expired"));
+        (KeyspaceId Keyspace, CallOrigin Origin, MonotonicTime Since)? wait = null;
+        try
+        {
+            var (header, claim) = await queues.AcquireAsync(request.Name, request.Lease, ByteString.Empty, context,
+                queued: () => wait = (keyspaces.Of(context).Range.Keyspace, CallOrigins.Of(context), calls.Now))
+                .ConfigureAwait(false);
+            return claim is not null ? new LockResponse { Header = header, Key = claim.Key }
+                : throw new RpcException(new Status(StatusCode.Unknown, "mutex: session is expired"));
+        }
+        finally
+        {
+            if (wait is var (keyspace, origin, since))
+                calls.AddLockWait(origin, keyspace, ClaimQueues.IntervalOf(request.Name).Start.Span, calls.Now - since,
+                    calls.Now);
+        }
     }
 
     public override async Task<UnlockResponse> Unlock(UnlockRequest request, ServerCallContext context) =>

@@ -1,0 +1,36 @@
+using KvStore.Client.Diagnostics;
+
+namespace KvStore.Cli.Output;
+
+/// <summary>The cells that <c>kvctl top</c> and <c>kvctl slow</c> share. JSON gets fields instead of marks.</summary>
+internal sealed class ReportCells(KeyEncoding keys, OutputFormat format)
+{
+    public bool IsJson => format == OutputFormat.Json;
+
+    public static double Milliseconds(TimeSpan duration) => Math.Round(duration.TotalMilliseconds, 1);
+
+    /// <summary>A line above a table.</summary>
+    public static CommandResult Title(string text) => new()
+    {
+        Columns = [], Rows = [], IsList = false, Text = System.Text.Encoding.UTF8.GetBytes(text + "\n"),
+    };
+
+    /// <summary>Prints titles as they are, also among tables with borders.</summary>
+    public void Print(IEnumerable<CommandResult> results, CliConsole console)
+    {
+        foreach (var result in results)
+            Printers.Print(result, result.Text is null ? format : OutputFormat.Text, console);
+    }
+
+    public string[] KeyColumns(string name) => IsJson ? ["keyspace", name, "hidden", "truncated"] : ["keyspace", name];
+
+    public object?[] Key(KvReportedKey key) => IsJson
+        ? [key.Keyspace, key.Key is { } bytes ? keys.Write(bytes) : (object?)null, key.Key is null, key.IsTruncated]
+        : [key.Keyspace, key.Key is not { } shown ? "(hidden)" : shown.Length == 0 ? "(none)"
+            : Printers.Show(keys.Write(shown)) + (key.IsTruncated ? "…" : "")];
+
+    public string? User(string? name) =>
+        IsJson ? name : name switch { null => "(unknown)", "" => "(anonymous)", _ => name };
+
+    public string? Client(string? address) => IsJson || address is { Length: > 0 } ? address : "(unknown)";
+}

@@ -1,0 +1,62 @@
+using KvStore.Client.Diagnostics;
+
+namespace KvStore.Cli.Output;
+
+/// <summary>The result of <c>kvctl top</c>.</summary>
+internal sealed class TopTables(ReportCells cells)
+{
+    /// <summary>The most tables that a report has. Each has two lines besides its rows.</summary>
+    public const int Tables = 6;
+
+    private string[] RateColumns => cells.IsJson
+        ? ["ops_per_second", "bytes_per_second", "lock_waits_per_second", "lock_wait_ms_per_second"]
+        : ["ops/s", "bytes/s", "lock_waits/s", "waited_ms/s"];
+
+    /// <summary>JSON gets one object. The other formats get a summary and the tables that have rows.</summary>
+    public IEnumerable<CommandResult> Of(KvTopReport report)
+    {
+        (string Name, CommandResult Table)[] tables =
+        [
+            ("keys", Keys("key", report.Keys)), ("prefixes", Keys("prefix", report.Prefixes)),
+            ("users", Callers("user", report.Users, cells.User)),
+            ("clients", Callers("client", report.Clients, cells.Client)),
+            ("contended_keys", Keys(cells.IsJson ? "key" : "contended_key", report.ContendedKeys)),
+            ("largest_prefixes", CommandResult.List(
+                [.. cells.KeyColumns(cells.IsJson ? "prefix" : "largest_prefix"), "keys", "bytes"],
+                report.LargestPrefixes.Select(row => (object?[])[.. cells.Key(row.Prefix), row.Keys, row.Bytes]))),
+        ];
+        if (!cells.IsJson)
+            return tables.Where(each => each.Table.Rows.Count > 0)
+                .SelectMany(each => new[] { ReportCells.Title(""), each.Table }).Prepend(Summary(report));
+        return
+        [
+            CommandResult.One(
+            [
+                ("total", CommandResult.One([.. RateColumns.Zip(Rates(report.Total))])),
+                .. tables.Select(each => (each.Name, (object?)each.Table)),
+                ("sizes_complete", report.AreSizesComplete),
+                ("nodes", CommandResult.List(["node", .. RateColumns],
+                    report.Nodes.Select(each => (object?[])[each.Node, .. Rates(each.Rates)]))),
+                ("missing", MissingNodes.Fields(report.Missing)),
+            ]),
+        ];
+    }
+
+    private static CommandResult Summary(KvTopReport report) => ReportCells.Title(
+        $"{Round(report.Total.Operations)} ops/s, {Math.Round(report.Total.Bytes)} bytes/s and "
+        + $"{Round(report.Total.LockWaits)} lock waits/s on {report.Nodes.Count} of "
+        + $"{report.Nodes.Count + report.Missing.Count} nodes");
+
+    private static object?[] Rates(KvRates rates) =>
+        [Round(rates.Operations), Math.Round(rates.Bytes), Round(rates.LockWaits), Round(1000 * rates.LockWaitSeconds)];
+
+    private static double Round(double rate) => Math.Round(rate, rate < 1 ? 2 : rate < 100 ? 1 : 0);
+
+    private CommandResult Keys(string name, IEnumerable<(KvReportedKey Key, KvRates Rates)> rows) =>
+        CommandResult.List([.. cells.KeyColumns(name), .. RateColumns],
+            rows.Select(row => (object?[])[.. cells.Key(row.Key), .. Rates(row.Rates)]));
+
+    private CommandResult Callers(string name, IEnumerable<(string Name, KvRates Rates)> rows,
+        Func<string, string?> show) => CommandResult.List([name, .. RateColumns],
+            rows.Select(row => (object?[])[show(row.Name), .. Rates(row.Rates)]));
+}

@@ -1,0 +1,56 @@
+using KvStore.Protocol.Surveys;
+using KvStore.Protocol.V1;
+
+namespace KvStore.Client.Diagnostics;
+
+/// <summary>The result of <see cref="KvDiagnostics.TopAsync"/>. Each list begins with its greatest row.</summary>
+public sealed class KvTopReport
+{
+    internal KvTopReport(TopSurvey survey)
+    {
+        var top = survey.Top;
+        (Total, AreSizesComplete) = (KvRates.From(top.Total), !top.SizesMissing);
+        (Keys, Prefixes, ContendedKeys) = (From(top.Keys), From(top.Prefixes), From(top.ContendedKeys));
+        (Users, Clients) = (From(top.Users), From(top.Clients));
+        LargestPrefixes =
+            [.. top.LargestPrefixes.Select(row => (KvReportedKey.From(row.Prefix), (long)row.Keys, (long)row.Bytes))];
+        Nodes = [.. survey.Nodes.Select(each => (each.Node, KvRates.From(each.Rates)))];
+        Missing = [.. survey.Missing.Select(KvMissingNode.From)];
+    }
+
+    /// <summary>The load of all nodes that answered.</summary>
+    public KvRates Total { get; }
+
+    /// <summary>The hottest keys. It is empty if no key stands out. A scan counts for its first key.</summary>
+    public IReadOnlyList<(KvReportedKey Key, KvRates Rates)> Keys { get; }
+
+    /// <summary>The hottest prefixes.</summary>
+    public IReadOnlyList<(KvReportedKey Key, KvRates Rates)> Prefixes { get; }
+
+    /// <summary>The keys for whose locks calls have waited longest, whatever the chosen order is.</summary>
+    public IReadOnlyList<(KvReportedKey Key, KvRates Rates)> ContendedKeys { get; }
+
+    /// <summary>The most active users. Anonymous callers have an empty name.</summary>
+    public IReadOnlyList<(string Name, KvRates Rates)> Users { get; }
+
+    /// <summary>The most active clients, by IP address.</summary>
+    public IReadOnlyList<(string Name, KvRates Rates)> Clients { get; }
+
+    /// <summary>The largest prefixes, with the estimated number and size of their current keys and values.</summary>
+    public IReadOnlyList<(KvReportedKey Prefix, long Keys, long Bytes)> LargestPrefixes { get; }
+
+    /// <summary>False if a node answered without sizes, because it could not read its index in time.</summary>
+    public bool AreSizesComplete { get; }
+
+    /// <summary>The load of each node that answered.</summary>
+    public IReadOnlyList<(ulong Node, KvRates Rates)> Nodes { get; }
+
+    /// <summary>The nodes whose load and sizes the report lacks.</summary>
+    public IReadOnlyList<KvMissingNode> Missing { get; }
+
+    private static List<(KvReportedKey, KvRates)> From(IEnumerable<KeyRates> rows) =>
+        [.. rows.Select(row => (KvReportedKey.From(row.Key), KvRates.From(row.Rates)))];
+
+    private static List<(string, KvRates)> From(IEnumerable<CallerRates> rows) =>
+        [.. rows.Select(row => (row.Name, KvRates.From(row.Rates)))];
+}

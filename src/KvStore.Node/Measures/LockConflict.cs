@@ -1,0 +1,37 @@
+using KvStore.StateMachine;
+using KvStore.StateMachine.CrossRange;
+using KvStore.StateMachine.Protos.Commands;
+using KvStore.Storage.Engine;
+
+namespace KvStore.Node.Measures;
+
+/// <summary>A key that a call had to wait for, and the holder of its lock.</summary>
+/// <param name="Kind">The kind of the part that holds the lock, or null if the call waited for a turn.</param>
+internal sealed record LockConflict(KeyspaceId Keyspace, ReadOnlyMemory<byte> Key, PartKind? Kind, AttemptId Holder)
+{
+    /// <summary>The caller that has the turn. The callers of parts are in <see cref="LockOwners"/>.</summary>
+    public CallOrigin? Owner { get; init; }
+
+    /// <summary>Names the lowest key that a part keeps from a command.</summary>
+    public static LockConflict Of(OpenPart part, KeyLocks wanted) => Of(part,
+        FirstCommon(wanted.Exclusive.Intervals, part.Locks.All.Intervals)
+        ?? FirstCommon(wanted.All.Intervals, part.Locks.Exclusive.Intervals) ?? part.Locks.FirstKey);
+
+    /// <summary>Names the lowest key of an interval that a part may write.</summary>
+    public static LockConflict Of(OpenPart part, KeyBounds read) =>
+        Of(part, FirstCommon([read], part.Locks.Exclusive.Intervals) ?? part.Locks.FirstKey);
+
+    public static LockConflict Of(OpenPart part, ReadOnlyMemory<byte> key) =>
+        new(part.Locks.Keyspace, key, part.Kind, part.Id);
+
+    private static ReadOnlyMemory<byte>? FirstCommon(IReadOnlyList<KeyBounds> first, IReadOnlyList<KeyBounds> second)
+    {
+        for (var (i, j) = (0, 0); i < first.Count && j < second.Count;)
+        {
+            if (first[i].Overlaps(second[j])) return first[i].Within(second[j]).Start;
+            if (KeyBounds.IsBefore(second[j].Start.Span, first[i].End.Span)) j++;
+            else i++;
+        }
+        return null;
+    }
+}

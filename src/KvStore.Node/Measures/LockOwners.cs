@@ -1,0 +1,54 @@
+using KvStore.Raft;
+using KvStore.StateMachine.CrossRange;
+
+namespace KvStore.Node.Measures;
+
+/// <summary>
+/// Remembers the callers of the transactions and reservations that this node has started. A lock does not name its
+/// caller, so a report looks the lock's id up on all nodes. Thread-safe.
+/// </summary>
+internal sealed class LockOwners
+{
+    private const int Capacity = 256;
+
+    /// <summary>Transactions that take this long are kept apart, so that quick ones do not displace them.</summary>
+    private static readonly TimeSpan Long = TimeSpan.FromMilliseconds(50);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<AttemptId, (CallOrigin Origin, MonotonicTime Began)> _running = [];
+    private readonly Queue<(AttemptId, CallOrigin)> _quick = new(), _long = new();
+
+    public void Begin(AttemptId id, CallOrigin origin, MonotonicTime now)
+    {
+        lock (_lock) _running[id] = (origin, now);
+    }
+
+    public void End(AttemptId id, MonotonicTime now)
+    {
+        lock (_lock)
+            if (_running.Remove(id, out var attempt))
+                Keep(now - attempt.Began < Long ? _quick : _long, id, attempt.Origin);
+    }
+
+    public void AddReservation(AttemptId id, CallOrigin origin)
+    {
+        lock (_lock) Keep(_long, id, origin);
+    }
+
+    public List<(AttemptId Id, CallOrigin Origin)> Read()
+    {
+        lock (_lock)
+            return
+            [
+                .. _running.OrderBy(each => each.Value.Began).Take(Capacity)
+                    .Select(each => (each.Key, each.Value.Origin)),
+                .. _long, .. _quick,
+            ];
+    }
+
+    private static void Keep(Queue<(AttemptId, CallOrigin)> ended, AttemptId id, CallOrigin origin)
+    {
+        if (ended.Count == Capacity) ended.Dequeue();
+        ended.Enqueue((id, origin));
+    }
+}

@@ -1,0 +1,39 @@
+using Google.Protobuf;
+using KvStore.Node;
+using KvStore.Protocol.V1;
+using KvStore.Server.Access;
+using KvStore.StateMachine.Users;
+using KvStore.Storage.Engine;
+using ClusterMap = KvStore.StateMachine.Placement.ClusterMap;
+
+namespace KvStore.Server.Diagnostics;
+
+/// <summary>
+/// Names the keys of a report only if its caller may read them now. A node that cannot verify its list of users names
+/// no keys. The keys of a dropped keyspace are always hidden.
+/// </summary>
+internal sealed class KeyDisclosure(AccessGate gate, Caller caller, string method, ClusterMap? map)
+{
+    /// <summary>Of a long key only the beginning is known, so it requires what a prefix requires.</summary>
+    public ReportedKey OfKey(KeptKey key) => Report(key, isPrefix: key.Hash != 0);
+
+    public ReportedKey OfPrefix(KeptKey prefix) => Report(prefix, isPrefix: true);
+
+    /// <summary>Returns why the caller may not read all keys with the prefix, or null.</summary>
+    public NodeError? CheckPrefix(string keyspace, ByteString prefix) =>
+        Check(keyspace, prefix, KeyBounds.Prefix(prefix.Span).End);
+
+    private ReportedKey Report(KeptKey key, bool isPrefix)
+    {
+        if (map?.Find(key.Keyspace)?.Name is not { } keyspace) return new ReportedKey { Hidden = true };
+        return (isPrefix ? CheckPrefix(keyspace, key.Head) : Check(keyspace, key.Head, end: null)) is null
+            ? new ReportedKey { Keyspace = keyspace, Key = key.Head, Hash = key.Hash }
+            : new ReportedKey { Keyspace = keyspace, Hidden = true };
+    }
+
+    private NodeError? Check(string keyspace, ByteString key, ReadOnlyMemory<byte>? end) => gate.Check(caller,
+        new AccessRequest(method, Scope.Keys)
+        {
+            Keys = { new KeyDemand("scan", KeyRights.Read, keyspace, key.Memory, end) },
+        });
+}

@@ -1,0 +1,11 @@
+namespace KvStore.Server.Diagnostics.Top;
+
+/// <summary>The estimated number and size of the keys with a prefix.</summary>
+internal sealed class PrefixSize(KeptKey prefix)
+{
+    public KeptKey Prefix => prefix;
+
+    public double Keys { get; set; }
+
+    public double Bytes { get; set; }
+}

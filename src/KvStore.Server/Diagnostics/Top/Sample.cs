@@ -1,0 +1,40 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using KvStore.Node.Measures;
+using KvStore.StateMachine;
+
+namespace KvStore.Server.Diagnostics.Top;
+
+/// <summary>One sampled event on a key. It stands for 1 / <see cref="Probability"/> such events.</summary>
+internal struct Sample
+{
+    public CallOrigin Origin;
+    public KeyspaceId Keyspace;
+    public float Count;
+    public float Amount;
+
+    /// <summary>The weight by which it was selected.</summary>
+    public long Weight;
+    public float Probability;
+
+    /// <inheritdoc cref="KeptKey.Hash"/>
+    public ulong Hash;
+    private int _length;
+    private Head _head;
+
+    /// <inheritdoc cref="KeptKey.Head"/>
+    [UnscopedRef]
+    public readonly ReadOnlySpan<byte> Key => _head[.._length];
+
+    public void SetKey(ReadOnlySpan<byte> key)
+    {
+        (_length, Hash) = (Math.Min(key.Length, KeptKey.HeadBytesMax), KeptKey.HashOf(key));
+        key[.._length].CopyTo(_head);
+    }
+
+    [InlineArray(KeptKey.HeadBytesMax)]
+    private struct Head
+    {
+        private byte _first;
+    }
+}

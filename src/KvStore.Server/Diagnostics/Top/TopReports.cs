@@ -1,0 +1,103 @@
+using Google.Protobuf;
+using Grpc.Core;
+using KvStore.Node;
+using KvStore.Protocol.Surveys;
+using KvStore.Protocol.V1;
+using KvStore.Server.Access;
+using KvStore.Server.Requests;
+using KvStore.Server.Routes;
+using KvStore.Server.Telemetry;
+
+namespace KvStore.Server.Diagnostics.Top;
+
+/// <summary>Implements Diagnostics.Top from the samples of this node.</summary>
+internal sealed class TopReports(KvNode node, CallRecorder calls, PrefixSizes sizes, AccessGate gate)
+{
+    private const int LimitDefault = 10, DepthMax = 16, SamplesPerKeyMin = 3;
+    private static readonly TimeSpan WindowDefault = TimeSpan.FromSeconds(10);
+
+    public async Task<TopResponse> ReadAsync(TopRequest request, ServerCallContext context)
+    {
+        var names = new KeyDisclosure(gate, Caller.Of(context), context.Method, node.Map);
+        var filter = FilterOf(request, names);
+        var limit = request.Limit == 0 ? LimitDefault : (int)request.Limit;
+        var response = RatesOf(request, filter, limit, names);
+        var largest = await sizes.ReadAsync(filter, context.CancellationToken).ConfigureAwait(false);
+        response.SizesMissing = largest is null;
+        response.LargestPrefixes.Add((largest ?? []).Take(limit).Select(size => new PrefixBytes
+        {
+            Prefix = names.OfPrefix(size.Prefix), Keys = (ulong)Math.Round(size.Keys),
+            Bytes = (ulong)Math.Round(size.Bytes),
+        }));
+        return response;
+    }
+
+    private KeyFilter FilterOf(TopRequest request, KeyDisclosure names)
+    {
+        if (!Enum.IsDefined(request.Order)) throw Invalid($"order: {(int)request.Order} is not known to this node");
+        if (request.Limit > TopLists.LimitMax) throw Invalid($"limit: must be at most {TopLists.LimitMax}");
+        if (request.Depth > DepthMax) throw Invalid($"depth: must be at most {DepthMax}");
+        if (request.WindowMs > Sampler.WindowMax.TotalMilliseconds)
+            throw Invalid($"window: must be at most {Sampler.WindowMax.TotalSeconds} s");
+        if (request.Prefix.Length > KeptKey.HeadBytesMax)
+            throw Invalid($"prefix: {request.Prefix.Length} bytes; the limit is {KeptKey.HeadBytesMax}");
+        var depth = (int)Math.Max(1, request.Depth);
+        if (request is { Keyspace.Length: 0, Prefix.IsEmpty: true })
+            return new KeyFilter(null, ByteString.Empty, depth);
+
+        var name = RangeResolver.OrDefault(request.Keyspace);
+        var keyspace = node.Map?.FindKeyspace(name)
+            ?? throw Errors.ToRpc(new NodeError(NodeErrorCode.NotFound, $"keyspace: '{name}' does not exist"));
+        // Otherwise a caller could find a hidden key byte by byte, by trying which prefixes include its row.
+        if (!request.Prefix.IsEmpty && names.CheckPrefix(name, request.Prefix) is { } refusal)
+            throw Errors.ToRpc(refusal);
+        return new KeyFilter(keyspace.Id, request.Prefix, depth);
+    }
+
+    private TopResponse RatesOf(TopRequest request, KeyFilter filter, int limit, KeyDisclosure names)
+    {
+        var window = request.WindowMs == 0 ? WindowDefault : TimeSpan.FromMilliseconds(request.WindowMs);
+        var (now, total, order) = (calls.Now, new CallRates(), request.Order);
+        var seconds = calls.Operations.Samples.Covered(window, now).TotalSeconds;
+        Tally<KeptKey> keys = new(SamplesPerKeyMin), prefixes = new(SamplesPerKeyMin);
+        Tally<string> users = new(samplesMin: 1), clients = new(samplesMin: 1);
+        calls.Operations.Samples.Visit(window, now, (in sample) => Add(sample, new CallRates
+        {
+            Operations = sample.Count / (sample.Probability * seconds),
+            Bytes = sample.Amount / (sample.Probability * seconds),
+        }));
+        calls.LockWaits.Visit(window, now, (in sample) => Add(sample, new CallRates
+        {
+            LockWaits = sample.Count / (sample.Probability * seconds),
+            LockWaitSeconds = sample.Amount / 1e6 / (sample.Probability * seconds),
+        }));
+        return new TopResponse
+        {
+            Total = total,
+            Keys = { Rows(keys, order, names.OfKey) },
+            Prefixes = { Rows(prefixes, order, names.OfPrefix) },
+            ContendedKeys = { Rows(keys, TopOrder.LockWait, names.OfKey) },
+            Users = { Callers(users) },
+            Clients = { Callers(clients) },
+        };
+
+        void Add(in Sample sample, CallRates rates)
+        {
+            if (!filter.Includes(sample.Keyspace, sample.Key)) return;
+            TopLists.Add(total, rates);
+            keys.Add(new(sample.Keyspace, ByteString.CopyFrom(sample.Key), sample.Hash), rates, sample.Probability);
+            prefixes.Add(KeptKey.Of(sample.Keyspace, filter.PrefixOf(sample.Key)), rates, sample.Probability);
+            users.Add(sample.Origin.User, rates, sample.Probability);
+            clients.Add(CallOrigins.AddressOf(sample.Origin.Client), rates, sample.Probability);
+        }
+
+        IEnumerable<KeyRates> Rows(Tally<KeptKey> tally, TopOrder by, Func<KeptKey, ReportedKey> report) =>
+            tally.Greatest(by, limit).Select(each => new KeyRates { Key = report(each.Row), Rates = each.Rates });
+
+        IEnumerable<CallerRates> Callers(Tally<string> tally) =>
+            tally.Greatest(order, limit).Select(each => new CallerRates { Name = each.Row, Rates = each.Rates });
+    }
+
+    private static RpcException Invalid(string message) =>
+        Errors.ToRpc(new NodeError(NodeErrorCode.InvalidArgument, message));
+}

@@ -1,0 +1,33 @@
+using System.Net;
+using Grpc.Core;
+using KvStore.Node.Measures;
+using KvStore.Server.Access;
+using KvStore.Server.Hosting;
+using KvStore.Server.Tls;
+
+namespace KvStore.Server.Telemetry;
+
+/// <summary>Finds the user and the client of a call, also if another node has forwarded it.</summary>
+internal static class CallOrigins
+{
+    /// <summary>Carries the client's address where nodes cannot identify each other. It decides nothing.</summary>
+    public const string Header = "kvstore-client";
+
+    private const int AddressLengthMax = 64;
+
+    public static CallOrigin Of(ServerCallContext context)
+    {
+        var http = context.GetHttpContext();
+        var caller = http.Features.Get<Caller>();
+        var user = caller is null ? "" : caller.Kind == CallerKind.Node ? "(node)" : caller.Name;
+        if (caller is { IsForwarded: true }) return new CallOrigin(user, caller.Address);
+        return (caller is null || !http.HasTls())
+            && http.Request.Headers[Header] is [{ Length: <= AddressLengthMax } forwarded]
+            ? new CallOrigin(user, forwarded) : new CallOrigin(user, http.Connection.RemoteIpAddress);
+    }
+
+    /// <summary>Returns the client's IP address, or an empty string if it is unknown.</summary>
+    public static string AddressOf(object? client) =>
+        RemoteHost.Of(client is string text && IPAddress.TryParse(text, out var parsed) ? parsed : client as IPAddress)
+        ?? "";
+}
