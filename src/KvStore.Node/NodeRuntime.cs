@@ -127,7 +127,7 @@ internal sealed class NodeRuntime
             });
 
         (ApplyWorker, ApplierServices) NewApplyWorker(int number) => (
-            new ApplyWorker(number, failure),
+            new ApplyWorker(number, failure) { Index = services.RecordStores.Index },
             new ApplierServices(options, maintenance, Registry.Addresses, new OutgoingFrames(transport), logger)
             {
                 Time = time, Measures = services.Measures, MapApplied = MapApplied, Events = services.Events,

@@ -36,6 +36,9 @@ public sealed record SimulationOptions
     /// <summary>Policies change. This requires <see cref="HasRegions"/> and <see cref="MovesRanges"/>.</summary>
     public bool ChangesPolicies { get; init; }
 
+    /// <summary>The nodes have a tiny index budget, so that they compact early and page nearly all keys.</summary>
+    public bool PagesIndex { get; init; }
+
     /// <summary>Takes the readable log of all that happens; null: none.</summary>
     public TextWriter? Trace { get; init; }
 }

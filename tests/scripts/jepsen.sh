@@ -6,7 +6,7 @@ out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
 run() {
   local workload=$1 nemesis=$2 log=$out/$1-$2.log
-  if ! "$jepsen" run --workload "$workload" --nemesis "$nemesis" --time 12s --out "$out/$workload-$nemesis" >"$log" 2>&1; then
+  if ! "$jepsen" run --workload "$workload" --nemesis "$nemesis" --time 12s --out "$out/$workload-$nemesis" "${@:3}" >"$log" 2>&1; then
     cat "$log"
     # The folder goes with this script; what is needed to look closer stays.
     kept=$(mktemp -d); cp -r "$out/$workload-$nemesis" "$kept"
@@ -17,7 +17,8 @@ run() {
 }
 run register pause
 run register partition
-run set clock
+# With this budget and history, the nodes keep all but their newest keys in index pages.
+run set clock,kill --set IndexMemoryMebibytes=1,HistoryRevisionsKept=100
 run cas transfer
 run etcd kill,pause,partition
 if [ "$(id -u)" -eq 0 ]; then run counter power,disk; else echo "skipped power and disk: need root (loop devices)"; fi

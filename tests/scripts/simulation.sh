@@ -31,6 +31,8 @@ simulate 2 --move-ranges --from 61 --seconds 20 --workload late-requests
 simulate 2 --move-ranges --seconds 15 --workload keyspaces --clients 4
 simulate 2 --seconds 15 --workload watch-progress --clients 4
 simulate 2 --move-ranges --seconds 10 --faults memory,kill
+simulate 3 --paged-index --from 201 --seconds 40
+simulate 2 --paged-index --move-ranges --from 211 --seconds 15
 simulate 2 --regions --move-ranges --from 81 --seconds 15
 simulate 3 --policies --from 91 --seconds 15 --clients 4
 simulate 1 --regions --move-ranges --from 1 --seconds 8 --workload cross

@@ -163,7 +163,8 @@ internal sealed class JepsenRun
         Regions = _options.Regions,
         Disk = _nemeses.Select(n => n.Disk).DefaultIfEmpty(DiskKind.Directory).Max(),
         Clock = _nemeses.Select(n => n.Clocks(new Random(_options.Seed))).FirstOrDefault(c => c is not null),
-        Environment = _options.Plant is { } plant ? new Dictionary<string, string> { ["KVSTORE_PLANT"] = plant } : [],
+        Environment = (_options.Plant is { } plant ? _options.Settings.Append(new("PLANT", plant)) : _options.Settings)
+            .ToDictionary(setting => $"KVSTORE_{setting.Key}", setting => setting.Value),
     };
 
     private RunResult Judge(string? problem, CancellationToken cancellationToken)

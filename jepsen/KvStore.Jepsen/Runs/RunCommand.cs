@@ -10,6 +10,7 @@ internal static class RunCommand
 {
     public const string Usage =
         "run [--workload cas] --nemesis NAME[,NAME…] [--time 60s] [--nodes 3|5] [--clients N] [--seed N] [--out DIR] "
+        + "[--set NAME=VALUE[,…]] "
         + "[--plant NAME] [--secure] [--upgrade-from SERVER] [--regions eu,us,ap] [--round-trip 60ms] "
         + "[--jitter 20ms] [--bandwidth MIB]";
     private static readonly TimeSpan TimeMax = TimeSpan.FromHours(24);
@@ -21,7 +22,7 @@ internal static class RunCommand
     {
         var arguments =
             new Arguments(rest, "workload", "nemesis", "time", "nodes", "clients", "seed", "out", "plant", "server",
-                "secure", "kvctl", "upgrade-from", "regions", "round-trip", "jitter", "bandwidth");
+                "set", "secure", "kvctl", "upgrade-from", "regions", "round-trip", "jitter", "bandwidth");
         var workload = WorkloadList.Find(arguments.Text("workload") ?? "cas");
         var nemeses =
             NemesisList.Find(
@@ -65,8 +66,18 @@ internal static class RunCommand
             Server = arguments.Server(),
             Kvctl = isSecure ? arguments.Kvctl() : null,
             Plant = arguments.Text("plant"),
+            Settings = ParseSettings(arguments.Text("set")),
         };
         return (await JepsenRun.RunAsync(options, output, cancellationToken).ConfigureAwait(false)).ExitCode;
+    }
+
+    private static Dictionary<string, string> ParseSettings(string? text)
+    {
+        var settings = new Dictionary<string, string>();
+        foreach (var setting in text?.Split(',') ?? [])
+            if (setting.Split('=', 2) is not [{ Length: > 0 } name, var value] || !settings.TryAdd(name, value))
+                throw new UsageException($"--set {text}: expected NAME=VALUE[,NAME=VALUE…] with different names");
+        return settings;
     }
 
     /// <summary>

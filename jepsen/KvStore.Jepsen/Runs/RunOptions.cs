@@ -20,6 +20,8 @@ internal sealed record RunOptions
     public string? Kvctl { get; init; }
     /// <summary>A planted bug that the nodes are to have; null: none.</summary>
     public string? Plant { get; init; }
+    /// <summary>Further settings of the nodes, by name.</summary>
+    public IReadOnlyDictionary<string, string> Settings { get; init; } = new Dictionary<string, string>();
 
     /// <summary>Null if the nodes have no regions. A nemesis that needs regions gets the usual ones.</summary>
     public RegionLayout? Regions

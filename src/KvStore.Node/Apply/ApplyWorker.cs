@@ -1,5 +1,6 @@
 using KvStore.Node.Workers;
 using KvStore.Raft;
+using KvStore.Storage.Engine;
 
 namespace KvStore.Node.Apply;
 
@@ -23,8 +24,12 @@ internal sealed class ApplyWorker : NodeWorker
 
     public override WorkerRole Role => WorkerRole.Apply;
 
+    /// <summary>The node's budget. While it has pages on disk, every write may have to read one.</summary>
+    public IndexBudget? Index { get; init; }
+
     /// <summary>True if only small entries that need no disk read are queued.</summary>
-    public override bool IsBrief => Volatile.Read(ref _load) <= BriefEntry.BytesMax;
+    public override bool IsBrief => Volatile.Read(ref _load) is var load && load <= BriefEntry.BytesMax
+        && (load == 0 || Index is not { HasPagesOnDisk: true });
 
     /// <summary>The results of brief entries. They are sent after the last job, or before a slow one.</summary>
     public PendingResponses Responses { get; } = new();

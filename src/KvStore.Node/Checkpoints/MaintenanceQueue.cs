@@ -83,7 +83,8 @@ internal sealed class MaintenanceQueue
         _nextLook = now + LookInterval;
         foreach (var applier in _appliers())
             if (applier.Replica.StoppedReason is null
-                && (_unfinished.Contains(applier) || HasWork(applier.Store, applier.Replica)))
+                && (_unfinished.Contains(applier) || applier.Store.HasRebuiltPages
+                    || HasWork(applier.Store, applier.Replica)))
                 WantCheckpoint(applier);
         return _nextLook;
     }

@@ -13,7 +13,7 @@ namespace KvStore.Node.Consensus;
 /// <see cref="NodeOptions.HistoryKept"/> or more than <see cref="NodeOptions.HistoryRevisionsKept"/> behind the newest.
 /// Ages come from this leader's own samples, so a leader change can only lengthen the retention. History that a backup
 /// or an export still needs is retained up to <see cref="NodeOptions.BackupHistoryBytesMax"/>. A shortage of
-/// memory shortens the retention (<see cref="EarlyCompaction"/>).
+/// memory shortens the retention (<see cref="EarlyCompaction"/>), and so does the <see cref="IndexBudget"/>.
 /// </summary>
 internal sealed class HistoryCompaction(NodeOptions options)
 {
@@ -77,6 +77,7 @@ internal sealed class HistoryCompaction(NodeOptions options)
         if (!_ranges.TryGetValue(owned.Descriptor.Id, out var samples))
             _ranges.Add(owned.Descriptor.Id, samples = new Samples());
         var (old, early) = (OldEnough(owned, samples, now), samples.Early.Next(owned.Store, memory, now));
+        if (owned.Store.CompactionForMemory is { } fitting && !(early > fitting)) early = fitting;
         if (Watchable(owned, early > old ? early : old ?? early) is not { } revision)
             return NextRequestedStep(owned, groupTime);
         var command =

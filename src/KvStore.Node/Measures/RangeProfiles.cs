@@ -68,14 +68,14 @@ internal sealed class RangeProfiles
 
     private Sample? SampleOf(OwnedRange range) => _samples.GetValueOrDefault(range.Descriptor.Id);
 
-    /// <summary>Returns null if the range has just been split or has left.</summary>
+    /// <summary>Returns null if the range has been split, has left, or has a corrupt page for the scrubber.</summary>
     private static List<KeyBucket>? TryRead(RangeReader store)
     {
         try
         {
             return KeyHistogram.Of(store);
         }
-        catch (SnapshotEndedException)
+        catch (Exception failure) when (failure is SnapshotEndedException or RecordDamagedException)
         {
             return null;
         }

@@ -8,8 +8,6 @@ namespace KvStore.Node.Memory;
 /// <summary>Estimates a node's memory by use from the counters of its parts. Thread-safe.</summary>
 internal sealed class MemoryUses(Func<NodeView> view, IRecordStoreFactory stores, WatchHub watches)
 {
-    private const long IndexBytesPerKey = 120;
-
     public List<MemoryUse> Estimate()
     {
         var replicas = view().Replicas.ToList();
@@ -17,7 +15,7 @@ internal sealed class MemoryUses(Func<NodeView> view, IRecordStoreFactory stores
         return
         [
             new("records", stores.RecordBytes),
-            new("index", machines.Sum(machine => machine.Owned.All.Sum(range => range.Store.Keys)) * IndexBytesPerKey),
+            new("index", stores.Index?.UsedBytes ?? 0),
             new("watches", watches.Bytes),
             new("sessions", machines.Sum(machine => machine.SessionBytes)),
             new("leases", machines.Sum(machine => machine.Leases.Bytes + machine.Locks.Bytes)),

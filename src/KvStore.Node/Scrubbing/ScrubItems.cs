@@ -20,6 +20,8 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
     private const string ReplaceNode =
         "The node will not start again. Wipe its data directory and run `kvctl node replace`.";
 
+    private const string RebuildPages = "No data is lost. Restart the node, which rebuilds the index from the records.";
+
     /// <summary>The small files of the node, with the remedy for each. All but IDENTITY may be absent.</summary>
     private static readonly (string Name, string Remedy)[] NodeFiles =
     [
@@ -51,6 +53,7 @@ internal sealed class ScrubItems(IFileSystem fileSystem, string directory, WalIn
             if (store.CheckpointScrub is { } checkpoint)
                 items.Add(new($"{name}/checkpoint", checkpoint, () => Checkpoint(applier)));
             if (store.RecordScrub is { } records) items.Add(new($"{name}/records", records, () => Reseed(replica)));
+            if (store.PageScrub.End > 0) items.Add(new($"{name}/pages", store.PageScrub, static () => RebuildPages));
         }
 
         items.Sort((one, other) => string.CompareOrdinal(one.Name, other.Name));

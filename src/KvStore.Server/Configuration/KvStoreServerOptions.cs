@@ -290,6 +290,12 @@ public sealed record KvStoreServerOptions
         + "written. Records that do not fit stay on disk.", Min = 16, Max = 1 << 20)]
     public int RecordMemoryMebibytes { get; init; } = 256;
 
+    /// <summary>The memory in MiB for the key indexes of all groups, or 0 to derive it from the node's limit.</summary>
+    [Setting("The memory for the key indexes of all groups. Index pages that do not fit are read from disk, and "
+        + "history that needs more than a third of it is compacted early.", Min = 0, Max = 1 << 20,
+        DefaultText = "half of the memory limit, after the record memory")]
+    public int IndexMemoryMebibytes { get; init; }
+
     /// <summary>The maximum size of queued writes per group, in MiB.</summary>
     [Setting("The maximum size of queued writes per group. Further writes fail immediately with `RESOURCE_EXHAUSTED`.",
         Max = 65_536)]

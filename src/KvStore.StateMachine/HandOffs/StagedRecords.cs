@@ -88,7 +88,8 @@ internal sealed class StagedRecords(HostedRange range, StagedLeases leases, Effe
             else Keep(record);
         }
         range.RaiseTo(new Revision(Position.Revision - 1));
-        if (chunk.CompactRevision <= range.Revision.Value) range.Store.Compact(new Revision(chunk.CompactRevision));
+        // Compacting along the way lets the keys without history leave memory during the copy.
+        range.Store.Compact(new Revision(Math.Min(chunk.CompactRevision, range.Revision.Value)));
     }
 
     private bool IsComplete(ReadOnlySpan<byte> record) =>

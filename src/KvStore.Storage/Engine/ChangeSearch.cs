@@ -16,7 +16,7 @@ namespace KvStore.Storage.Engine;
 /// <param name="end">The exclusive end of the interval, or empty for the end of the range.</param>
 /// <param name="since">Writes at or before this revision are not changes.</param>
 /// <param name="through">Writes after this revision are not changes.</param>
-internal sealed class ChangeSearch(KeyIndex index, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
+internal sealed class ChangeSearch(RangeIndex index, ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
     Revision since, Revision through)
 {
     /// <summary>A short interval is decided without seeking to the revision in the journal.</summary>
@@ -53,10 +53,10 @@ internal sealed class ChangeSearch(KeyIndex index, ReadOnlyMemory<byte> start, R
     /// <summary>For each write between the revisions, whether its key is in the interval.</summary>
     private IEnumerable<bool> WritesInInterval()
     {
-        var (page, place) = (new IndexPage(), index.JournalStart);
+        var (page, place) = (new IndexPage(), index.Resident.JournalStart);
         for (var more = true; more;)
         {
-            more = index.ReadJournal(ref place, since, through, page);
+            more = index.Resident.ReadJournal(ref place, since, through, page);
             for (var i = 0; i < page.Count; i++) yield return Contains(page.Key(i));
         }
     }

@@ -11,14 +11,19 @@ public sealed class CompactionBacklog
     public const int StepWrites = 2048;
 
     private readonly Queue<RangeStore> _ranges = new();
+    /// <summary>The ranges that are moving keys without history to pages.</summary>
+    private readonly Queue<RangeStore> _sweeping = new();
 
-    public bool IsEmpty => _ranges.Count == 0;
+    public bool IsEmpty => _ranges.Count + _sweeping.Count == 0;
 
-    /// <summary>Frees some history of the range that has waited longest.</summary>
+    /// <summary>Takes a step of the compaction and of the sweep that have waited longest.</summary>
     public void FreeStep()
     {
         if (_ranges.TryDequeue(out var range)) range.ContinueCompaction();
+        if (_sweeping.TryDequeue(out range)) range.ContinueSweep();
     }
 
     internal void Add(RangeStore range) => _ranges.Enqueue(range);
+
+    internal void AddSweep(RangeStore range) => _sweeping.Enqueue(range);
 }

@@ -24,6 +24,9 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
     /// <summary>What the next checkpoint stores. Set by the apply thread while none is running.</summary>
     public ReadOnlyMemory<byte> State { get; set; }
 
+    /// <summary>Makes the files durable to which <see cref="State"/> refers.</summary>
+    public Action? SyncFiles { get; set; }
+
     /// <summary>Buckets of the hash table that the records were written with.</summary>
     public long HashBuckets { get; set; }
 
@@ -57,6 +60,7 @@ internal sealed class FasterCheckpoints(IFileSystem fileSystem, string directory
             fileSystem.SyncDirectory($"{directory}/{folder}");
         var extent = FasterMetadata.ExtentOf(commitMetadata);
         index.Commit(logToken, extent);
+        SyncFiles?.Invoke();
         SealedFile.Write(fileSystem, directory, FasterManifest.StateFileOf(logToken), State.Span);
         var manifest = new FasterManifest(logToken, HashBuckets, Records, MetadataChecksum(logToken));
         manifest.Write(fileSystem, directory);

@@ -12,7 +12,8 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 internal sealed unsafe class FasterHashImage : StorageDeviceBase
 {
-    private const int BucketBytes = 64, BucketWords = 8, OverflowWord = 7;
+    public const int BucketBytes = 64;
+    private const int BucketWords = 8, OverflowWord = 7;
     private const int HashTagShift = 50, EntryTagShift = 48;
     /// <summary>FASTER never uses its first overflow buckets, so that 0 can mean none.</summary>
     private const int ReservedOverflowBuckets = 16;

@@ -13,13 +13,15 @@ public sealed record FasterOptions
     public int SegmentBytes { get; init; } = 64 << 20;
     /// <summary>
     /// The fewest buckets of 64 bytes in the hash table. It never grows while the store is open; each start chooses a
-    /// quarter of the records of the last checkpoint, and never fewer than before.
+    /// size for the records of the last checkpoint (<see cref="FasterSizes.BucketsFor"/>).
     /// </summary>
     public long HashBuckets { get; init; } = 64 << 10;
     /// <summary>
     /// A checkpoint is refused when less than this would stay free: FASTER waits for ever on a full disk.
     /// </summary>
     public long ReserveBytes { get; init; } = 64 << 20;
+    /// <inheritdoc cref="IRecordStoreFactory.Index"/>
+    public IndexBudget? Index { get; init; }
     /// <summary>A checkpoint that takes longer has failed.</summary>
     public TimeSpan CheckpointTimeout { get; init; } = TimeSpan.FromMinutes(2);
     /// <summary>What a reclaim pass does between two stretches of work.</summary>

@@ -44,11 +44,8 @@ internal sealed class FasterRecordStore : IRecordStore
     private int _readerCount;
     private readonly Session _writer;
 
-    /// <summary>
-    /// Records appended since the store was opened and those found then; the apply thread's. What reclaim drops is not
-    /// taken off: it only chooses the next size of the hash table.
-    /// </summary>
-    private long _recordCount;
+    /// <summary>The records found or appended, and those reclaimed. They choose the next hash table's size.</summary>
+    private long _recordCount, _reclaimedCount;
     /// <summary>1 while a reclaim pass runs; <see cref="Dispose"/> waits for its end.</summary>
     private int _reclaiming;
     private volatile bool _disposed;
@@ -119,6 +116,10 @@ internal sealed class FasterRecordStore : IRecordStore
     /// <summary>Buckets of the hash table.</summary>
     internal long HashBuckets => _store.IndexSize;
 
+    public long IndexBytes => _disposed ? 0 : (HashBuckets + _store.OverflowBucketCount) * FasterHashImage.BucketBytes;
+
+    public bool HasRebuiltIndex => _index.HasRebuiltBlocks;
+
     /// <summary>The log is durable up to this address.</summary>
     internal long FlushedAddress => FasterPages.FlushedAddressOf(_store);
 
@@ -147,9 +148,12 @@ internal sealed class FasterRecordStore : IRecordStore
         }
     }
 
-    public void ScanRecovered(RecordScan onRecord)
+    public void ScanRecovered(RecordScan onRecord) => ScanRecovered(onRecord, static (_, _, _) => false);
+
+    public void ScanRecovered(RecordScan onRecord, CanSkip canSkip)
     {
-        _recordCount = _index.Scan(onRecord, _skipped);
+        _skipped.Clear();
+        _recordCount = _index.Scan(onRecord, canSkip, _skipped);
         // Up to the tail is safe only while nobody appends.
         var (next, tail) = (Math.Max(_index.TailStart, _store.Log.BeginAddress), _store.Log.TailAddress);
         using var records = _store.Log.Scan(next, tail);
@@ -299,7 +303,10 @@ internal sealed class FasterRecordStore : IRecordStore
             if (records[i] is null && TryRead(session, ids[i], out var found)) records[i] = found;
     }
 
-    public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed)
+    public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed) =>
+        BeginCheckpoint(state, syncFiles: null, completed);
+
+    public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action? syncFiles, Action<Exception?> completed)
     {
         if ((Failure ?? Unread) is { } failed)
         {
@@ -319,8 +326,9 @@ internal sealed class FasterRecordStore : IRecordStore
             return true;
         }
 
-        _checkpoints.State = state;
-        (_checkpoints.HashBuckets, _checkpoints.Records) = (HashBuckets, _recordCount);
+        (_checkpoints.State, _checkpoints.SyncFiles) = (state, syncFiles);
+        _checkpoints.HashBuckets = HashBuckets;
+        _checkpoints.Records = Math.Max(0, _recordCount - Volatile.Read(ref _reclaimedCount));
         _checkpointRunner.Begin(_writer.Refresh, completed);
         return true;
     }
@@ -404,7 +412,7 @@ internal sealed class FasterRecordStore : IRecordStore
         // FASTER waits for ever on a full disk.
         if (_fileSystem.AvailableBytes(_directory) < _options.ReserveBytes + neededBytes) return false;
         using var session = NewSession();
-        var (records, copiedBytes, growthMax) = (0, 0, LogBytes + LogBytes / 2);
+        var (records, copied, copiedBytes, growthMax) = (0L, 0L, 0, LogBytes + LogBytes / 2);
         session.Compact(until, CompactionType.Lookup,
             new FasterFunctions.Liveness((in RecordId id, ReadOnlySpan<byte> record) =>
         {
@@ -412,6 +420,7 @@ internal sealed class FasterRecordStore : IRecordStore
             ObjectDisposedException.ThrowIf(_disposed, this);
             RequireRead();
             if (!isLive(id, record)) return false;
+            copied++;
             if ((copiedBytes += record.Length) < _options.PageBytes) return true;
             // Copies that outran the disk would fill the log's memory, and appends would wait for the whole pass.
             _pages.WaitForEarlierPages();
@@ -419,6 +428,7 @@ internal sealed class FasterRecordStore : IRecordStore
             return true;
         }));
         RequireRead();
+        Interlocked.Add(ref _reclaimedCount, records - copied);
         return true;
     }
 

@@ -58,6 +58,8 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
         }
     }
 
+    public IndexBudget? Index => _options.Index;
+
     public Action? WhenLogIsQuiet => UseQuiet;
 
     public Action? WhenLogIsWritten => _pages.Pace.LogWritten;

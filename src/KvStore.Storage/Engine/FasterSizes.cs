@@ -9,6 +9,11 @@ internal static class FasterSizes
     /// Entries of the hash table that share a bucket (a cache line) at best; more chain buckets, and reads slow down.
     /// </summary>
     private const int RecordsPerBucket = 4;
+    /// <summary>
+    /// A table of more than 16 MiB is filled this densely instead. Its chains of up to four buckets take about 11 bytes
+    /// per record, where single buckets would take 16 to 32.
+    /// </summary>
+    private const int RecordsPerChain = 28, RoomyBucketsMax = 256 << 10;
     /// <summary>Memory for pages that are filled while held ones are written.</summary>
     private const int PagesLeft = 8;
     private const long HeldBytesMax = 32 << 20;
@@ -19,7 +24,8 @@ internal static class FasterSizes
     /// </summary>
     public static long BucketsFor(FasterOptions options, FasterManifest? last)
     {
-        var wanted = last is null ? 0 : Math.Max(last.HashBuckets, last.Records / RecordsPerBucket);
+        var wanted = last is null ? 0 : Math.Max(last.HashBuckets,
+            Math.Max(Math.Min(last.Records / RecordsPerBucket, RoomyBucketsMax), last.Records / RecordsPerChain));
         return (long)BitOperations.RoundUpToPowerOf2((ulong)Math.Max(options.HashBuckets, wanted));
     }
 

@@ -17,6 +17,10 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
     /// <summary>The checkpoint that the store was opened from. The log before its begin may hold anything.</summary>
     private FasterCheckpointExtent _recovered;
     private Guid _recoveredToken;
+    /// <summary>What the pages before the tail contain. It is kept only during the start.</summary>
+    private readonly BlockOutlines _outline = new();
+
+    public bool HasRebuiltBlocks => _index.HasRebuiltBlocks;
 
     /// <summary>The start reads the log from this address on, and the stored index for everything before it.</summary>
     public long TailStart { get; private set; }
@@ -35,10 +39,12 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
         var image = new FasterHashImage(hashBuckets, TailStart);
         try
         {
-            Read((long page, int offset, in RecordId id, in RecordHead _, bool isAbandoned) =>
+            Read(static _ => true, (long page, int offset, in RecordId id, in RecordHead head, bool isAbandoned) =>
             {
                 var address = page * options.PageBytes + offset;
-                if (!isAbandoned && address >= extent.Begin) image.Add(id, address);
+                if (address < extent.Begin) return;
+                _outline.Add(page, id, head.Key.Length);
+                if (!isAbandoned) image.Add(id, address);
             });
             return image;
         }
@@ -50,28 +56,23 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
     }
 
     /// <summary>Visits the records before the tail, and collects the abandoned ones.</summary>
-    /// <returns>The number of visited records.</returns>
-    public long Scan(RecordScan onRecord, List<(RecordId, byte[])> abandoned)
+    /// <returns>The number of records before the tail, including those on skipped pages.</returns>
+    public long Scan(RecordScan onRecord, CanSkip canSkip, List<(RecordId, byte[])> abandoned)
     {
-        var count = 0L;
-        Read((long page, int offset, in RecordId id, in RecordHead head, bool isAbandoned) =>
-        {
-            if (page * options.PageBytes + offset < _recovered.Begin) return;
-            if (isAbandoned)
+        Read(page => !_outline.CanSkipAll(page, canSkip),
+            (long page, int offset, in RecordId id, in RecordHead head, bool isAbandoned) =>
             {
-                abandoned.Add((id, head.Key.ToArray()));
-                return;
-            }
-
-            count++;
-            onRecord(id, head);
-        });
-        return count;
+                if (page * options.PageBytes + offset < _recovered.Begin) return;
+                if (isAbandoned) abandoned.Add((id, head.Key.ToArray()));
+                else onRecord(id, head);
+            });
+        return _outline.Records;
     }
 
     /// <summary>Indexes the tail's finished pages, which are never written again, and stores all new blocks.</summary>
     public void CompleteRecovery()
     {
+        _outline.Clear();
         for (var page = PageOf(TailStart); page < PageOf(_recovered.End); page++)
         {
             if (_index.Has(page)) continue;
@@ -128,8 +129,8 @@ internal sealed class FasterStoredIndex(IFileSystem fileSystem, string directory
             block.Add((int)(address & offsetMask), id, RecordHead.Of(record), mark == RecordMark.Abandoned);
     }
 
-    private void Read(IndexBlockReader.Visitor visit) =>
-        _index.Read(PageOf(_recovered.Begin), PageOf(TailStart), IndexFromDisk, visit);
+    private void Read(Predicate<long> isWanted, IndexBlockReader.Visitor visit) =>
+        _index.Read(PageOf(_recovered.Begin), PageOf(TailStart), IndexFromDisk, visit, isWanted);
 
     private void IndexFromDisk(long page, IndexBlockWriter block) =>
         files.WalkAtStart(FirstAddressOf(page), (page + 1) * options.PageBytes, Into(block));

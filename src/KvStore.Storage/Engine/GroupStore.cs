@@ -17,6 +17,7 @@ public sealed class GroupStore : IDisposable
     private const long ReclaimBytesMin = 4 << 20;
 
     private readonly IRecordStore _records;
+    private readonly IndexSpace _space;
     private readonly ILogger _logger;
     /// <summary>Replaced whole by the apply thread; read by any thread.</summary>
     private volatile SortedDictionary<Stay, RangeStore> _ranges;
@@ -24,14 +25,17 @@ public sealed class GroupStore : IDisposable
     private readonly LogSweep _sweep = new();
     private volatile bool _isDisposed;
 
-    private GroupStore(IRecordStore records, SortedDictionary<Stay, RangeStore> ranges, CompactionBacklog backlog,
-        TombstoneBacklog tombstones, ReadOnlyMemory<byte>? state, ILogger logger, Func<long> verifyCurrent)
+    private GroupStore(IRecordStore records, IndexSpace space, IEnumerable<(RangeDescription, RangeIndex)> ranges,
+        ReadOnlyMemory<byte>? state, ILogger logger, Func<long> verifyCurrent)
     {
-        (_records, _ranges, RecoveredState, _logger) = (records, ranges, state, logger);
-        (CompactionBacklog, TombstoneBacklog) = (backlog, tombstones);
+        (_records, _space, _ranges, RecoveredState, _logger) = (records, space, [], state, logger);
+        (CompactionBacklog, TombstoneBacklog) = (new CompactionBacklog(), new TombstoneBacklog(records));
+        foreach (var (range, index) in ranges)
+            _ranges.Add(range.Stay, new RangeStore(records, range, index, CompactionBacklog, TombstoneBacklog));
         CurrentScrub = new CheckpointScrub(verifyCurrent, () => this, () => _isDisposed);
         CheckpointScrub = records.ScrubCheckpoint();
         RecordScrub = records.ScrubRecords(IsNeeded);
+        PageScrub = space.Scrub(() => _ranges.Values);
     }
 
     /// <summary>The compacted history that the apply thread still has to free.</summary>
@@ -49,8 +53,11 @@ public sealed class GroupStore : IDisposable
     /// <summary>Verifies the records on disk. Null if the checkpoint's files hold them.</summary>
     public IScrubTarget? RecordScrub { get; }
 
+    /// <summary>Verifies the index pages on disk.</summary>
+    public IScrubTarget PageScrub { get; }
+
     /// <summary>
-    /// Opens what the directory's CURRENT names, or creates an empty store, and loads the index into memory.
+    /// Opens what the directory's CURRENT names, or creates an empty store, and loads the index.
     /// </summary>
     /// <exception cref="IOException">Damage: names file and remedy; only this replica stops.</exception>
     public static GroupStore Open(IFileSystem fileSystem, string directory, IRecordStoreFactory factory, ILogger logger)
@@ -83,8 +90,10 @@ public sealed class GroupStore : IDisposable
     public RangeStore CreateRange(RangeDescription description)
     {
         Invariant.That(!_ranges.ContainsKey(description.Stay), "a range incarnation is never reused");
-        var range = new RangeStore(_records, description with { Revision = Revision.Zero },
-            new KeyIndex(new IndexTables()), CompactionBacklog, TombstoneBacklog);
+        var index = new RangeIndex(_space, new KeyBounds(description.Start, description.End),
+            new KeyIndex(_space.NewTables()), loaded: null);
+        var range = new RangeStore(_records, description with { Revision = Revision.Zero }, index, CompactionBacklog,
+            TombstoneBacklog);
         _ranges = new SortedDictionary<Stay, RangeStore>(_ranges) { { description.Stay, range } };
         return range;
     }
@@ -111,11 +120,12 @@ public sealed class GroupStore : IDisposable
         ranges.Remove(stay);
         _ranges = ranges;
         range.End();
+        _space.Release(range.Index);
     }
 
     /// <summary>
-    /// Apply thread: writes the rest of the <see cref="TombstoneBacklog"/> and cuts here. See
-    /// <see cref="IRecordStore.BeginCheckpoint"/>.
+    /// Apply thread: writes the rest of the <see cref="TombstoneBacklog"/> and cuts here. The result and
+    /// the callback are those of the record store's checkpoint.
     /// </summary>
     public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed)
     {
@@ -125,14 +135,20 @@ public sealed class GroupStore : IDisposable
         TombstoneBacklog.Write(recordsMax: long.MaxValue);
         var mark = _marks.Add(_records, _ranges.Values);
         var ranges = _ranges.Values.Select(r => new StoredRange(r.Description, r.Keys, r.Bytes));
-        var hasBegun = _records.BeginCheckpoint(new GroupStoreState([.. ranges], state).Encode(), failure =>
+        var (catalog, syncPages, pagesSaved) = _space.BeginCheckpoint(_ranges.Values);
+        var encoded = new GroupStoreState([.. ranges], state) { Catalog = catalog }.Encode();
+        var hasBegun = _records.BeginCheckpoint(encoded, syncPages, failure =>
         {
+            if (failure is null) pagesSaved();
             _marks.Settle(mark, isDurable: failure is null);
             completed(failure);
         });
         if (!hasBegun) _marks.Settle(mark, isDurable: false);
         return hasBegun;
     }
+
+    /// <summary>Whether the start has rebuilt index pages, which a checkpoint should save for the next one.</summary>
+    public bool HasRebuiltPages => _space.HasRebuiltPages;
 
     /// <summary>Whether garbage has made the log at least twice as large as what is live.</summary>
     public bool NeedsReclaim
@@ -191,6 +207,9 @@ public sealed class GroupStore : IDisposable
         // this pass, and no copy of a dead record outlives its tombstone.
         var ranges = _ranges;
         var owners = ranges.Values.Select(range => (Range: range, Dropped: range.DroppedThrough)).ToArray();
+        // A single file of the log has too few records to be worth a pass over the index.
+        var collected = Array.ConvertAll(owners, owner => tombstones == Tombstones.Drop && owner.Range.Index.MayReadDisk
+            ? new Lazy<RecordIdSet>(() => owner.Range.Index.CollectRecords(owner.Dropped)) : null);
         var before = _records.LogBytes;
         var hasCopied = false;
         try
@@ -200,7 +219,7 @@ public sealed class GroupStore : IDisposable
             _marks.ForgetThrough(until);
             return true;
         }
-        catch (RangesChangedException)
+        catch (Exception changed) when (changed is RangesChangedException or SnapshotEndedException)
         {
             return false;
         }
@@ -213,8 +232,9 @@ public sealed class GroupStore : IDisposable
         {
             var isKept = tombstones == Tombstones.Keep && StoredRecord.Parse(record, id).IsTombstone;
             // A stay's records may belong to several ranges: its own and those that were split off it.
-            foreach (var (range, dropped) in owners)
-                if (range.MayReach(id, record, isKept ? Revision.Zero : dropped)) return hasCopied = true;
+            for (var i = 0; i < owners.Length; i++)
+                if (owners[i].Range.MayReach(id, record, isKept ? Revision.Zero : owners[i].Dropped, collected[i]))
+                    return hasCopied = true;
             // A range that was created since may hold the record. Nothing was shifted yet, so the pass is given up.
             return ReferenceEquals(ranges, _ranges) ? false : throw new RangesChangedException();
         }
@@ -239,37 +259,48 @@ public sealed class GroupStore : IDisposable
         _isDisposed = true;
         foreach (var range in _ranges.Values) range.End();
         _records.Dispose();
+        _space.Dispose();
     }
 
     private bool IsNeeded(in RecordId id, ReadOnlySpan<byte> record)
     {
-        foreach (var range in _ranges.Values)
-            if (id.Revision <= range.Revision && range.MayReach(id, record, range.DroppedThrough)) return true;
-        return false;
+        try
+        {
+            foreach (var range in _ranges.Values)
+                if (id.Revision <= range.Revision && range.MayReach(id, record, range.DroppedThrough)) return true;
+            return false;
+        }
+        catch (SnapshotEndedException)
+        {
+            // The range that the record belongs to has just been dropped.
+            return false;
+        }
     }
 
     /// <summary>What can be read takes about so much of the log: a header and padding beside its own bytes.</summary>
-    private long LiveLogBytes => _ranges.Values.Sum(range => range.Index.RecordBytes) * 5 / 4;
+    private long LiveLogBytes => _ranges.Values.Sum(range => range.RecordBytes) * 5 / 4;
 
     /// <summary>The part of the log that is garbage, headers or padding.</summary>
-    private long SlackBytes => _records.LogBytes - _ranges.Values.Sum(range => range.Index.RecordBytes);
+    private long SlackBytes => _records.LogBytes - _ranges.Values.Sum(range => range.RecordBytes);
 
     private static GroupStore OpenAt(string directory, IFileSystem fileSystem, IRecordStoreFactory factory,
         ILogger logger)
     {
         fileSystem.CreateDirectory(directory);
         var records = new PiecewiseRecordStore(factory.Open(directory, logger));
+        var space = new IndexSpace(fileSystem, directory, factory.Index ?? IndexBudget.Unlimited(), records, logger);
         try
         {
             var state = records.RecoveredState is { } bytes ? Decode(directory, bytes) : null;
-            var (backlog, tombstones) = (new CompactionBacklog(), new TombstoneBacklog(records));
-            var ranges = Rebuild(directory, records, state?.Ranges ?? [], backlog, tombstones);
+            var stored = state?.Ranges ?? [];
+            var indexes = new StoreRecovery(directory, records, space, stored, logger).Run(state?.Catalog ?? default);
             records.CompleteRecovery();
-            return new GroupStore(records, ranges, backlog, tombstones, state?.NodeState, logger,
-                () => CurrentStore.Verify(fileSystem, directory));
+            return new GroupStore(records, space, stored.Select(range => range.Description).Zip(indexes),
+                state?.NodeState, logger, () => CurrentStore.Verify(fileSystem, directory));
         }
         catch
         {
+            space.Dispose();
             records.Dispose();
             throw;
         }
@@ -285,54 +316,6 @@ public sealed class GroupStore : IDisposable
         {
             throw new StoreDamagedException(directory, "the state in the checkpoint is malformed");
         }
-    }
-
-    /// <summary>A skipped record that is newer than the newest one of its key was lost, not replaced.</summary>
-    private static void RefuseLostRecords(string directory, IRecordStore records, IEnumerable<RangeStore> ranges)
-    {
-        foreach (var (id, key) in records.SkippedRecords)
-        {
-            foreach (var range in ranges)
-                if (range.Description.LineageOf(id) >= 0 && id.Revision <= range.Revision
-                    && range.TryGetNewest(key, out var newest) && newest.Modified < id.Revision)
-                    throw new StoreDamagedException(directory,
-                        $"the store has lost the record of revision {id.Revision}");
-        }
-    }
-
-    private static SortedDictionary<Stay, RangeStore> Rebuild(string directory, IRecordStore records,
-        IReadOnlyList<StoredRange> stored, CompactionBacklog backlog, TombstoneBacklog tombstones)
-    {
-        var indexes =
-            stored.Select(s => (s.Description, Recovery: new IndexRecovery(s.Description.CompactRevision))).ToList();
-        records.ScanRecovered((in RecordId id, in RecordHead record) =>
-        {
-            foreach (var (description, recovery) in indexes)
-            {
-                var lineage = description.LineageOf(id);
-                // A record past the description's revision was written after the cut; the Raft log writes it again.
-                if (lineage < 0 || id.Revision > description.Revision || !description.Holds(record.Key)) continue;
-                recovery.Add(record.Key, VersionSlot.Of(id, record, lineage));
-            }
-        });
-        var ranges = new SortedDictionary<Stay, RangeStore>();
-        foreach (var (description, recovery) in indexes)
-            if (!ranges.TryAdd(description.Stay,
-                new RangeStore(records, description, recovery.Finish(), backlog, tombstones)))
-                throw new StoreDamagedException(directory,
-                    $"the checkpoint lists range incarnation {description.Stay.Value} twice");
-        RefuseLostRecords(directory, records, ranges.Values);
-        foreach (var (description, keys, bytes) in stored)
-        {
-            // A hole in the log is skipped in silence by FASTER's scan.
-            var range = ranges[description.Stay];
-            if (range.Keys != keys || range.Bytes != bytes)
-                throw new StoreDamagedException(directory,
-                    $"range incarnation {description.Stay.Value} has {range.Keys} keys with {range.Bytes} bytes "
-                    + $"instead of {keys} keys with {bytes} bytes");
-        }
-
-        return ranges;
     }
 
     private sealed class RangesChangedException : Exception;

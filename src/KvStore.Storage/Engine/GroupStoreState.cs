@@ -7,6 +7,9 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
 {
     private const byte Format = 1;
 
+    /// <summary>The <see cref="Index.Paging.PageCatalog"/>. Releases up to 0.3.0 ignore it.</summary>
+    public ReadOnlyMemory<byte> Catalog { get; init; }
+
     public byte[] Encode()
     {
         var stream = new MemoryStream();
@@ -31,6 +34,7 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
         }
 
         Write(writer, NodeState);
+        writer.Write(Catalog.Span);
         return stream.ToArray();
     }
 
@@ -59,7 +63,10 @@ internal sealed record GroupStoreState(IReadOnlyList<StoredRange> Ranges, ReadOn
                 new StoredRange(new RangeDescription(stay, revision, compacted, start, end, lineage), keys, liveBytes));
         }
 
-        return new GroupStoreState(ranges, ReadBytes(reader));
+        return new GroupStoreState(ranges, ReadBytes(reader))
+        {
+            Catalog = bytes.AsMemory((int)reader.BaseStream.Position),
+        };
     }
 
     private static byte[] ReadBytes(BinaryReader reader)

@@ -5,7 +5,7 @@ namespace KvStore.Storage.Engine;
 
 /// <summary>
 /// Write-once records by id: FASTER, or the in-memory twin of simulation. <see cref="Append"/> and
-/// <see cref="BeginCheckpoint"/> belong to the apply thread; reads may come from any thread; one reclaim pass at a time
+/// checkpoints belong to the apply thread; reads may come from any thread; one reclaim pass at a time
 /// on a background worker.
 /// </summary>
 public interface IRecordStore : IDisposable
@@ -15,9 +15,18 @@ public interface IRecordStore : IDisposable
 
     /// <summary>
     /// Gives every physical record in log order, dead ones and copies too, from the stored index where it can.
-    /// Called once, before the first append.
+    /// Called before the first append.
     /// </summary>
     void ScanRecovered(RecordScan onRecord);
+
+    /// <summary>The same, but the store may leave out the records that the caller does not need.</summary>
+    void ScanRecovered(RecordScan onRecord, CanSkip canSkip) => ScanRecovered(onRecord);
+
+    /// <summary>Whether this start has had to index a part of the log again.</summary>
+    bool HasRebuiltIndex => false;
+
+    /// <summary>The memory with which the store finds records by their ids. Any thread may ask.</summary>
+    long IndexBytes => 0;
 
     /// <summary>
     /// Called when the scanned records have proved to match the checkpoint's state. Only then may an index that was
@@ -67,6 +76,24 @@ public interface IRecordStore : IDisposable
     bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed);
 
     /// <summary>
+    /// The same for a state that refers to other files. <paramref name="syncFiles"/> is called on any thread before the
+    /// checkpoint is committed, and its <see cref="IOException"/> fails the checkpoint.
+    /// </summary>
+    bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action syncFiles, Action<Exception?> completed)
+    {
+        try
+        {
+            syncFiles();
+        }
+        catch (IOException failure)
+        {
+            completed(failure);
+            return true;
+        }
+        return BeginCheckpoint(state, completed);
+    }
+
+    /// <summary>
     /// Copies what is live before <paramref name="until"/>, an earlier <see cref="LogEnd"/>, behind the newest record
     /// and begins the log there; the space is given back by the next checkpoint. False: nothing was given back (a
     /// checkpoint has to come first, the disk has no room for the copies, or the store is being closed). To abort,
@@ -93,7 +120,7 @@ public interface IRecordStore : IDisposable
     long LogBytes { get; }
 
     /// <summary>
-    /// The intact records that <see cref="ScanRecovered"/> left out because the log marks them as replaced or
+    /// The intact records that the last scan left out because the log marks them as replaced or
     /// abandoned. No checksum covers these marks.
     /// </summary>
     IReadOnlyList<(RecordId Id, byte[] Key)> SkippedRecords => [];
@@ -111,6 +138,9 @@ public delegate bool IsLive(in RecordId id, ReadOnlySpan<byte> record);
 
 public delegate void RecordScan(in RecordId id, in RecordHead record);
 
+/// <summary>Whether a scan can leave out the records of a stay up to this revision and key length.</summary>
+public delegate bool CanSkip(Stay stay, Revision newest, int keyBytesMax);
+
 /// <summary>Opens a group's record store. Kept apart so that simulation can put its twin in.</summary>
 public interface IRecordStoreFactory
 {
@@ -120,6 +150,9 @@ public interface IRecordStoreFactory
 
     /// <summary>Opens a store that logs when it has to rebuild its index.</summary>
     IRecordStore Open(string directory, ILogger logger) => Open(directory);
+
+    /// <summary>The node's budget for indexes. If it is null, no index page is evicted.</summary>
+    IndexBudget? Index => null;
 
     /// <summary>For stores that hold little: they take the least memory.</summary>
     IRecordStoreFactory ForFewRecords => this;

@@ -8,7 +8,7 @@ public static class KeyHistogram
     /// <summary>The most index leaves that one histogram reads, and about the number of its buckets.</summary>
     private const int Samples = 256;
 
-    /// <summary>The most keys that one histogram reads, however large the range is.</summary>
+    /// <summary>The most keys in memory that one histogram reads. It reads at most as many from pages.</summary>
     public const int KeysReadMax = Samples * Leaf.Capacity;
 
     /// <summary>A small range is read whole. In a larger one, evenly spaced leaves stand for the rest.</summary>
@@ -17,13 +17,13 @@ public static class KeyHistogram
     {
         ArgumentNullException.ThrowIfNull(range);
         using var snapshot = range.Snapshot();
-        var description = snapshot.Description;
-        var (lows, leaves) = range.Index.SampleLeaves(description.Start.Span, description.End.Span, Samples);
+        var (description, index) = (snapshot.Description, range.Index.Resident);
+        var (lows, leaves) = index.SampleLeaves(description.Start.Span, description.End.Span, Samples);
         var (weight, bucketBytes) = ((double)leaves / lows.Count, Math.Max(1, range.Bytes / Samples));
         var (buckets, page) = (new List<KeyBucket>(), new IndexPage());
         foreach (var low in lows)
         {
-            range.Index.ReadAscending(low, description.End.Span, snapshot.Revision, page);
+            index.ReadAscending(low, description.End.Span, snapshot.Revision, page);
             var (first, bytes) = (0, 0.0);
             for (var i = 0; i < page.Count; i++)
             {
@@ -34,6 +34,26 @@ public static class KeyHistogram
                     buckets.Add(new KeyBucket(page.Key(first).ToArray(), page.Key(i).ToArray(), (long)bytes));
                 (first, bytes) = (i + 1, 0);
             }
+        }
+        return range.Index.Paged is null ? buckets : WithPagedKeys(range.Index, description, buckets, bucketBytes);
+    }
+
+    /// <summary>The keys in memory lie between the paged ones, so each bucket of the result is a single key.</summary>
+    private static List<KeyBucket> WithPagedKeys(RangeIndex index, RangeDescription range, List<KeyBucket> resident,
+        long bucketBytes)
+    {
+        var (points, page) = (resident.ConvertAll(bucket => bucket with { Last = bucket.First }), new IndexPage());
+        foreach (var (low, bytes) in index.Paged!.Sample(bucketBytes))
+        {
+            index.ReadAscending(low, range.End.Span, range.Revision, page);
+            if (page.Count > 0) points.Add(new KeyBucket(page.Key(0).ToArray(), page.Key(0).ToArray(), bytes));
+        }
+        points.Sort((one, other) => one.First.AsSpan().SequenceCompareTo(other.First));
+        var buckets = new List<KeyBucket>();
+        foreach (var point in points)
+        {
+            if (buckets.Count == 0 || !buckets[^1].First.AsSpan().SequenceEqual(point.First)) buckets.Add(point);
+            else buckets[^1] = point with { Bytes = buckets[^1].Bytes + point.Bytes };
         }
         return buckets;
     }

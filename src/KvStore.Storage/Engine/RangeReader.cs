@@ -10,7 +10,7 @@ public abstract class RangeReader
 {
     private protected readonly IRecordStore _records;
     private protected readonly Pins _pins = new();
-    private protected readonly KeyIndex _index;
+    private protected readonly RangeIndex _index;
     private protected readonly RangeDescription _description;
 
     /// <summary>Readers filter by it; it is written after everything that it makes visible.</summary>
@@ -37,7 +37,7 @@ public abstract class RangeReader
     /// <summary>Set from the end of a compaction's first step until its last step is done.</summary>
     private protected volatile bool _isInBacklog;
 
-    private protected RangeReader(IRecordStore records, RangeDescription description, KeyIndex index)
+    private protected RangeReader(IRecordStore records, RangeDescription description, RangeIndex index)
     {
         (_records, _description, _index) = (records, description, index);
         _published = description.Revision.Value;
@@ -50,22 +50,38 @@ public abstract class RangeReader
     /// <summary>History below this is gone.</summary>
     public Revision CompactRevision => new(Volatile.Read(ref _compacted));
     /// <summary>Keys that exist (newest version, deleted ones not counted).</summary>
-    public long Keys => Index.LiveKeys;
+    public long Keys => Index.Tables.LiveKeys;
     /// <summary>Live bytes of keys and values (newest versions).</summary>
-    public long Bytes => Index.LiveBytes;
+    public long Bytes => Index.Tables.LiveBytes;
     /// <summary>Bytes of all records that can be read, older versions and tombstones included.</summary>
-    public long RecordBytes => Index.RecordBytes;
+    public long RecordBytes => Index.Tables.RecordBytes;
     /// <summary>Bytes of older versions and tombstones alone: what compaction could drop.</summary>
     public long HistoryBytes => Math.Max(0, RecordBytes - Bytes - Keys * StoredRecord.HeaderBytes);
     /// <summary>Whether <see cref="HistoryBytes"/> includes compacted history that the next steps will free.</summary>
     public bool IsFreeingHistory => _isInBacklog;
     /// <summary>Whether the index still has keys that a split has given to another range.</summary>
-    public bool HasHiddenKeys => Index.HasHiddenKeys;
+    public bool HasHiddenKeys => Index.Resident.HasHiddenKeys;
     /// <summary>What a RaftSnapshot's receiver needs to create the same range.</summary>
     public RangeDescription Description => _description with { Revision = Revision, CompactRevision = CompactRevision };
 
+    /// <summary>
+    /// The compaction that would bring the history within the range's share of the <see cref="IndexBudget"/>, with an
+    /// eighth to spare. Null if the history fits, or if such a compaction has just been applied.
+    /// </summary>
+    public Revision? CompactionForMemory
+    {
+        get
+        {
+            var (dropped, bytes, bytesMax) = (DroppedThrough, Index.Tables.HistoryBytes, Index.Budget.HistoryBytesMax);
+            if (bytes <= bytesMax || _isInBacklog) return null;
+            var (compacted, newest) = (CompactRevision.Value, Revision.Value);
+            var kept = (ulong)((newest - dropped.Value) * 0.875 * bytesMax / bytes);
+            return newest - compacted > kept + kept / 16 ? new Revision(newest - kept) : null;
+        }
+    }
+
     internal Revision DroppedThrough => new(Volatile.Read(ref _dropped));
-    internal KeyIndex Index => _index;
+    internal RangeIndex Index => _index;
     internal IntervalCounts Counts { get; } = new();
 
     /// <summary>
@@ -99,7 +115,16 @@ public abstract class RangeReader
     /// As <see cref="TryGet"/>, but no thread is held while the disk reads. Null: there is no such key.
     /// </summary>
     /// <inheritdoc cref="TryGet"/>
-    public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, Revision? at)
+    public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, Revision? at) =>
+        Index.CachePagesAsync(key) is { } caching ? GetAfterAsync(caching, key, at) : FindAndReadAsync(key, at);
+
+    private async ValueTask<KeyValue?> GetAfterAsync(Task caching, ReadOnlyMemory<byte> key, Revision? at)
+    {
+        await caching.ConfigureAwait(false);
+        return await FindAndReadAsync(key, at).ConfigureAwait(false);
+    }
+
+    private ValueTask<KeyValue?> FindAndReadAsync(ReadOnlyMemory<byte> key, Revision? at)
     {
         if (!TryFind(key.Span, at, out var found)) return default;
         var read = _records.ReadAsync(found.Id);
@@ -121,7 +146,7 @@ public abstract class RangeReader
     }
 
     /// <summary>A version that a reader saw, and the index that it saw it in.</summary>
-    private readonly record struct Found(KeyIndex Index, RecordId Id, int Lineage, Revision At);
+    private readonly record struct Found(RangeIndex Index, RecordId Id, int Lineage, Revision At);
 
     private bool TryFind(ReadOnlySpan<byte> key, Revision? at, out Found found)
     {
@@ -168,6 +193,23 @@ public abstract class RangeReader
     /// <exception cref="RecordDamagedException">A record is not what was written.</exception>
     public ValueTask<int> GetManyAsync(ReadOnlyMemory<ReadOnlyMemory<byte>> keys, Memory<KeyValue?> values,
         int bytesMax, Revision? at = null)
+    {
+        List<Task>? caching = null;
+        for (var i = 0; i < keys.Length && Index.MayReadDisk; i++)
+            if (Index.CachePagesAsync(keys.Span[i]) is { } task) (caching ??= []).Add(task);
+        return caching is null
+            ? FindAndReadManyAsync(keys, values, bytesMax, at) : GetManyAfterAsync(caching, keys, values, bytesMax, at);
+    }
+
+    private async ValueTask<int> GetManyAfterAsync(List<Task> caching, ReadOnlyMemory<ReadOnlyMemory<byte>> keys,
+        Memory<KeyValue?> values, int bytesMax, Revision? at)
+    {
+        await Task.WhenAll(caching).ConfigureAwait(false);
+        return await FindAndReadManyAsync(keys, values, bytesMax, at).ConfigureAwait(false);
+    }
+
+    private ValueTask<int> FindAndReadManyAsync(ReadOnlyMemory<ReadOnlyMemory<byte>> keys, Memory<KeyValue?> values,
+        int bytesMax, Revision? at)
     {
         var (asked, found) = FindMany(keys.Span, values.Span, bytesMax, at);
         var read = _records.ReadManyAsync(found.Ids.AsMemory(0, found.Count), found.Records);
@@ -220,7 +262,7 @@ public abstract class RangeReader
         if (keys.Length < 2) return;
         Span<ulong> hashes = stackalloc ulong[keys.Length];
         for (var i = 0; i < keys.Length; i++) hashes[i] = KeyHash.Of(keys[i].Span);
-        Index.Touch(hashes);
+        Index.Resident.Touch(hashes);
     }
 
     private void TakeMany(ReadOnlySpan<ReadOnlyMemory<byte>> keys, Span<KeyValue?> values, in FoundRecords found)
@@ -247,7 +289,7 @@ public abstract class RangeReader
     public RangeSnapshot Snapshot(Revision? at = null, SnapshotHistory history = SnapshotHistory.None)
     {
         RangeDescription? description = null;
-        KeyIndex? index = null;
+        RangeIndex? index = null;
         var pin = _pins.Take(() =>
         {
             index = Index;
@@ -285,7 +327,7 @@ public abstract class RangeReader
     public WriteCursor ReadWrites(Revision after)
     {
         RangeDescription? description = null;
-        KeyIndex? index = null;
+        RangeIndex? index = null;
         var pin = _pins.Take(() =>
         {
             index = Index;
@@ -295,7 +337,7 @@ public abstract class RangeReader
             if (after < description.CompactRevision) throw new CompactedException(after, description.CompactRevision);
             return after;
         });
-        return new WriteCursor(_records, index!, description!, pin, index!.JournalStart);
+        return new WriteCursor(_records, index!, description!, pin, index!.Resident.JournalStart);
     }
 
     /// <summary>

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using KvStore.Raft;
 using KvStore.Storage.Engine.Index;
 
@@ -14,10 +13,10 @@ public sealed class RangeSnapshot : IDisposable
     internal const int RecordOverheadBytes = 32;
 
     private readonly IRecordStore _records;
-    private readonly KeyIndex _index;
+    private readonly RangeIndex _index;
     private readonly Pin _pin;
 
-    internal RangeSnapshot(IRecordStore records, KeyIndex index, RangeDescription description, Pin pin) =>
+    internal RangeSnapshot(IRecordStore records, RangeIndex index, RangeDescription description, Pin pin) =>
         (_records, _index, Description, _pin) = (records, index, description, pin);
 
     public Revision Revision => Description.Revision;
@@ -188,7 +187,7 @@ public sealed class RangeSnapshot : IDisposable
     /// Every record of the range from revision <paramref name="from"/> on up to the snapshot's, in (revision, sub)
     /// order, tombstones included: for RaftSnapshot and watches. Of what is at or before the compaction revision only
     /// the keys' then newest records. The snapshot was taken with <see cref="SnapshotHistory.All"/>. Sorting the part
-    /// before the compaction revision takes 24 bytes of memory a key.
+    /// before the compaction revision takes about 10 bytes of memory per key.
     /// </summary>
     public IEnumerable<(RecordId Id, byte[] Record)> Records(Revision from) => RecordsIn(from, default, default);
 
@@ -242,20 +241,17 @@ public sealed class RangeSnapshot : IDisposable
         ReadOnlyMemory<byte> end)
     {
         var page = new IndexPage();
-        var ids = new List<RecordId>();
+        var ids = new RecordIdSet();
         byte[]? next = start.ToArray();
         do
         {
             next = _index.ReadAscending(next, end.Span, compacted, page);
-            for (int i = 0; i < page.Count; i++) if (page[i].Modified >= from.Value) ids.Add(IdOf(page[i]));
+            for (int i = 0; i < page.Count; i++) if (page[i].Modified >= from.Value) ids.Add(page[i]);
         }
         while (next is not null);
         ThrowIfEnded();
-        CollectionsMarshal.AsSpan(ids).Sort(
-            (a, b) => a.Revision != b.Revision ? a.Revision.CompareTo(b.Revision) : a.Sub.CompareTo(b.Sub));
-        for (int i = 0; i < ids.Count;
-             i += Leaf.Capacity)
-            yield return ids.GetRange(i, Math.Min(Leaf.Capacity, ids.Count - i)).ToArray();
+        ids.Sort();
+        foreach (var batch in ids.InOrder(Description).Chunk(Leaf.Capacity)) yield return batch;
     }
 
     private IEnumerable<(RecordId Id, byte[] Record)> ReadJournal(Revision after, ReadOnlyMemory<byte> start,
@@ -264,11 +260,11 @@ public sealed class RangeSnapshot : IDisposable
         var wanted = Description with { Start = start, End = end };
         var page = new IndexPage();
         var writes = new int[Leaf.Capacity];
-        var place = _index.JournalStart;
+        var place = _index.Resident.JournalStart;
         var more = true;
         while (more)
         {
-            more = _index.ReadJournal(ref place, after, Revision, page);
+            more = _index.Resident.ReadJournal(ref place, after, Revision, page);
             int count = 0;
             for (int i = 0; i < page.Count; i++) if (wanted.Holds(page.Key(i))) writes[count++] = i;
             // A store that was closed cannot be read, and has ended its snapshots before.

@@ -1,5 +1,6 @@
 using KvStore.Raft;
 using KvStore.Storage.Engine.Index;
+using KvStore.Storage.Engine.Index.Paging;
 
 namespace KvStore.Storage.Engine;
 
@@ -9,7 +10,7 @@ namespace KvStore.Storage.Engine;
 /// </summary>
 public sealed class RangeStore : RangeReader
 {
-    private const uint TombstoneFlag = 0x8000_0000;
+    private const uint TombstoneFlag = VersionSlot.TombstoneFlag;
     /// <summary>Small records are built on the stack, because a buffer per range would not stay in the cache.</summary>
     private const int StackRecordBytesMax = 512;
     private const int KeptBufferBytesMax = 8 << 20;
@@ -25,10 +26,14 @@ public sealed class RangeStore : RangeReader
     /// backlog shrinks under any load.
     /// </summary>
     private long _writesSinceStep;
+    private bool _isSweepQueued;
 
-    internal RangeStore(IRecordStore records, RangeDescription description, KeyIndex index, CompactionBacklog backlog,
-        TombstoneBacklog tombstones) : base(records, description, index) =>
+    internal RangeStore(IRecordStore records, RangeDescription description, RangeIndex index,
+        CompactionBacklog backlog, TombstoneBacklog tombstones) : base(records, description, index)
+    {
         (_written, _backlog, _tombstones) = (description.Revision, backlog, tombstones);
+        QueueSweep();
+    }
 
     /// <summary>The newest revision, including writes of this apply that are not yet published.</summary>
     public Revision Written => _written;
@@ -41,7 +46,7 @@ public sealed class RangeStore : RangeReader
     public void Touch(ReadOnlySpan<ulong> hashes)
     {
         Invariant.That(hashes.Length <= TouchedMax);
-        _index.Touch(hashes);
+        _index.Resident.Touch(hashes);
         KeysTouched += hashes.Length;
     }
 
@@ -73,29 +78,30 @@ public sealed class RangeStore : RangeReader
     /// <summary>The total size of the keys in an interval and of their newest values. Reads no record.</summary>
     public long NewestBytesIn(KeyBounds keys)
     {
-        Span<int> entries = stackalloc int[Leaf.Capacity];
-        long bytes = 0;
+        var (page, bytes) = (Scratch<IndexPage>.Take(), 0L);
         for (byte[]? next = keys.Start.ToArray(); next is not null;)
         {
-            next = _index.FindLive(next, keys.End.Span, entries, out int count);
-            foreach (int entry in entries[..count])
-                bytes += _index.KeyOf(entry).Length + _index.NewestOf(entry).ValueLength;
+            next = _index.ReadAscending(next, keys.End.Span, RangeIndex.Newest, page);
+            for (int i = 0; i < page.Count; i++) bytes += page.Key(i).Length + page[i].ValueLength;
         }
+        Scratch<IndexPage>.Return(page);
         return bytes;
     }
 
     /// <summary>
-    /// Counts the keys in an interval, including unpublished writes, up to <paramref name="countMax"/>. It takes one
-    /// step per leaf of the index, and none per key.
+    /// Counts the keys in an interval, including unpublished writes, up to <paramref name="countMax"/>. Unless the
+    /// range has pages, it takes one step per leaf of the index, and none per key.
     /// </summary>
     public int CountNewest(KeyBounds keys, int countMax)
     {
         Span<int> entries = stackalloc int[Leaf.Capacity];
-        long total = 0;
+        var (page, total) = (_index.Paged is null ? null : new IndexPage(), 0L);
         for (byte[]? next = keys.Start.ToArray(); next is not null && total < countMax;)
         {
-            next = _index.FindLive(next, keys.End.Span, entries, out int count);
-            total += count;
+            int count = 0;
+            next = page is null ? _index.Resident.FindLive(next, keys.End.Span, entries, out count)
+                : _index.ReadAscending(next, keys.End.Span, RangeIndex.Newest, page);
+            total += page?.Count ?? count;
         }
         return (int)Math.Min(total, countMax);
     }
@@ -186,22 +192,23 @@ public sealed class RangeStore : RangeReader
         ArgumentNullException.ThrowIfNull(deleted);
         Invariant.That(revision > Revision && revision >= _written, "a write's revision is not yet published");
         Span<int> entries = stackalloc int[Leaf.Capacity];
+        _index.Load(keys);
         var tombstone = new VersionSlot { Modified = revision.Value, Sub = firstSub, LengthAndFlag = TombstoneFlag };
         for (byte[]? next = keys.Start.ToArray(); next is not null;)
         {
-            next = _index.FindLive(next, keys.End.Span, entries, out int count);
+            next = _index.Resident.FindLive(next, keys.End.Span, entries, out int count);
             if (count == 0) continue;
-            _index.Touch(entries[..count]);
+            _index.Resident.Touch(entries[..count]);
             for (int i = 0; i < count; i++)
             {
-                var key = _index.KeyOf(entries[i]);
-                ref readonly var before = ref _index.NewestOf(entries[i]);
+                var key = _index.Resident.KeyOf(entries[i]);
+                ref readonly var before = ref _index.Resident.NewestOf(entries[i]);
                 Invariant.That(!before.IsTombstone, "a leaf marks only existing keys as live");
                 uint sub = tombstone.Sub + (uint)i;
                 _tombstones.Add(new RecordId(Stay, revision, sub), key);
                 deleted(key, sub, before.State);
             }
-            _index.AddTombstones(entries[..count], tombstone);
+            _index.Resident.AddTombstones(entries[..count], tombstone);
             tombstone.Sub += (uint)count;
             _written = revision;
             _writesSinceStep += count;
@@ -223,7 +230,12 @@ public sealed class RangeStore : RangeReader
         _records.Append(id, record);
         _index.Add(parsed.Key, _index.Find(parsed.Key), VersionSlot.Of(id, RecordHead.Of(parsed), lineage));
         _written = id.Revision;
-        _writesSinceStep++;
+        if (++_writesSinceStep < _index.Budget.StepKeys || id.Revision > DroppedThrough || id.Revision.Value == 0)
+            return;
+        // A received snapshot is compacted from the start, and nobody works off its backlog, so its keys settle here.
+        _writesSinceStep = 0;
+        _index.Drop(new Revision(id.Revision.Value - 1));
+        if (_index.IsSweepDue) _index.Sweep();
     }
 
     /// <summary>Makes everything up to <paramref name="revision"/> visible to readers at once.</summary>
@@ -246,6 +258,7 @@ public sealed class RangeStore : RangeReader
         Invariant.That(revision <= Revision, "only what is published is compacted");
         if (revision > CompactRevision) DropStep(revision);
         else if (_dropped < _compacted) DropStep(CompactRevision);
+        else QueueSweep();
     }
 
     /// <summary>Runs the next step of a compaction, after the backlog has dequeued this range.</summary>
@@ -257,21 +270,31 @@ public sealed class RangeStore : RangeReader
         else _backlog.Add(this);
     }
 
+    /// <summary>Moves some keys without history to pages, after the backlog has dequeued this range.</summary>
+    internal void ContinueSweep()
+    {
+        if (!_hasEnded && _index.Sweep()) _backlog.AddSweep(this);
+        else _isSweepQueued = false;
+    }
+
     /// <summary>Frees the memory of some keys that a split has given away. No reader notices it.</summary>
-    public void FreeHiddenKeys(int keysMax) => _index.FreeHiddenKeys(keysMax);
+    public void FreeHiddenKeys(int keysMax) => _index.Resident.FreeHiddenKeys(keysMax);
 
     /// <summary>
     /// Whether a stored record is newer than what was dropped (<see cref="RangeReader.DroppedThrough"/>, read before
     /// the pass) or the index leads to it.
     /// </summary>
-    internal bool MayReach(in RecordId id, ReadOnlySpan<byte> record, Revision dropped)
+    /// <param name="collected">If not null, the result of <see cref="RangeIndex.CollectRecords"/>.</param>
+    internal bool MayReach(in RecordId id, ReadOnlySpan<byte> record, Revision dropped,
+        Lazy<RecordIdSet>? collected = null)
     {
         var lineage = _description.LineageOf(id);
-        return lineage >= 0
-            && (_description is { Start.IsEmpty: true, End.IsEmpty: true }
-                || _description.Holds(StoredRecord.Parse(record, id).Key))
-            && (id.Revision > dropped
-                || Index.Contains(StoredRecord.Parse(record, id).Key, id.Revision, id.Sub, lineage, dropped));
+        if (lineage < 0) return false;
+        if (id.Revision > dropped && _description is { Start.IsEmpty: true, End.IsEmpty: true }) return true;
+        var key = StoredRecord.Parse(record, id).Key;
+        return _description.Holds(key)
+            && (id.Revision > dropped || (collected?.Value.Contains(id.Revision, id.Sub, lineage)
+                ?? Index.Contains(key, id.Revision, id.Sub, lineage, dropped)));
     }
 
     /// <summary>
@@ -313,7 +336,15 @@ public sealed class RangeStore : RangeReader
         if (through <= DroppedThrough) return true;
         var dropped = _index.Drop(through, writesMax);
         if (dropped > DroppedThrough) Volatile.Write(ref _dropped, dropped.Value);
+        QueueSweep();
         return dropped == through;
+    }
+
+    private void QueueSweep()
+    {
+        if (_isSweepQueued || !_index.IsSweepDue) return;
+        _isSweepQueued = true;
+        _backlog.AddSweep(this);
     }
 
     private void Write(ReadOnlySpan<byte> key, in KeyPlace place, ReadOnlySpan<byte> value, in RecordId id,

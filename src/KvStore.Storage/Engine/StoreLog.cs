@@ -22,4 +22,14 @@ internal static partial class StoreLog
 
     [LoggerMessage(6, LogLevel.Warning, "A log page was not indexed: {Problem}. Run `kvctl replica verify`.")]
     public static partial void PageNotIndexed(ILogger logger, string problem);
+
+    [LoggerMessage(7, LogLevel.Information, "{Directory}: rebuilding the index pages from the records: {Reason}.")]
+    public static partial void RebuildingPages(ILogger logger, string directory, string reason);
+
+    [LoggerMessage(8, LogLevel.Warning, "{Path}: index pages were not written ({Reason}). No data is lost, but their "
+        + "keys stay in memory and can exceed IndexMemoryMebibytes.")]
+    public static partial void PagesNotWritten(ILogger logger, string path, string reason);
+
+    [LoggerMessage(9, LogLevel.Warning, "Unused index pages were not removed: {Problem}.")]
+    public static partial void PagesNotRemoved(ILogger logger, string problem);
 }

@@ -15,7 +15,7 @@ public sealed class WriteCursor : IDisposable
     public const int PageWritesMax = Leaf.Capacity;
 
     private readonly IRecordStore _records;
-    private readonly KeyIndex _index;
+    private readonly RangeIndex _index;
     private readonly RangeDescription _description;
     private readonly Pin _pin;
     private readonly IndexPage _page = new();
@@ -26,7 +26,7 @@ public sealed class WriteCursor : IDisposable
     /// <summary>What was read into pages so far; at least <see cref="Position"/>.</summary>
     private Revision _read;
 
-    internal WriteCursor(IRecordStore records, KeyIndex index, RangeDescription description, Pin pin,
+    internal WriteCursor(IRecordStore records, RangeIndex index, RangeDescription description, Pin pin,
         JournalPlace place)
     {
         (_records, _index, _description, _pin) = (records, index, description, pin);
@@ -54,7 +54,7 @@ public sealed class WriteCursor : IDisposable
     public bool ReadPage(Revision through)
     {
         _pageStart = _next;
-        var more = _index.ReadJournal(ref _next, Position, through, _page);
+        var more = _index.Resident.ReadJournal(ref _next, Position, through, _page);
         ThrowIfEnded();
         if (_page.Count > 0) _read = Revision(_page.Count - 1);
         return more;

@@ -19,6 +19,7 @@ internal static class SimulateCommand
         usage: simulate [--seed N [--trace | --shrink]] [--runs N] [--hours H] [--minutes M] [--from SEED]
                         [--workload NAME[,NAME]] [--seconds S] [--clients C] [--without FAULTS] [--one-machine]
                         [--spare-nodes] [--commits N] [--move-ranges] [--regions] [--policies] [--faults NAMES]
+                        [--paged-index]
                simulate metamorphic [--help]
           --seed N        runs one seed; --trace prints a readable log of every event
           --shrink        minimizes a failing seed: less time, fewer faults and fewer clients
@@ -37,6 +38,7 @@ internal static class SimulateCommand
           --move-ranges   splits, moves and merges ranges at random; clients keep stale maps
           --regions       spreads the nodes over three regions that are 30 to 80 ms apart and fail as a whole
           --policies      changes placement policies on five nodes, and implies --regions and --move-ranges
+          --paged-index   gives the nodes a tiny index budget, and also flips bits in their index pages
           --world W       simulates a cluster, or a single Raft group of one of these kinds: {1}
           --large-cluster runs the planner on a model of 50 nodes, 64 groups and 1,024 ranges;
                           --seed varies the data, and --seconds cuts each phase short without judging it
@@ -64,7 +66,7 @@ internal static class SimulateCommand
                 ["seed", "runs", "from", "minutes", "hours", "workload", "seconds", "clients", "without", "plant", "faults",
                     "plants", "world", "commits"],
                 ["trace", "shrink", "one-machine", "spare-nodes", "move-ranges", "regions", "policies",
-                    "large-cluster"]), output);
+                    "large-cluster", "paged-index"]), output);
         }
         catch (UsageException wrong)
         {
@@ -140,6 +142,7 @@ internal static class SimulateCommand
             OnlyFaults = arguments.Text("faults")?.Split(',') ?? [],
             HasSpareNodes = arguments.Has("spare-nodes"), ChangesPolicies = arguments.Has("policies"),
             MovesRanges = arguments.Has("move-ranges") || arguments.Has("policies"),
+            PagesIndex = arguments.Has("paged-index"),
             HasRegions = arguments.Has("regions") || arguments.Has("policies"),
         };
         foreach (var name in options.Workload?.Split(',') ?? [])

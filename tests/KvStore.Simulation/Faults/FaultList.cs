@@ -21,7 +21,13 @@ internal static class FaultList
     /// <summary>Every run with regions has these too.</summary>
     public static IReadOnlyList<IFault> AcrossRegions { get; } = [new RegionLoss(), new RegionIsolation()];
 
+    /// <summary>Every run with a paged index has these too.</summary>
+    public static IReadOnlyList<IFault> InPages { get; } = [new FlippedIndexPage()];
+
     /// <summary>The faults that a world can name. Only a named fault takes a disk's whole reserve at once.</summary>
     public static IEnumerable<IFault> Nameable =>
-        [.. All, .. AcrossGroups, .. AcrossRegions, new DiskFull("no-space", roomMax: 4096), new ShortOfMemory()];
+    [
+        .. All, .. AcrossGroups, .. AcrossRegions, .. InPages, new DiskFull("no-space", roomMax: 4096),
+        new ShortOfMemory(),
+    ];
 }

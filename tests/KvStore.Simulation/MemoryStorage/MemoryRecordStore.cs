@@ -57,6 +57,8 @@ internal sealed class MemoryRecordStore : IRecordStore
 
     public long LogEnd { get; private set; }
 
+    public bool HasRebuiltIndex => _index.HasRebuiltBlocks;
+
     public void ScanRecovered(RecordScan onRecord)
     {
         _index.Read(PageOf(_generation, 0), PageOf(_generation, _records.Count), IndexPage,

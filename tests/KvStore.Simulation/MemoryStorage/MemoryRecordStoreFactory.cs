@@ -9,8 +9,10 @@ namespace KvStore.Simulation.MemoryStorage;
 /// The deterministic twin of FASTER for simulation: what was checkpointed survives a crash of the file system, later
 /// appends do not.
 /// </summary>
-public sealed class MemoryRecordStoreFactory(IFileSystem fileSystem) : IRecordStoreFactory
+public sealed class MemoryRecordStoreFactory(IFileSystem fileSystem, IndexBudget? index = null) : IRecordStoreFactory
 {
+    public IndexBudget? Index => index;
+
     public IRecordStore Open(string directory) => Open(directory, NullLogger.Instance);
 
     public IRecordStore Open(string directory, ILogger logger) => new MemoryRecordStore(fileSystem, directory, logger);

@@ -22,6 +22,7 @@ internal static class ReplayCommand
         if (options.MovesRanges) text.Append(" --move-ranges");
         if (options.HasRegions) text.Append(" --regions");
         if (options.ChangesPolicies) text.Append(" --policies");
+        if (options.PagesIndex) text.Append(" --paged-index");
         return text.ToString();
     }
 }

@@ -42,6 +42,7 @@ internal sealed class SimulationRun : IDisposable
         {
             Configure = options.OnOneMachine
                 ? node => VirtualCluster.OnOneMachine(Shape.Configure(node)) : Shape.Configure,
+            PagesIndex = options.PagesIndex,
         };
         if (options.HasRegions) Cluster.Network.Regions = RegionLayout.Of(seed);
         if (options.ChangesPolicies) _policies = new RandomPolicies(this);
@@ -63,7 +64,10 @@ internal sealed class SimulationRun : IDisposable
         ]);
         var replicas = new ReplicaWatch(Cluster, _book);
         _plan = FaultPlan.Of(seed, options.Duration,
-            [.. CrossesGroups ? FaultList.AcrossGroups : [], .. options.HasRegions ? FaultList.AcrossRegions : []],
+            [
+                .. CrossesGroups ? FaultList.AcrossGroups : [], .. options.HasRegions ? FaultList.AcrossRegions : [],
+                .. options.PagesIndex ? FaultList.InPages : [],
+            ],
             options.OnlyFaults);
         _nemesis = new Nemesis(this, _plan);
         CrossGroup = new CrossGroupScene(this, _plan);

@@ -95,6 +95,9 @@ internal sealed class VirtualCluster : IDisposable
     /// <summary>Changes what <see cref="OptionsOf"/> gives to every node.</summary>
     public Func<NodeOptions, NodeOptions>? Configure { get; set; }
 
+    /// <summary>Whether the nodes start with a <see cref="MemoryStorage.TinyIndexBudget"/>.</summary>
+    public bool PagesIndex { get; init; }
+
     /// <summary>Called after each turn of a worker.</summary>
     public Action<VirtualNode, VirtualWorker>? TurnEnded { get; set; }
 

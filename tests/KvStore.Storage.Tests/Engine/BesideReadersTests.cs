@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using KvStore.Simulation.MemoryStorage;
 using KvStore.Storage.Engine;
 
 namespace KvStore.Storage.Tests.Engine;
@@ -21,10 +22,10 @@ public sealed class BesideReadersTests
 
     public static TheoryData<string> Kinds => StoreTwins.Kinds;
 
-    [Theory, MemberData(nameof(Kinds))]
-    public async Task Every_answer_is_possible(string kind)
+    [Theory, InlineData("memory", false), InlineData("faster", false), InlineData("faster", true)]
+    public async Task Every_answer_is_possible(string kind, bool isPaged)
     {
-        using var twins = new StoreTwins(kind);
+        using var twins = new StoreTwins(kind, index: isPaged ? TinyIndexBudget.Create() : null);
         var store = twins.Open();
         var range = store.CreateRange(new Stay(3));
         using var checkpointed = new SemaphoreSlim(0);
@@ -90,10 +91,13 @@ public sealed class BesideReadersTests
 
     private void Write(GroupStore store, RangeStore range, SemaphoreSlim checkpointed, Task reclaim)
     {
+        // Only keys without history are paged.
+        var kept = range.Index.Budget.PageBytes == TinyIndexBudget.PageBytes ? 5UL : Kept;
         for (ulong revision = 1; revision <= Revisions; revision++)
         {
             _writes.Apply(range, revision);
-            if (revision % 100 == 0 && revision > Kept) range.Compact(new Revision(revision - Kept));
+            if (revision % 100 == 0 && revision > kept) range.Compact(new Revision(revision - kept));
+            store.CompactionBacklog.FreeStep();
             if (revision % 500 == 0) BeginCheckpoint(store, checkpointed);
             // However slow the machine is, some passes run beside the readers, and none is left at the end.
             while (revision % 3000 == 0 && (_passes < (int)revision / 3000 || _handled < _begun))

@@ -22,15 +22,15 @@ public sealed class CompactionStepTests
 
         Assert.Equal(2UL, range.CompactRevision.Value);
         Assert.Throws<CompactedException>(() => range.Snapshot(new Revision(1)));
-        Assert.Equal(2 * Keys, range.Index.Versions);
+        Assert.Equal(2 * Keys, range.Index.Tables.Versions.Count);
         while (!store.CompactionBacklog.IsEmpty)
         {
-            var keys = range.Index.Count;
+            var keys = range.Index.Tables.Entries.Count;
             Assert.True(range.DroppedThrough < range.CompactRevision);
             store.CompactionBacklog.FreeStep();
-            Assert.InRange(keys - range.Index.Count, 0, CompactionBacklog.StepWrites);
+            Assert.InRange(keys - range.Index.Tables.Entries.Count, 0, CompactionBacklog.StepWrites);
         }
-        Assert.Equal((0, 0L, 2UL), (range.Index.Versions, range.RecordBytes, range.DroppedThrough.Value));
+        Assert.Equal((0, 0L, 2UL), (range.Index.Tables.Versions.Count, range.RecordBytes, range.DroppedThrough.Value));
     }
 
     [Fact]
@@ -44,7 +44,7 @@ public sealed class CompactionStepTests
 
         store.CompactionBacklog.FreeStep();
         Assert.True(store.CompactionBacklog.IsEmpty);
-        Assert.Equal(2 * Keys, range.Index.Versions);
+        Assert.Equal(2 * Keys, range.Index.Tables.Versions.Count);
     }
 
     [Fact]
@@ -58,10 +58,10 @@ public sealed class CompactionStepTests
             range.SnapshotNewest().Dispose();
             range.Publish(new Revision(revision));
         }
-        Assert.Equal((2 * Keys, true), (range.Index.Versions, range.IsFreeingHistory));
+        Assert.Equal((2 * Keys, true), (range.Index.Tables.Versions.Count, range.IsFreeingHistory));
 
         while (!store.CompactionBacklog.IsEmpty) store.CompactionBacklog.FreeStep();
-        Assert.Equal((0, false), (range.Index.Versions, range.IsFreeingHistory));
+        Assert.Equal((0, false), (range.Index.Tables.Versions.Count, range.IsFreeingHistory));
     }
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class CompactionStepTests
 
         store.CompactionBacklog.FreeStep();
         Assert.True(store.CompactionBacklog.IsEmpty);
-        Assert.Equal((0, 0L), (range.Index.Versions, range.RecordBytes));
+        Assert.Equal((0, 0L), (range.Index.Tables.Versions.Count, range.RecordBytes));
     }
 
     [Theory, MemberData(nameof(Kinds))]
@@ -83,13 +83,13 @@ public sealed class CompactionStepTests
         using (var store = twins.Open())
         {
             var range = CompactedAfterDelete(store);
-            while (range.Index.Count > Keys / 2) store.CompactionBacklog.FreeStep();
+            while (range.Index.Tables.Entries.Count > Keys / 2) store.CompactionBacklog.FreeStep();
             GroupStoreTests.Checkpoint(store, "");
             Assert.True(store.Reclaim());
             GroupStoreTests.Checkpoint(store, "");
         }
         using var again = twins.Open();
-        Assert.Equal(0, Assert.Single(again.Ranges).Index.Versions);
+        Assert.Equal(0, Assert.Single(again.Ranges).Index.Tables.Versions.Count);
     }
 
     /// <summary>Revisions write some keys several times, and a split hides keys halfway through.</summary>
@@ -110,8 +110,8 @@ public sealed class CompactionStepTests
                 {
                     Modified = revision, Sub = sub, LengthAndFlag = random.Next(2) == 0 ? 0x8000_0000 : 5,
                 };
-                stepped.Add(key, stepped.Find(key), version);
-                whole.Add(key, whole.Find(key), version);
+                stepped.Add(key, ResidentKeys.PlaceOf(stepped, key), version);
+                whole.Add(key, ResidentKeys.PlaceOf(whole, key), version);
             }
             if (random.Next(10) == 0) compacted = new Revision(revision - 1);
             whole.Drop(compacted);
@@ -125,8 +125,7 @@ public sealed class CompactionStepTests
             Assert.Equal(Contents(whole, new Revision(revision)), Contents(stepped, new Revision(revision)));
         }
         Assert.Equal(compacted, stepped.Drop(compacted));
-        Assert.Equal((whole.Count, whole.Versions, whole.RecordBytes),
-            (stepped.Count, stepped.Versions, stepped.RecordBytes));
+        Assert.Equal(ResidentKeys.CountsOf(whole), ResidentKeys.CountsOf(stepped));
     }
 
     private static List<(ulong Revision, uint Sub)> Contents(KeyIndex index, Revision at)

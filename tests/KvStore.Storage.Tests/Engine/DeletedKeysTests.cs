@@ -144,7 +144,7 @@ public sealed class DeletedKeysTests
     private void Write(int number, int revision, bool isDelete)
     {
         var key = KeyOf(number);
-        _index.Add(key, _index.Find(key),
+        _index.Add(key, ResidentKeys.PlaceOf(_index, key),
             new VersionSlot { Modified = (ulong)revision, LengthAndFlag = isDelete ? 0x8000_0000 : 0 });
     }
 

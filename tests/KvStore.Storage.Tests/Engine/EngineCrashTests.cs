@@ -14,16 +14,16 @@ public sealed class EngineCrashTests
     private const string Directory = "/group";
     private readonly KnownWrites _writes = new(11, 40);
 
-    [Fact]
-    public void A_crash_at_any_disk_operation_leaves_the_last_completed_checkpoint_or_the_one_under_way()
+    [Theory, InlineData(false), InlineData(true)]
+    public void A_crash_at_any_disk_operation_leaves_the_last_completed_checkpoint_or_the_one_under_way(bool isPaged)
     {
         long crashes = 0;
         var isFinished = false;
         for (long stop = 1; !isFinished; stop++)
         {
-            var run = new Run(_writes, new MemoryFileSystem { StopAtOperation = stop }, null);
+            var run = new Run(_writes, new MemoryFileSystem { StopAtOperation = stop }, null, isPaged);
             isFinished = run.WorkUntilStopped(steps: 34);
-            for (ulong seed = 0; seed < 4; seed++)
+            for (ulong seed = 0; seed < (isPaged ? 1UL : 4); seed++)
             {
                 var survivor = run.FileSystem.CrashClone(seed * 1_000_003 + (ulong)stop);
                 var recovered = run.CheckRecovered(survivor);
@@ -32,23 +32,23 @@ public sealed class EngineCrashTests
                 // It crashes again soon after: recovery itself, and the first checkpoint after it, find what the first
                 // crash left.
                 survivor.StopAtOperation = survivor.OperationCount + 1 + (stop * 7 + (long)seed * 5) % 23;
-                var second = new Run(_writes, survivor, recovered);
+                var second = new Run(_writes, survivor, recovered, isPaged);
                 second.WorkUntilStopped(steps: 8);
                 second.CheckRecovered(survivor.CrashClone(seed));
                 crashes += 2;
             }
         }
 
-        Assert.True(crashes > 1000, $"only {crashes} crashes");
+        Assert.True(crashes > (isPaged ? 500 : 1000), $"only {crashes} crashes");
     }
 
-    [Fact]
-    public void A_failed_disk_operation_leaves_the_last_completed_checkpoint_or_the_one_under_way()
+    [Theory, InlineData(false), InlineData(true)]
+    public void A_failed_disk_operation_leaves_the_last_completed_checkpoint_or_the_one_under_way(bool isPaged)
     {
         var isFinished = false;
         for (long fail = 1; !isFinished; fail++)
         {
-            var run = new Run(_writes, new MemoryFileSystem { FailAtOperation = fail }, null);
+            var run = new Run(_writes, new MemoryFileSystem { FailAtOperation = fail }, null, isPaged);
             isFinished = run.WorkUntilStopped(steps: 34);
             run.FileSystem.FailAtOperation = 0;
             run.FileSystem.KillProcess();
@@ -57,9 +57,9 @@ public sealed class EngineCrashTests
     }
 
     /// <summary>One life of a process on a file system that stops at some operation.</summary>
-    private sealed class Run(KnownWrites writes, MemoryFileSystem fileSystem, string? completed)
+    private sealed class Run(KnownWrites writes, MemoryFileSystem fileSystem, string? completed, bool isPaged)
     {
-        private readonly MemoryRecordStoreFactory _factory = new(fileSystem);
+        private readonly MemoryRecordStoreFactory _factory = new(fileSystem, isPaged ? TinyIndexBudget.Create() : null);
         private GroupStore? _store;
         private RangeStore? _range;
         private ulong _lastStay;
@@ -90,7 +90,8 @@ public sealed class EngineCrashTests
         /// <summary>Opens what a crash left, and compares it with the checkpoints that may be there.</summary>
         public string? CheckRecovered(MemoryFileSystem survivor)
         {
-            using var store = GroupStore.Open(survivor, Directory, new MemoryRecordStoreFactory(survivor), Log);
+            var factory = new MemoryRecordStoreFactory(survivor, isPaged ? TinyIndexBudget.Create() : null);
+            using var store = GroupStore.Open(survivor, Directory, factory, Log);
             var state = store.RecoveredState is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;
             Assert.True(state == _completed || (_underWay is not null && state == _underWay),
                 $"recovered '{state}' instead of '{_completed}' or '{_underWay}'");
@@ -111,7 +112,8 @@ public sealed class EngineCrashTests
         private void Step(int step)
         {
             for (var i = 0; i < 5; i++) writes.Apply(_range!, _range!.Revision.Value + 1);
-            if (step % 3 == 0 && _range!.Revision.Value > 20) _range.Compact(new Revision(_range.Revision.Value - 20));
+            if (step % 3 == 0 && _range!.Revision.Value > 20) _range.Compact(new Revision(_range.Revision.Value - 10));
+            for (var i = 0; i < 4; i++) _store!.CompactionBacklog.FreeStep();
             if (step % 2 == 0) Checkpoint();
             if (step % 5 == 0) _store!.Reclaim();
             if (step % 11 == 0) Install();

@@ -22,7 +22,7 @@ public sealed class KeyIndexTests
             var key = $"key-{random.Next(Keys)}";
             var isTombstone = random.Next(4) == 0;
             var length = isTombstone ? 0 : random.Next(100);
-            var place = index.Find(Encoding.UTF8.GetBytes(key));
+            var place = ResidentKeys.PlaceOf(index, Encoding.UTF8.GetBytes(key));
             index.Add(Encoding.UTF8.GetBytes(key), place,
                 new VersionSlot
                 {
@@ -54,16 +54,17 @@ public sealed class KeyIndexTests
             var name = Encoding.UTF8.GetBytes(key.Key);
             for (var i = 0; i < history.Length; i++)
             {
-                Assert.Equal(i >= first,
-                    index.Contains(name, new Revision(history[i].Revision), 0, 0, new Revision(dropped)));
+                Assert.Equal(i >= first, KeyPresence.Found
+                    == index.FindRecord(name, new Revision(history[i].Revision), 0, 0, new Revision(dropped)));
                 if (i < first) continue;
                 versions++;
                 bytes += StoredRecord.BytesOf(name.Length, history[i].Length);
-                Assert.True(index.TryFind(name, new Revision(Math.Max(history[i].Revision, dropped)), out var found));
+                Assert.Equal(KeyPresence.Found, index.Find(name, KeyHash.Of(name),
+                    new Revision(Math.Max(history[i].Revision, dropped)), out var found));
                 Assert.Equal(history[i].Revision, found.Modified);
             }
             if (first < history.Length) keys++;
         }
-        Assert.Equal((versions, keys, bytes), (index.Versions, index.Count, index.RecordBytes));
+        Assert.Equal((versions, keys, bytes), ResidentKeys.CountsOf(index));
     }
 }

@@ -11,7 +11,7 @@ internal sealed class StoreTwins : IDisposable
     private readonly FaultyFileSystem? _faulty;
     private readonly MemoryFileSystem? _memory;
 
-    public StoreTwins(string kind, long memoryBytes = 1 << 20)
+    public StoreTwins(string kind, long memoryBytes = 1 << 20, IndexBudget? index = null)
     {
         if (kind == "faster")
         {
@@ -23,14 +23,14 @@ internal sealed class StoreTwins : IDisposable
                     new FasterOptions
                     {
                         MemoryBytes = memoryBytes, PageBytes = 64 << 10, SegmentBytes = 1 << 20, HashBuckets = 1024,
-                        ReserveBytes = 1,
+                        ReserveBytes = 1, Index = index,
                     });
         }
         else
         {
             Directory = "/group";
             FileSystem = _memory = new MemoryFileSystem();
-            Factory = new MemoryRecordStoreFactory(FileSystem);
+            Factory = new MemoryRecordStoreFactory(FileSystem, index);
         }
     }
 

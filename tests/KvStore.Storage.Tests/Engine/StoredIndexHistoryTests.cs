@@ -74,7 +74,7 @@ public sealed class StoredIndexHistoryTests
         using var snapshot = range.Snapshot();
         return
         [
-            $"{range.Revision.Value} {range.Keys} {range.Bytes} {range.Index.RecordBytes}",
+            $"{range.Revision.Value} {range.Keys} {range.Bytes} {range.RecordBytes}",
             .. snapshot.Scan(default, default, ScanOrder.Ascending, ScanContent.KeysOnly).Select(entry =>
                 $"{Convert.ToHexString(entry.Key.Span)} {entry.Create.Value} {entry.Modified.Value} {entry.Version}"),
         ];

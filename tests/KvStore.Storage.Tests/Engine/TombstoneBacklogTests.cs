@@ -46,7 +46,7 @@ public sealed class TombstoneBacklogTests
             GroupStoreTests.Put(range, TextOf(Keys - 1), "again", 3);
             range.Compact(range.Revision);
             while (!store.CompactionBacklog.IsEmpty) store.CompactionBacklog.FreeStep();
-            Assert.Equal((2, false), (range.Index.Count, store.TombstoneBacklog.IsEmpty));
+            Assert.Equal((2, false), (range.Index.Tables.Entries.Count, store.TombstoneBacklog.IsEmpty));
             GroupStoreTests.Checkpoint(store, "");
         }
 

@@ -8,13 +8,16 @@ internal sealed class IndexPage
     private byte[] _keys = new byte[Leaf.Capacity * 16];
 
     /// <summary>A read in key order also returns the tombstones after this revision. By default, none.</summary>
-    public ulong TombstonesAfter { get; init; } = ulong.MaxValue;
+    public ulong TombstonesAfter { get; set; } = ulong.MaxValue;
 
     public int Count { get; private set; }
     public bool IsFull => Count == Leaf.Capacity;
 
     public ref readonly VersionSlot this[int i] => ref _versions[i];
     public ReadOnlySpan<byte> Key(int i) => _keys.AsSpan(StartOf(i).._ends[i]);
+
+    /// <summary>Whether a read in key order returns this version.</summary>
+    public bool Takes(in VersionSlot version) => !version.IsTombstone || version.Modified > TombstonesAfter;
 
     public void Clear() => Count = 0;
 

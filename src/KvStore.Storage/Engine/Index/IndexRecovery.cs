@@ -1,27 +1,32 @@
 using System.Runtime.InteropServices;
+using KvStore.Storage.Engine.Index.Paging;
 
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// Builds an index from records in any order, with repetitions (reclaim leaves copies behind): of what is at or before
-/// the compaction revision only each key's newest record is held, so that garbage takes no memory.
+/// Builds an index from records in any order, with repetitions (reclaim leaves copies behind). Of the records at or
+/// before the compaction revision, only each key's newest one is kept, so that garbage takes no memory.
 /// </summary>
-internal sealed class IndexRecovery(Revision compacted)
+/// <param name="saved">The pages of the checkpoint. The records that they reflect are ignored.</param>
+/// <param name="spill">Takes kept versions that exceed their share of memory. Null keeps them all in memory.</param>
+internal sealed class IndexRecovery(IndexSpace space, RangeDescription range, PagedKeys? saved, PageRebuild? spill)
 {
     /// <summary>
     /// So many keys before its turn a key is fetched: they come in an order that memory does not have.
     /// </summary>
     private const int FetchedAhead = 8;
 
-    private readonly IndexTables _tables = new();
+    private readonly IndexTables _tables = space.NewTables();
     /// <summary>Slots of versions after the compaction revision, in the order of arrival.</summary>
     private readonly List<int> _arrived = [];
     private readonly HashSet<int> _unordered = [];
-    /// <summary>Keys that have a version.</summary>
-    private readonly List<int> _found = [];
+    /// <summary>Slots of <see cref="_arrived"/> that have proved to be repetitions.</summary>
+    private readonly List<int> _copies = [];
 
     public void Add(ReadOnlySpan<byte> key, in VersionSlot version)
     {
+        if (saved is not null && version.Modified <= saved.Settled.Value && key.Length <= _tables.PagedKeyBytesMax)
+            return;
         ulong hash = KeyHash.Of(key);
         int entry = _tables.Find(key, hash);
         if (entry == 0)
@@ -29,28 +34,33 @@ internal sealed class IndexRecovery(Revision compacted)
             entry = _tables.NewEntry(key);
             _tables.Map.Add(hash, entry);
         }
-        if (version.Modified <= compacted.Value) Keep(entry, version);
+        if (version.Modified <= range.CompactRevision.Value) Keep(entry, version);
         else Push(entry, version);
     }
 
-    public KeyIndex Finish()
+    public RangeIndex Finish()
     {
-        var chain = new List<int>();
-        for (int entry = 1, last = _tables.Entries.Count; entry <= last; entry++) FinishEntry(entry, chain);
-        FillTree();
+        var paged = saved ?? spill?.Finish(_tables);
+        foreach (var partition in paged?.Partitions ?? []) _tables.CountPaged(partition.Keys, partition.Bytes);
+        FinishEntries(paged);
         _arrived.RemoveAll(slot => _tables.Versions[slot].Owner == 0);
+        _copies.ForEach(_tables.Versions.Free);
         var slots = CollectionsMarshal.AsSpan(_arrived);
         if (!IsOrdered(slots)) slots.Sort(Compare);
         foreach (int slot in slots) _tables.Journal.Add(slot);
-        return new KeyIndex(_tables);
+        var resident = new KeyIndex(_tables) { KeepsTombstones = paged is not null };
+        resident.Drop(range.CompactRevision);
+        return new RangeIndex(space, new KeyBounds(range.Start, range.End), resident, paged);
     }
 
     private void Keep(int entry, in VersionSlot version)
     {
         int kept = _tables.Entries[entry].Oldest;
-        if (kept == 0) _tables.Entries[entry].Oldest = kept = _tables.Versions.Allocate();
+        bool isFirst = kept == 0;
+        if (isFirst) _tables.Entries[entry].Oldest = kept = _tables.Versions.Allocate();
         else if (!version.IsAfter(_tables.Versions[kept])) return;
         _tables.Versions[kept] = version;
+        if (isFirst) spill?.Add(_tables, entry);
     }
 
     private void Push(int entry, VersionSlot version)
@@ -65,42 +75,21 @@ internal sealed class IndexRecovery(Revision compacted)
         _arrived.Add(slot);
     }
 
-    private void FinishEntry(int entry, List<int> chain)
-    {
-        chain.Clear();
-        for (int slot = _tables.Entries[entry].Newest; slot != 0; slot = _tables.Versions[slot].Older) chain.Add(slot);
-        if (_unordered.Contains(entry)) chain.Sort((a, b) => Compare(b, a));
-        int kept = _tables.Entries[entry].Oldest;
-        _tables.Entries[entry].Newest = 0;
-        _tables.Entries[entry].Oldest = 0;
-        if (kept != 0)
-        {
-            if (_tables.Versions[kept].IsTombstone) _tables.Versions.Free(kept);
-            else _tables.Link(entry, kept);
-        }
-        for (int i = chain.Count - 1; i >= 0; i--)
-        {
-            int newest = _tables.Entries[entry].Newest;
-            if (newest == 0 || _tables.Versions[chain[i]].IsAfter(_tables.Versions[newest]))
-                _tables.Link(entry, chain[i]);
-            else Forget(chain[i]);
-        }
-        if (_tables.Entries[entry].Newest != 0)
-        {
-            _found.Add(entry);
-            return;
-        }
-        _tables.Map.Remove(KeyHash.Of(_tables.KeyOf(entry)), entry);
-        _tables.Free(entry);
-    }
-
     /// <summary>
-    /// In key order, so that each key is added beside the one before it: in the order of arrival, each would wait for
-    /// memory several times.
+    /// In key order, so that each key is added to the tree, and looked up in the pages, beside the one before it. In
+    /// the order of arrival, each would wait for memory several times.
     /// </summary>
-    private void FillTree()
+    private void FinishEntries(PagedKeys? paged)
     {
-        var entries = CollectionsMarshal.AsSpan(_found);
+        List<int> found = new(_tables.Entries.Count), chain = [];
+        for (int entry = 1; entry < _tables.Entries.End; entry++)
+        {
+            var (newest, kept) = (_tables.Entries[entry].Newest, _tables.Entries[entry].Oldest);
+            if (newest == 0 && kept == 0) continue;
+            if (paged is null && newest == 0 && _tables.Versions[kept].IsTombstone) FinishEntry(entry, null, chain);
+            else found.Add(entry);
+        }
+        var entries = CollectionsMarshal.AsSpan(found);
         EntrySort.Sort(_tables, entries);
         for (int i = 0; i < entries.Length; i++)
         {
@@ -111,16 +100,66 @@ internal sealed class IndexRecovery(Revision compacted)
                 ref var ahead = ref _tables.Entries[entries[i + FetchedAhead]];
                 _tables.Keys.Fetch(ahead.Key);
                 CacheLine.Fetch(ref _tables.Versions[ahead.Newest]);
+                CacheLine.Fetch(ref _tables.Versions[ahead.Oldest]);
             }
-            _tables.Tree.Add(_tables.KeyOf(entries[i]), entries[i], _tables.NewestOf(entries[i]));
+            FinishEntry(entries[i], paged, chain);
         }
+    }
+
+    private void FinishEntry(int entry, PagedKeys? paged, List<int> chain)
+    {
+        chain.Clear();
+        for (int slot = _tables.Entries[entry].Newest; slot != 0; slot = _tables.Versions[slot].Older) chain.Add(slot);
+        if (_unordered.Contains(entry)) SortNewestFirst(chain);
+        int oldest = ChooseOldest(entry, paged, hasHistory: chain.Count > 0);
+        (_tables.Entries[entry].Newest, _tables.Entries[entry].Oldest) = (0, 0);
+        if (oldest != 0) _tables.Link(entry, oldest);
+        for (int i = chain.Count - 1; i >= 0; i--)
+        {
+            int newest = _tables.Entries[entry].Newest;
+            if (newest == 0 || _tables.Versions[chain[i]].IsAfter(_tables.Versions[newest]))
+                _tables.Link(entry, chain[i]);
+            else Forget(chain[i]);
+        }
+        if (_tables.Entries[entry].Newest == 0)
+        {
+            _tables.Map.Remove(KeyHash.Of(_tables.KeyOf(entry)), entry);
+            _tables.Free(entry);
+            return;
+        }
+        if (chain.Count == 0) _tables.MarkSettled(entry);
+        _tables.Tree.Add(_tables.KeyOf(entry), entry, _tables.NewestOf(entry));
+    }
+
+    /// <summary>Returns the slot of the key's version at the compaction revision, or 0 if memory needs none.</summary>
+    private int ChooseOldest(int entry, PagedKeys? paged, bool hasHistory)
+    {
+        var key = _tables.KeyOf(entry);
+        int kept = _tables.Entries[entry].Oldest;
+        if (paged is null
+            || paged.Find(key, KeyHash.Of(key), DiskAccess.Wait, out var stored, out _) != PagedLookup.Found)
+        {
+            if (kept == 0 || !_tables.Versions[kept].IsTombstone) return kept;
+        }
+        // A newer tombstone stays too, because it hides the paged version.
+        else if (kept != 0 && _tables.Versions[kept].IsAfter(stored)) return kept;
+        else if (hasHistory)
+        {
+            if (kept == 0) kept = _tables.Versions.Allocate();
+            _tables.Versions[kept] = stored;
+            return kept;
+        }
+        if (kept != 0) _tables.Versions.Free(kept);
+        return 0;
     }
 
     private void Forget(int copy)
     {
         _tables.Versions[copy].Owner = 0;
-        _tables.Versions.Free(copy);
+        _copies.Add(copy);
     }
+
+    private void SortNewestFirst(List<int> slots) => slots.Sort((a, b) => Compare(b, a));
 
     private bool IsOrdered(ReadOnlySpan<int> slots)
     {

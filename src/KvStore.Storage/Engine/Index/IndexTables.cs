@@ -8,9 +8,15 @@ namespace KvStore.Storage.Engine.Index;
 /// What the index consists of, and the steps that both its writer (<see cref="KeyIndex"/>) and its recovery
 /// (<see cref="IndexRecovery"/>) take.
 /// </summary>
-internal sealed class IndexTables : IKeySource
+internal sealed class IndexTables : IKeySource, IIndexMemory
 {
     private const uint VersionsPerMilestone = 16;
+    /// <summary>A version includes its place in the journal, and an entry its place in the map.</summary>
+    private const int BytesPerVersion = 68, BytesPerEntry = 40, BytesPerLeaf = 700;
+    /// <summary>The memory of a key with one version, without the key's bytes.</summary>
+    private const int BytesPerKey = BytesPerVersion + BytesPerEntry + 3 * BytesPerLeaf / (2 * Leaf.Capacity);
+
+    private long _keyBytes, _keyBytesPeak;
 
     public SlotArena<EntrySlot> Entries { get; } = new();
     public SlotArena<VersionSlot> Versions { get; } = new();
@@ -22,6 +28,23 @@ internal sealed class IndexTables : IKeySource
     public long LiveBytes { get; private set; }
     public long RecordBytes { get; set; }
 
+    /// <summary>Longer keys never leave memory.</summary>
+    public int PagedKeyBytesMax { get; init; }
+
+    /// <summary>The memory of all keys, counting one version each.</summary>
+    public long EntryBytes => (long)Entries.Count * BytesPerKey + _keyBytes;
+
+    /// <summary>The part of it that belongs to keys without history, which a sweep would move to pages.</summary>
+    public long SettledBytes { get; private set; }
+
+    /// <summary>Freed slots are kept for later keys, so this follows the peak.</summary>
+    public long ResidentBytes => (long)Versions.End * BytesPerVersion + (long)Entries.End * BytesPerEntry
+        + _keyBytesPeak + (long)Tree.Leaves * BytesPerLeaf;
+
+    /// <summary>Assumes that the writes in the journal have as many different keys as possible.</summary>
+    public long HistoryBytes => Journal.Count * BytesPerVersion + Math.Min(Journal.Count, Entries.Count)
+        * (BytesPerKey - BytesPerVersion + _keyBytes / Math.Max(1, Entries.Count));
+
     public IndexTables() => Tree = new KeyTree(this);
 
     public ReadOnlySpan<byte> KeyOf(int entry) => Keys[Volatile.Read(ref Entries[entry].Key)];
@@ -30,8 +53,30 @@ internal sealed class IndexTables : IKeySource
 
     public ref readonly VersionSlot NewestOf(int entry) => ref Versions[Entries[entry].Newest];
 
+    public bool IsPageable(int entry) => KeyLengthOf(entry) <= PagedKeyBytesMax;
+
+    public int SettledBytesOf(int entry) => BytesPerKey + KeyLengthOf(entry);
+
+    /// <summary>Records that an entry has only one version, and that this version is not in the journal.</summary>
+    public void MarkSettled(int entry)
+    {
+        if (!IsPageable(entry)) return;
+        Versions[Entries[entry].Newest].IsSettled = true;
+        SettledBytes += SettledBytesOf(entry);
+    }
+
+    /// <summary>Changes the counts by keys that are only in pages.</summary>
+    /// <param name="bytes">The size of those keys and their values.</param>
+    public void CountPaged(long keys, long bytes)
+    {
+        LiveKeys += keys;
+        LiveBytes += bytes;
+        RecordBytes += keys * StoredRecord.HeaderBytes + bytes;
+    }
+
     public int NewEntry(ReadOnlySpan<byte> key)
     {
+        _keyBytesPeak = Math.Max(_keyBytesPeak, _keyBytes += key.Length);
         int entry = Entries.Allocate();
         ref var slot = ref Entries[entry];
         (slot.Newest, slot.Oldest) = (0, 0);
@@ -64,6 +109,7 @@ internal sealed class IndexTables : IKeySource
         {
             ref var previous = ref Versions[older];
             Invariant.That(version.IsAfter(previous), "a key's versions are added in order");
+            UnmarkSettled(entry, ref previous);
             version.Depth = previous.Depth + 1;
             version.Jump = JumpPast(older, previous);
         }
@@ -77,13 +123,22 @@ internal sealed class IndexTables : IKeySource
         var key = KeyOf(entry);
         Tree.Remove(key, entry);
         Map.Remove(KeyHash.Of(key), entry);
-        Entries[entry].Newest = 0;
+        UnmarkSettled(entry, ref Versions[Entries[entry].Newest]);
+        Volatile.Write(ref Entries[entry].Newest, 0);
     }
 
     public void Free(int entry)
     {
+        _keyBytes -= KeyLengthOf(entry);
         Keys.Free(Entries[entry].Key);
         Entries.Free(entry);
+    }
+
+    private void UnmarkSettled(int entry, ref VersionSlot newest)
+    {
+        if (!newest.IsSettled) return;
+        newest.IsSettled = false;
+        SettledBytes -= SettledBytesOf(entry);
     }
 
     /// <summary>

@@ -17,8 +17,12 @@ internal sealed class Journal
 
     public Journal() => (_tail, _jumpStart) = (_head, (_head, 0));
 
+    /// <summary>The number of writes.</summary>
+    public long Count { get; private set; }
+
     public void Add(int slot)
     {
+        Count++;
         if (_tail.Count == Chunk.Capacity)
         {
             var next = new Chunk();
@@ -43,7 +47,11 @@ internal sealed class Journal
         return _head.Popped < _head.Count ? _head.Slots[_head.Popped] : 0;
     }
 
-    public void Pop() => _head.Popped++;
+    public void Pop()
+    {
+        _head.Popped++;
+        Count--;
+    }
 
     /// <summary>Where a reader begins.</summary>
     public Chunk First => Volatile.Read(ref _head);

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// A 64-bit hash of a key: 8 bytes at a time through a 64 × 64 → 128 bit multiplication. Not persisted, so it may
-/// change.
+/// A 64-bit hash of a key: 8 bytes at a time through a 64 × 64 → 128 bit multiplication. The filters of saved
+/// pages depend on it, so a change needs a new format of <see cref="Paging.PageCatalog"/>.
 /// </summary>
 internal static class KeyHash
 {

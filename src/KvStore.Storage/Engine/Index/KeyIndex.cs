@@ -5,8 +5,8 @@ using KvStore.Storage.Engine.Index.Arena;
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>
-/// Key → versions, of one range. The apply thread writes; readers take no locks and write nothing shared. A reader
-/// passes the revision that it reads at, and every later write is invisible to it, so a consistent view costs nothing.
+/// The keys in memory and their versions. The apply thread writes; readers take no locks and write nothing shared.
+/// A reader passes its revision, and every later write is invisible to it, so a consistent view costs nothing.
 /// </summary>
 /// <remarks>
 /// Slots that <see cref="Drop"/> frees may be used again at once. A reader that was following one notices: it compares
@@ -16,6 +16,9 @@ namespace KvStore.Storage.Engine.Index;
 /// </remarks>
 internal sealed class KeyIndex
 {
+    /// <summary>A read at this revision returns the oldest version of each key.</summary>
+    public static readonly Revision Oldest = new(ulong.MaxValue);
+
     private readonly IndexTables _tables;
     private readonly List<int> _freedVersions = [];
     private readonly List<int> _freedEntries = [];
@@ -34,21 +37,17 @@ internal sealed class KeyIndex
 
     public KeyIndex(IndexTables tables) => _tables = tables;
 
-    /// <summary>Keys that have at least one version, tombstones included.</summary>
-    public int Count => _tables.Entries.Count;
-    public int Versions => _tables.Versions.Count;
-    /// <summary>Keys whose newest version is no tombstone, and the bytes of these keys and values.</summary>
-    public long LiveKeys => _tables.LiveKeys;
-    public long LiveBytes => _tables.LiveBytes;
-    /// <summary>What all records of the index take in the store.</summary>
-    public long RecordBytes => _tables.RecordBytes;
+    /// <summary>The revision up to which <see cref="Drop"/> has dropped everything.</summary>
+    public Revision DroppedThrough { get; private set; }
+
+    /// <summary>Set once the range has pages. A tombstone then hides a paged key until a sweep has stored it.</summary>
+    public bool KeepsTombstones { get; set; }
 
     /// <summary>Whether keys that <see cref="Clip"/> has hidden still take memory.</summary>
     public bool HasHiddenKeys => _hasHiddenKeys;
 
     // ---- the writer ----
 
-    /// <summary>For <see cref="KeyPrefetcher"/>, which changes nothing.</summary>
     public IndexTables Tables => _tables;
 
     /// <summary>
@@ -102,13 +101,6 @@ internal sealed class KeyIndex
                 yield return entries[i];
             }
         }
-    }
-
-    /// <summary>Where a key is, or would be added. Good until the index changes.</summary>
-    public KeyPlace Find(ReadOnlySpan<byte> key)
-    {
-        ulong hash = KeyHash.Of(key);
-        return new KeyPlace(hash, _tables.Find(key, hash));
     }
 
     /// <summary>
@@ -221,9 +213,25 @@ internal sealed class KeyIndex
         _tombstones.Clear();
         Reuse();
         if (slot != 0 && _tables.Versions[slot].Modified <= through.Value)
-            return new Revision(_tables.Versions[slot].Modified - 1);
-        if (_tables.Tree.IsSparse) _tables.Tree.Rebuild();
+            through = new Revision(_tables.Versions[slot].Modified - 1);
+        else if (_tables.Tree.IsSparse) _tables.Tree.Rebuild();
+        if (through > DroppedThrough) DroppedThrough = through;
         return through;
+    }
+
+    /// <summary>The pages now have the oldest version of these entries. Those with no other leave memory.</summary>
+    public void Settle(List<int> entries)
+    {
+        foreach (int entry in entries)
+        {
+            int oldest = _tables.Entries[entry].Oldest;
+            _tables.Versions[oldest].IsPaged = true;
+            if (oldest != _tables.Entries[entry].Newest) continue;
+            if (_tables.Versions[oldest].IsTombstone) FreeVersion(oldest);
+            else _freedVersions.Add(oldest);
+            RemoveEntry(entry);
+        }
+        Reuse();
     }
 
     /// <summary>
@@ -240,7 +248,8 @@ internal sealed class KeyIndex
             FreeVersion(superseded);
             Volatile.Write(ref _tables.Entries[version.Owner].Oldest, slot);
         }
-        if (version.IsTombstone) _tombstones.Add(slot);
+        if (_tables.Entries[version.Owner].Newest == slot) _tables.MarkSettled(version.Owner);
+        if (version.IsTombstone && !(KeepsTombstones && _tables.IsPageable(version.Owner))) _tombstones.Add(slot);
     }
 
     private void DropIfOldest(int tombstone)
@@ -288,17 +297,17 @@ internal sealed class KeyIndex
     // ---- any thread ----
 
     /// <summary>The version that is visible at a revision, tombstone or not.</summary>
-    public bool TryFind(ReadOnlySpan<byte> key, Revision at, out VersionSlot version)
+    public KeyPresence Find(ReadOnlySpan<byte> key, ulong hash, Revision at, out VersionSlot version)
     {
         version = default;
-        if (_bounds is { } bounds && !bounds.Value.Contains(key)) return false;
-        ulong hash = KeyHash.Of(key);
+        if (_bounds is { } bounds && !bounds.Value.Contains(key)) return KeyPresence.NoVersion;
         while (true)
         {
             int reuses = Volatile.Read(ref _reuses);
-            int entry = _tables.Find(key, hash), slot = entry == 0 ? 0 : _tables.FindVersion(entry, at.Value, out _);
+            int entry = _tables.Find(key, hash), slot = entry == 0 ? 0 : VersionAt(entry, at);
             version = slot == 0 ? default : _tables.Versions[slot];
-            if (StillAt(reuses)) return slot != 0;
+            var presence = PresenceOf(entry, slot != 0);
+            if (StillAt(reuses)) return presence;
         }
     }
 
@@ -307,21 +316,20 @@ internal sealed class KeyIndex
     /// there a key has at most its oldest version, and no search must aim there: jumps would lead it through slots that
     /// were freed.
     /// </summary>
-    public bool Contains(ReadOnlySpan<byte> key, Revision revision, uint sub, int lineage, Revision dropped)
+    public KeyPresence FindRecord(ReadOnlySpan<byte> key, Revision revision, uint sub, int lineage, Revision dropped)
     {
         ulong hash = KeyHash.Of(key);
         while (true)
         {
             int reuses = Volatile.Read(ref _reuses);
             int entry = _tables.Find(key, hash);
-            int slot = entry == 0 ? 0
-                : revision <= dropped ? Volatile.Read(ref _tables.Entries[entry].Oldest)
-                    : _tables.FindVersion(entry, revision.Value, out _);
+            int slot = entry == 0 ? 0 : VersionAt(entry, revision <= dropped ? Oldest : revision);
             bool isFound = false;
             for (; slot != 0 && _tables.Versions[slot].Modified == revision.Value && !isFound;
                  slot = _tables.Versions[slot].Older)
                 isFound = _tables.Versions[slot].Sub == sub && _tables.Versions[slot].Lineage == lineage;
-            if (StillAt(reuses)) return isFound;
+            var presence = PresenceOf(entry, isFound);
+            if (StillAt(reuses)) return presence;
         }
     }
 
@@ -350,7 +358,7 @@ internal sealed class KeyIndex
             for (int i = 0; i < count && !isPastEnd; i++)
             {
                 isPastEnd = end.Length > 0 && _tables.KeyOf(entries[i]).SequenceCompareTo(end) >= 0;
-                if (!isPastEnd) AddVisible(entries[i], at.Value, page);
+                if (!isPastEnd) AddVisible(entries[i], at, page);
             }
             if (!StillAt(reuses)) continue;
             if (isPastEnd || next is null) return null;
@@ -382,7 +390,7 @@ internal sealed class KeyIndex
             for (int i = count - 1; i >= 0 && !isPastStart; i--)
             {
                 isPastStart = _tables.KeyOf(entries[i]).SequenceCompareTo(start) < 0;
-                if (!isPastStart) AddVisible(entries[i], at.Value, page);
+                if (!isPastStart) AddVisible(entries[i], at, page);
             }
             if (!StillAt(reuses)) continue;
             if (isPastStart || next is null) return null;
@@ -403,7 +411,7 @@ internal sealed class KeyIndex
         {
             int reuses = Volatile.Read(ref _reuses);
             page.Clear();
-            var next = ReadJournalOnce(place, after.Value, through.Value, page);
+            var next = place.Read(_tables, _bounds?.Value, after.Value, through.Value, page);
             if (!StillAt(reuses)) continue;
             place = next;
             return page.IsFull;
@@ -412,44 +420,19 @@ internal sealed class KeyIndex
 
     public JournalPlace JournalStart => new(_tables.Journal.First, 0);
 
-    private JournalPlace ReadJournalOnce(JournalPlace place, ulong after, ulong through, IndexPage page)
+    private void AddVisible(int entry, Revision at, IndexPage page)
     {
-        var (chunk, at) = place;
-        var bounds = _bounds;
-        at = Math.Max(at, chunk.Popped);
-        while (true)
-        {
-            int count = chunk.Count;
-            if (chunk.Far is { } far && _tables.Versions[far.Slots[0]].Modified <= after)
-            {
-                (chunk, at) = (far, far.Popped);
-                continue;
-            }
-            if (count == Journal.Chunk.Capacity && at < count
-                && _tables.Versions[chunk.Slots[count - 1]].Modified <= after)
-                at = count;
-            for (; at < count && !page.IsFull; at++)
-            {
-                int slot = chunk.Slots[at];
-                ulong modified = _tables.Versions[slot].Modified;
-                if (modified > through) return new JournalPlace(chunk, at);
-                if (modified <= after || _tables.Versions[slot].Owner is not (not 0 and var owner)) continue;
-                var key = _tables.KeyOf(owner);
-                if (bounds is null || bounds.Value.Contains(key)) page.Add(_tables.Versions[slot], key);
-            }
-            if (page.IsFull || count < Journal.Chunk.Capacity || chunk.Next is not { } next)
-                return new JournalPlace(chunk, at);
-            (chunk, at) = (next, next.Popped);
-        }
+        int slot = VersionAt(entry, at);
+        if (slot != 0 && page.Takes(_tables.Versions[slot])) page.Add(_tables.Versions[slot], _tables.KeyOf(entry));
     }
 
-    private void AddVisible(int entry, ulong at, IndexPage page)
-    {
-        int slot = _tables.FindVersion(entry, at, out _);
-        if (slot == 0) return;
-        ref var version = ref _tables.Versions[slot];
-        if (!version.IsTombstone || version.Modified > page.TombstonesAfter) page.Add(version, _tables.KeyOf(entry));
-    }
+    private int VersionAt(int entry, Revision at) =>
+        at == Oldest ? Volatile.Read(ref _tables.Entries[entry].Oldest) : _tables.FindVersion(entry, at.Value, out _);
+
+    /// <summary>An entry that has just left the index has no newest version, even before its slot is reused.</summary>
+    private KeyPresence PresenceOf(int entry, bool isFound) => isFound ? KeyPresence.Found
+        : entry == 0 || Volatile.Read(ref _tables.Entries[entry].Newest) == 0 ? KeyPresence.NoEntry
+        : KeyPresence.NoVersion;
 
     private bool StillAt(int reuses)
     {
@@ -457,9 +440,3 @@ internal sealed class KeyIndex
         return _reuses == reuses;
     }
 }
-
-/// <summary>Where a key is in the index; entry 0: nowhere yet.</summary>
-internal readonly record struct KeyPlace(ulong Hash, int Entry);
-
-/// <summary>A reader's place in the journal.</summary>
-internal readonly record struct JournalPlace(Journal.Chunk Chunk, int At);

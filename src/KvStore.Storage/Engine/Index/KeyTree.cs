@@ -17,9 +17,13 @@ internal sealed class KeyTree(IKeySource keys)
     private Leaf? _recent;
 
     public int Count => _count;
+    public int Leaves => _leaves;
 
     /// <summary>Less than an eighth of the leaf slots are used, and there are enough of them to care.</summary>
     public bool IsSparse => _leaves > 16 && (long)_count * 8 < (long)_leaves * Leaf.Capacity;
+
+    /// <summary>The same with a third of the slots.</summary>
+    public bool IsThin => _leaves > 16 && (long)_count * 3 < (long)_leaves * Leaf.Capacity;
 
     // ---- writer ----
 

@@ -6,6 +6,8 @@ namespace KvStore.Storage.Engine.Index;
 [StructLayout(LayoutKind.Sequential)]
 internal struct VersionSlot
 {
+    public const uint TombstoneFlag = 0x8000_0000;
+
     public ulong Modified;
     public ulong Create;
     public ulong Version;
@@ -27,10 +29,14 @@ internal struct VersionSlot
     public uint Depth;
     /// <summary>Whether <see cref="LeaseOrDeadline"/> is a deadline.</summary>
     public bool HasDeadline;
+    /// <summary>Whether the range's pages have this version too.</summary>
+    public bool IsPaged;
+    /// <summary>Whether it is counted in <see cref="IndexTables.SettledBytes"/>.</summary>
+    public bool IsSettled;
 
     public readonly ulong Lease => HasDeadline ? 0 : LeaseOrDeadline;
     public readonly ulong Deadline => HasDeadline ? LeaseOrDeadline : 0;
-    public readonly bool IsTombstone => (LengthAndFlag & 0x8000_0000) != 0;
+    public readonly bool IsTombstone => (LengthAndFlag & TombstoneFlag) != 0;
     public readonly int ValueLength => (int)(LengthAndFlag & 0x7FFF_FFFF);
     public readonly bool IsAfter(in VersionSlot other) =>
         Modified != other.Modified ? Modified > other.Modified : Sub > other.Sub;
@@ -41,7 +47,7 @@ internal struct VersionSlot
     {
         Modified = id.Revision.Value, Create = record.Create, Version = record.Version,
         LeaseOrDeadline = record.LeaseOrDeadline, HasDeadline = record.HasDeadline, Sub = id.Sub,
-        LengthAndFlag = (uint)record.ValueLength | (record.IsTombstone ? 0x8000_0000 : 0), Lineage = lineage,
+        LengthAndFlag = (uint)record.ValueLength | (record.IsTombstone ? TombstoneFlag : 0), Lineage = lineage,
     };
 }
 

@@ -18,10 +18,16 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
     public long OldestFileEnd => log.OldestFileEnd;
     public long LogEnd => log.LogEnd;
     public long LogBytes => log.LogBytes;
+    public long IndexBytes => log.IndexBytes;
+    public bool HasRebuiltIndex => log.HasRebuiltIndex;
     public IReadOnlyList<(RecordId Id, byte[] Key)> SkippedRecords => _skipped;
 
-    public void ScanRecovered(RecordScan onRecord)
+    public void ScanRecovered(RecordScan onRecord) => ScanRecovered(onRecord, static (_, _, _) => false);
+
+    /// <summary>No piece is skipped, because the caller does not know the stays of pieces.</summary>
+    public void ScanRecovered(RecordScan onRecord, CanSkip canSkip)
     {
+        _skipped.Clear();
         var heads = new HeadAssembler();
         log.ScanRecovered((in RecordId id, in RecordHead record) =>
         {
@@ -31,7 +37,7 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
                 {
                     ValueLength = (int)record.Version - head.Length,
                 });
-        });
+        }, canSkip);
         foreach (var (id, key) in log.SkippedRecords)
         {
             if (RecordPieces.NumberOf(id) == 0) _skipped.Add((id, key));
@@ -91,6 +97,9 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
 
     public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action<Exception?> completed) =>
         log.BeginCheckpoint(state, completed);
+
+    public bool BeginCheckpoint(ReadOnlyMemory<byte> state, Action syncFiles, Action<Exception?> completed) =>
+        log.BeginCheckpoint(state, syncFiles, completed);
 
     public bool Reclaim(long until, long liveBytes, IsLive isLive) => log.Reclaim(until, liveBytes, ForPass(isLive));
 

@@ -34,6 +34,9 @@ internal sealed unsafe class SlotArena<T> where T : unmanaged
     /// <summary>Slots in use.</summary>
     public int Count => _next - 1 - _free.Count;
 
+    /// <summary>The number behind the greatest slot that was ever in use.</summary>
+    public int End => _next;
+
     public ref T this[int slot] =>
         ref Unsafe.AsRef<T>((T*)Volatile.Read(ref _chunks)[slot >> ChunkBits] + (slot & ChunkMask));
 

@@ -36,6 +36,9 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
     /// <summary>Whether a block has been written since the start.</summary>
     public bool HasNewBlocks { get; private set; }
 
+    /// <summary>Whether <see cref="Read"/> has found a block missing or corrupt.</summary>
+    public bool HasRebuiltBlocks { get; private set; }
+
     /// <summary>Reads the catalog of the recovered checkpoint, if it has an intact one.</summary>
     public void Load(string checkpoint)
     {
@@ -61,12 +64,15 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
     public bool Contradicts(long page, ReadOnlySpan<byte> block) => Find(page) is { } known && !known.Matches(block);
 
     /// <summary>Visits the records of the pages [first, end) in order, and rebuilds the blocks it cannot use.</summary>
-    public void Read(long first, long end, PageIndexer rebuild, IndexBlockReader.Visitor visit)
+    /// <param name="isWanted">Chooses the pages to visit. Null chooses all.</param>
+    public void Read(long first, long end, PageIndexer rebuild, IndexBlockReader.Visitor visit,
+        Predicate<long>? isWanted = null)
     {
         using var buffer = new ReadBuffer();
         var rebuilt = 0;
         for (var page = first; page < end; page++)
         {
+            if (isWanted?.Invoke(page) == false) continue;
             if (TryRead(page, buffer, out var stored) is not { } problem)
             {
                 new IndexBlockReader(stored).VisitAll(page, visit);
@@ -74,6 +80,7 @@ internal sealed class StoredIndex(IFileSystem fileSystem, string directory, long
             }
 
             if (rebuilt++ == 0) StoreLog.RebuildingIndex(logger, directory, problem);
+            HasRebuiltBlocks = true;
             using var block = new IndexBlockWriter();
             rebuild(page, block);
             Add(page, block.Block);

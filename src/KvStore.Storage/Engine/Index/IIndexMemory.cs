@@ -1,0 +1,11 @@
+namespace KvStore.Storage.Engine.Index;
+
+/// <summary>Memory that counts against an <see cref="IndexBudget"/>. Any thread may read these estimates.</summary>
+internal interface IIndexMemory
+{
+    /// <summary>The memory that cannot be evicted.</summary>
+    long ResidentBytes { get; }
+
+    /// <summary>The part of it that only a compaction can free.</summary>
+    long HistoryBytes { get; }
+}

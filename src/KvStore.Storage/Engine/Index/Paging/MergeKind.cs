@@ -1,0 +1,11 @@
+namespace KvStore.Storage.Engine.Index.Paging;
+
+internal enum MergeKind
+{
+    /// <summary>Merges the smaller runs. If that includes the oldest run, tombstones are dropped.</summary>
+    Tiered,
+    /// <summary>The same, but keeps all tombstones, because a later batch may bring older versions.</summary>
+    Unordered,
+    /// <summary>Merges all runs, and drops the tombstones.</summary>
+    Whole,
+}

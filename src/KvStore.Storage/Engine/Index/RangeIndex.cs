@@ -1,0 +1,226 @@
+using KvStore.Storage.Engine.Index.Paging;
+
+namespace KvStore.Storage.Engine.Index;
+
+/// <summary>
+/// The index of one range (docs/internals/decisions/paged-index.md). Keys with history are in memory, in a
+/// <see cref="KeyIndex"/>. Once many keys have none, an <see cref="IndexSweep"/> moves them to <see cref="PagedKeys"/>,
+/// and a write brings a key back. If memory has a key, it has all of the key's versions. One writer; readers take no
+/// locks. Every method that looks for keys can wait for the disk and throw <see cref="RecordDamagedException"/>.
+/// </summary>
+/// <remarks>
+/// A key is stored in the pages before it leaves memory, so a reader looks in memory first. If the pages then have a
+/// version that is newer than its revision, that revision has been compacted meanwhile, which the caller checks.
+/// </remarks>
+internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex resident, PagedKeys? loaded)
+{
+    /// <summary>The writer reads at this revision, which includes its unpublished writes.</summary>
+    public static readonly Revision Newest = new(EmptySubtrees.Never - 1);
+
+    /// <summary>
+    /// A sweep is due when this part of the keys in memory could leave it. It then looks at twice as many keys per
+    /// write, so it ends before the next one is due.
+    /// </summary>
+    private const int SettledShare = 10;
+    private const int WritesPerRebalance = 4096;
+
+    private KeyBounds _bounds = bounds;
+    /// <summary>Null until the first sweep, so small ranges pay nothing for paging.</summary>
+    private volatile PagedKeys? _paged = loaded;
+    private IndexSweep? _sweep;
+    private long _writes, _writesAtStep;
+
+    public KeyIndex Resident => resident;
+    public PagedKeys? Paged => _paged;
+    public IndexBudget Budget { get; } = space.Budget;
+
+    /// <summary>The counts of the whole range are kept here, including those of its paged keys.</summary>
+    public IndexTables Tables { get; } = resident.Tables;
+
+    /// <summary>Whether a lookup could have to wait for the disk.</summary>
+    public bool MayReadDisk => _paged is not null && Budget.HasPagesOnDisk;
+
+    // ---- the writer ----
+
+    /// <summary>Whether <see cref="Sweep"/> has work to do.</summary>
+    public bool IsSweepDue => _sweep is not null
+        || (Tables.SettledBytes >= Math.Max(Budget.SettledBytesMax, Tables.EntryBytes / SettledShare)
+            && resident.DroppedThrough > (_paged?.Settled ?? Revision.Zero));
+
+    /// <summary>Takes the next step of a sweep that is due.</summary>
+    /// <returns>Whether another step should follow. False also if the pages cannot be written at the moment.</returns>
+    public bool Sweep()
+    {
+        if (_sweep is null)
+        {
+            resident.KeepsTombstones = true;
+            (_sweep, _writesAtStep) = (new IndexSweep(resident, _paged ??= space.NewPages(_bounds)), _writes);
+        }
+        bool canWrite = _sweep.TryContinue(2 * SettledShare * (_writes - _writesAtStep));
+        _writesAtStep = _writes;
+        if (_sweep.IsDone) _sweep = null;
+        Budget.Rebalance();
+        return canWrite && IsSweepDue;
+    }
+
+    /// <inheritdoc cref="KeyIndex.Drop"/>
+    public Revision Drop(Revision through, long writesMax = long.MaxValue)
+    {
+        var dropped = resident.Drop(through, writesMax);
+        Budget.Rebalance();
+        return dropped;
+    }
+
+    /// <inheritdoc cref="KeyIndex.Clip"/>
+    public void Clip(KeyBounds kept)
+    {
+        resident.Clip(_bounds = kept);
+        _paged?.Clip(kept, Tables);
+    }
+
+    public KeyPlace Find(ReadOnlySpan<byte> key)
+    {
+        ulong hash = KeyHash.Of(key);
+        int entry = Tables.Find(key, hash);
+        if (entry != 0 || _paged is not { } paged) return new KeyPlace(hash, entry);
+        paged.Find(key, hash, DiskAccess.Wait, out var version, out var partition);
+        return new KeyPlace(hash, 0, partition, version);
+    }
+
+    /// <inheritdoc cref="KeyIndex.TryGetNewest"/>
+    public bool TryGetNewest(in KeyPlace place, out VersionSlot version)
+    {
+        if (place.Partition is null) return resident.TryGetNewest(place, out version);
+        version = place.Paged;
+        return true;
+    }
+
+    /// <inheritdoc cref="KeyIndex.Add"/>
+    public void Add(ReadOnlySpan<byte> key, in KeyPlace place, in VersionSlot version)
+    {
+        if (place.Partition is not { } partition) resident.Add(key, place, version);
+        else resident.Add(key, new KeyPlace(place.Hash, Load(key, place.Hash, place.Paged, partition)), version);
+        if (++_writes % WritesPerRebalance == 0) Budget.Rebalance();
+    }
+
+    /// <summary>Brings the paged keys of an interval into memory. The caller must then write each of them.</summary>
+    public void Load(KeyBounds keys)
+    {
+        if (_paged is not { } paged) return;
+        var page = new IndexPage();
+        for (byte[]? next = keys.Start.ToArray(); next is not null;)
+        {
+            next = ReadAscending(next, keys.End.Span, Newest, page);
+            for (int i = 0; i < page.Count; i++)
+            {
+                var key = page.Key(i);
+                ulong hash = KeyHash.Of(key);
+                if (Tables.Find(key, hash) == 0) Load(key, hash, page[i], paged.ViewAt(key).Partition);
+            }
+        }
+    }
+
+    /// <returns>The key's new entry, whose only version is the paged one.</returns>
+    private int Load(ReadOnlySpan<byte> key, ulong hash, in VersionSlot version, Partition partition)
+    {
+        int entry = Tables.NewEntry(key), slot = Tables.Versions.Allocate(), bytes = key.Length + version.ValueLength;
+        Tables.Versions[slot] = version;
+        Tables.Link(entry, slot);
+        Tables.CountPaged(-1, -bytes);
+        Tables.Publish(key, hash, entry);
+        partition.Keys--;
+        partition.Bytes -= bytes;
+        return entry;
+    }
+
+    // ---- any thread ----
+
+    /// <summary>The version that is visible at a revision, tombstone or not.</summary>
+    public bool TryFind(ReadOnlySpan<byte> key, Revision at, out VersionSlot version)
+    {
+        ulong hash = KeyHash.Of(key);
+        var presence = resident.Find(key, hash, at, out version);
+        if (presence != KeyPresence.NoEntry || _paged is not { } paged) return presence == KeyPresence.Found;
+        return paged.Find(key, hash, DiskAccess.Wait, out version, out _) == PagedLookup.Found
+            && version.Modified <= at.Value;
+    }
+
+    /// <summary>Whether the index holds exactly this record.</summary>
+    /// <param name="dropped">How far the index was dropped.</param>
+    public bool Contains(ReadOnlySpan<byte> key, Revision revision, uint sub, int lineage, Revision dropped)
+    {
+        var presence = resident.FindRecord(key, revision, sub, lineage, dropped);
+        if (presence != KeyPresence.NoEntry || _paged is not { } paged) return presence == KeyPresence.Found;
+        return paged.Find(key, KeyHash.Of(key), DiskAccess.Wait, out var version, out _) == PagedLookup.Found
+            && (version.Modified, version.Sub, version.Lineage) == (revision.Value, sub, lineage);
+    }
+
+    /// <summary>
+    /// Answers <see cref="Contains"/> in advance for all records up to <paramref name="dropped"/>, with one pass in key
+    /// order. Single lookups in the order of the log would read a page from the disk for each record.
+    /// </summary>
+    public RecordIdSet CollectRecords(Revision dropped)
+    {
+        var (ids, page) = (new RecordIdSet(), new IndexPage { TombstonesAfter = 0 });
+        for (byte[]? next = []; next is not null;)
+        {
+            next = ReadAscending(next, default, KeyIndex.Oldest, page);
+            for (int i = 0; i < page.Count; i++)
+                if (page[i].Modified <= dropped.Value) ids.Add(page[i]);
+        }
+        ids.Sort();
+        return ids;
+    }
+
+    /// <summary>Reads the pages that a lookup of this key needs without holding the calling thread.</summary>
+    /// <returns>Null if there is nothing to wait for.</returns>
+    public Task? CachePagesAsync(ReadOnlyMemory<byte> key)
+    {
+        if (!MayReadDisk || !Budget.ReadsInBackground) return null;
+        ulong hash = KeyHash.Of(key.Span);
+        return resident.Find(key.Span, hash, Newest, out _) == KeyPresence.NoEntry
+            && _paged!.Find(key.Span, hash, DiskAccess.CachedOnly, out _, out _) == PagedLookup.Unread
+                ? FindOnDiskThread(_paged, key, hash) : null;
+    }
+
+    /// <inheritdoc cref="KeyIndex.ReadAscending"/>
+    public byte[]? ReadAscending(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, Revision at, IndexPage page)
+    {
+        // The first sweep may begin during the read, so the pages are looked for again after it.
+        byte[]? next = _paged is null ? resident.ReadAscending(from, end, at, page) : null;
+        if (_paged is not { } paged) return next;
+        var scan = Scratch<MergedScan>.Take();
+        next = scan.ReadAscending(resident, paged, from, end, at, page);
+        Scratch<MergedScan>.Return(scan);
+        return next;
+    }
+
+    /// <inheritdoc cref="KeyIndex.ReadDescending"/>
+    public byte[]? ReadDescending(ReadOnlySpan<byte> start, byte[]? before, Revision at, IndexPage page)
+    {
+        byte[]? next = _paged is null ? resident.ReadDescending(start, before, at, page) : null;
+        if (_paged is not { } paged) return next;
+        var scan = Scratch<MergedScan>.Take();
+        next = scan.ReadDescending(resident, paged, start, before, at, page);
+        Scratch<MergedScan>.Return(scan);
+        return next;
+    }
+
+    private static Task FindOnDiskThread(PagedKeys paged, ReadOnlyMemory<byte> key, ulong hash)
+    {
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        DiskThreads.Queue(() =>
+        {
+            try
+            {
+                paged.Find(key.Span, hash, DiskAccess.Wait, out _, out _);
+                done.SetResult();
+            }
+            catch (Exception failure)
+            {
+                done.SetException(failure);
+            }
+        });
+        return done.Task;
+    }
+}

@@ -1,0 +1,42 @@
+using System.Runtime.InteropServices;
+
+namespace KvStore.Storage.Engine.Index;
+
+/// <summary>The ids of many records of one range, at 8 bytes each. It is filled, sorted, and then only read.</summary>
+internal sealed class RecordIdSet
+{
+    private const int RevisionBits = 12, RevisionShift = 64 - RevisionBits, SubShift = RevisionShift - 32;
+
+    /// <summary>By the revision's upper bits: its lower bits, the sub-revision and the lineage.</summary>
+    private readonly Dictionary<ulong, List<ulong>> _chunks = [];
+
+    public void Add(in VersionSlot version) =>
+        (CollectionsMarshal.GetValueRefOrAddDefault(_chunks, version.Modified >> RevisionBits, out _) ??= [])
+            .Add(Pack(version.Modified, version.Sub, version.Lineage));
+
+    public void Sort()
+    {
+        foreach (var chunk in _chunks.Values)
+        {
+            chunk.TrimExcess();
+            chunk.Sort();
+        }
+    }
+
+    public bool Contains(Revision revision, uint sub, int lineage) =>
+        _chunks.TryGetValue(revision.Value >> RevisionBits, out var chunk)
+        && chunk.BinarySearch(Pack(revision.Value, sub, lineage)) >= 0;
+
+    /// <summary>Returns the ids by revision and sub-revision.</summary>
+    public IEnumerable<RecordId> InOrder(RangeDescription range) =>
+        from chunk in _chunks.OrderBy(pair => pair.Key)
+        from id in chunk.Value
+        select range.IdOf(new VersionSlot
+        {
+            Modified = chunk.Key << RevisionBits | id >> RevisionShift, Sub = (uint)(id >> SubShift),
+            Lineage = (int)(id & ((1UL << SubShift) - 1)),
+        });
+
+    private static ulong Pack(ulong revision, uint sub, int lineage) =>
+        revision << RevisionShift | (ulong)sub << SubShift | (uint)lineage;
+}

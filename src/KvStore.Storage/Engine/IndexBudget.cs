@@ -1,0 +1,110 @@
+using KvStore.Storage.Engine.Index;
+using KvStore.Storage.Engine.Index.Paging;
+
+namespace KvStore.Storage.Engine;
+
+/// <summary>
+/// The memory for the indexes of all stores of a node (docs/internals/decisions/paged-index.md). History may take a
+/// third of it. Cached pages get what the parts that cannot be evicted leave, but at least a sixteenth. Thread-safe.
+/// </summary>
+public sealed class IndexBudget(long limitBytes)
+{
+    /// <summary>Longer keys stay in memory.</summary>
+    internal const int PagedKeyBytesMax = 1024;
+
+    private const int HistoryShare = 3, CacheShareMin = 16, SettledShare = 16;
+    private const long SettledBytesPerRangeMax = 8 << 20;
+
+    /// <summary>Its own lock.</summary>
+    private readonly List<IIndexMemory> _users = [];
+    private long _historyBytesMax = long.MaxValue, _settledBytesMax = SettledBytesPerRangeMax;
+
+    public long LimitBytes => limitBytes;
+
+    /// <summary>The page files do not grow unless this much disk space stays free.</summary>
+    public long DiskReserveBytes { get; init; }
+
+    /// <summary>Whether gets read missing pages on other threads. The simulator has only one thread.</summary>
+    public bool ReadsInBackground { get; init; }
+
+    /// <summary>The memory that the indexes take now, including the hash tables of the record stores.</summary>
+    public long UsedBytes
+    {
+        get
+        {
+            lock (_users) return _users.Sum(user => user.ResidentBytes) + Cache.SummaryBytes + Cache.Bytes;
+        }
+    }
+
+    /// <summary>The size of the index pages that are not cached.</summary>
+    public long UncachedBytes => Cache.AbsentPages * PageBytes;
+
+    /// <summary>Whether a lookup in some range could have to wait for the disk.</summary>
+    public bool HasPagesOnDisk => Cache.AbsentPages > 0;
+
+    internal PageCache Cache { get; } = new();
+
+    /// <summary>From 128 to 4,096. Tests use small pages and partitions, so that few keys fill many of them.</summary>
+    internal int PageBytes { get; init; } = 4096;
+
+    /// <summary>The size at which a partition is split.</summary>
+    internal int PartitionPages { get; init; } = 128;
+
+    /// <summary>The keys that one step of a sweep moves, which takes about a millisecond.</summary>
+    internal int StepKeys { get; init; } = 2048;
+
+    /// <summary>Each range may retain this much history, however small the budget is.</summary>
+    internal long HistoryBytesMin { get; init; } = 1 << 20;
+
+    /// <summary>The longest key that is stored in pages.</summary>
+    internal int KeyBytesMax => PageBytes / 4;
+
+    /// <summary>How much history one range may retain.</summary>
+    internal long HistoryBytesMax => Volatile.Read(ref _historyBytesMax);
+
+    /// <summary>How much memory the keys without history may take in one range before they are paged.</summary>
+    internal long SettledBytesMax => Volatile.Read(ref _settledBytesMax);
+
+    /// <summary>A budget under which no page is ever evicted.</summary>
+    public static IndexBudget Unlimited() => new(long.MaxValue);
+
+    internal void Add(IIndexMemory user)
+    {
+        lock (_users) _users.Add(user);
+        Rebalance();
+    }
+
+    internal void Remove(IIndexMemory user)
+    {
+        lock (_users) _users.Remove(user);
+        Rebalance();
+    }
+
+    /// <summary>Divides the budget again. A writer calls it whenever its memory has changed noticeably.</summary>
+    internal void Rebalance()
+    {
+        lock (_users)
+        {
+            long resident = Cache.SummaryBytes, history = 0;
+            foreach (var user in _users)
+                (resident, history) = (resident + user.ResidentBytes, history + user.HistoryBytes);
+            Volatile.Write(ref _historyBytesMax, history <= limitBytes / HistoryShare
+                ? long.MaxValue : Math.Max(HistoryBytesMin, FairShareOfHistory()));
+            Volatile.Write(ref _settledBytesMax,
+                Math.Clamp(limitBytes / SettledShare / Math.Max(1, _users.Count), 1, SettledBytesPerRangeMax));
+            Cache.Limit(Math.Max(limitBytes - resident, limitBytes / CacheShareMin));
+        }
+    }
+
+    /// <summary>Ranges with little history leave their share to the others.</summary>
+    private long FairShareOfHistory()
+    {
+        var (bytes, left) = (limitBytes / HistoryShare, _users.Count);
+        foreach (long history in _users.Select(user => user.HistoryBytes).Order())
+        {
+            if (history > bytes / left) return bytes / left;
+            (bytes, left) = (bytes - history, left - 1);
+        }
+        return long.MaxValue;
+    }
+}

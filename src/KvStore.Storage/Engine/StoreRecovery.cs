@@ -1,0 +1,105 @@
+using KvStore.Storage.Engine.Index;
+using KvStore.Storage.Engine.Index.Paging;
+using Microsoft.Extensions.Logging;
+
+namespace KvStore.Storage.Engine;
+
+/// <summary>
+/// Builds the indexes of a checkpoint's ranges at a start. It loads their saved pages and adds the later records. If
+/// that fails in any way, it rebuilds the pages from all records, and if they cannot be written, it keeps every key in
+/// memory.
+/// </summary>
+internal sealed class StoreRecovery(string directory, IRecordStore records, IndexSpace space,
+    IReadOnlyList<StoredRange> stored, ILogger logger)
+{
+    private enum Overflow { ToPages, InMemory }
+
+    /// <returns>One index per stored range.</returns>
+    /// <exception cref="StoreDamagedException">The records do not match the checkpoint's state.</exception>
+    public List<RangeIndex> Run(ReadOnlyMemory<byte> catalog)
+    {
+        var twice = stored.CountBy(range => range.Description.Stay).FirstOrDefault(stay => stay.Value > 1);
+        if (twice.Value > 1)
+            throw new StoreDamagedException(directory,
+                $"the checkpoint lists range incarnation {twice.Key.Value} twice");
+        var saved = PageCatalog.Decode(space.Budget.PageBytes, catalog);
+        space.Open(saved ?? []);
+        if (saved is null) StoreLog.RebuildingPages(logger, directory, "their catalog has an unknown format");
+        else if (saved.Count > 0 && TryLoad(saved) is { } loaded) return loaded;
+        try
+        {
+            return Build([], Overflow.ToPages);
+        }
+        catch (PagesNotWrittenException)
+        {
+            space.Clear();
+            return Build([], Overflow.InMemory);
+        }
+    }
+
+    private List<RangeIndex>? TryLoad(List<SavedPages> saved)
+    {
+        // Only a complete rebuild proves that a log page which was indexed again has lost no record.
+        string reason = "a part of the stored index had to be rebuilt";
+        try
+        {
+            var indexes = records.HasRebuiltIndex ? null : Build(saved, Overflow.ToPages);
+            if (!records.HasRebuiltIndex) return indexes;
+        }
+        catch (IOException failure)
+        {
+            reason = failure is StoreDamagedException ? "they do not match the records" : failure.Message;
+        }
+        StoreLog.RebuildingPages(logger, directory, reason);
+        space.Clear();
+        return null;
+    }
+
+    private List<RangeIndex> Build(List<SavedPages> saved, Overflow overflow)
+    {
+        var ranges = stored.Select(range => (range.Description, Recovery: Begin(range.Description))).ToArray();
+        records.ScanRecovered((in RecordId id, in RecordHead record) =>
+        {
+            foreach (var (description, recovery) in ranges)
+            {
+                var lineage = description.LineageOf(id);
+                // A record past the description's revision was written after the cut; the Raft log writes it again.
+                if (lineage < 0 || id.Revision > description.Revision || !description.Holds(record.Key)) continue;
+                recovery.Add(record.Key, VersionSlot.Of(id, record, lineage));
+            }
+        }, AreSettled(saved));
+        var indexes = ranges.Select(range => range.Recovery.Finish()).ToList();
+        foreach (var (range, index) in stored.Zip(indexes)) Verify(range, index);
+        space.Budget.Rebalance();
+        return indexes;
+
+        IndexRecovery Begin(RangeDescription range) => saved.Find(pages => pages.Stay == range.Stay) is { } pages
+            ? new(space, range, space.LoadPages(pages, new KeyBounds(range.Start, range.End)), spill: null)
+            : new(space, range, saved: null, overflow == Overflow.ToPages ? new PageRebuild(space, range) : null);
+    }
+
+    private CanSkip AreSettled(List<SavedPages> saved)
+    {
+        var inherited = stored.SelectMany(range => range.Description.Lineage).Select(each => each.Stay).ToList();
+        var settled = saved.Where(pages => !inherited.Contains(pages.Stay))
+            .ToDictionary(pages => pages.Stay, pages => pages.Settled);
+        return (stay, newest, keyBytesMax) =>
+            keyBytesMax <= space.Budget.KeyBytesMax && settled.TryGetValue(stay, out var through) && newest <= through;
+    }
+
+    private void Verify(StoredRange expected, RangeIndex index)
+    {
+        var (range, keys, bytes) = expected;
+        // A skipped record that is newer than the newest one of its key was lost, not replaced.
+        foreach (var (id, key) in records.SkippedRecords)
+            if (range.LineageOf(id) >= 0 && id.Revision <= range.Revision
+                && index.TryGetNewest(index.Find(key), out var newest) && !newest.IsTombstone
+                && newest.Modified < id.Revision.Value)
+                throw new StoreDamagedException(directory, $"the store has lost the record of revision {id.Revision}");
+        // A hole in the log is skipped in silence by FASTER's scan.
+        if (index.Tables.LiveKeys != keys || index.Tables.LiveBytes != bytes)
+            throw new StoreDamagedException(directory,
+                $"range incarnation {range.Stay.Value} has {index.Tables.LiveKeys} keys with {index.Tables.LiveBytes} "
+                + $"bytes instead of {keys} keys with {bytes} bytes");
+    }
+}

@@ -1,0 +1,13 @@
+using KvStore.Storage.Engine.Index;
+
+namespace KvStore.Storage.Tests.Engine;
+
+/// <summary>For tests of a <see cref="KeyIndex"/> that belongs to no range.</summary>
+internal static class ResidentKeys
+{
+    public static KeyPlace PlaceOf(KeyIndex index, byte[] key) =>
+        new(KeyHash.Of(key), index.Tables.Find(key, KeyHash.Of(key)));
+
+    public static (int Versions, int Keys, long RecordBytes) CountsOf(KeyIndex index) =>
+        (index.Tables.Versions.Count, index.Tables.Entries.Count, index.Tables.RecordBytes);
+}
