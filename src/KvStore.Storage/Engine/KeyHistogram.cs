@@ -1,4 +1,5 @@
 using KvStore.Storage.Engine.Index;
+using KvStore.Storage.Engine.Index.Paging;
 
 namespace KvStore.Storage.Engine;
 
@@ -8,7 +9,7 @@ public static class KeyHistogram
     /// <summary>The most index leaves that one histogram reads, and about the number of its buckets.</summary>
     private const int Samples = 256;
 
-    /// <summary>The most keys in memory that one histogram reads. It reads at most as many from pages.</summary>
+    /// <summary>The most keys in memory that one histogram reads. It also reads as many pages as leaves.</summary>
     public const int KeysReadMax = Samples * Leaf.Capacity;
 
     /// <summary>A small range is read whole. In a larger one, evenly spaced leaves stand for the rest.</summary>
@@ -35,19 +36,19 @@ public static class KeyHistogram
                 (first, bytes) = (i + 1, 0);
             }
         }
-        return range.Index.Paged is null ? buckets : WithPagedKeys(range.Index, description, buckets, bucketBytes);
+        return range.Index.Paged is null ? buckets : WithPagedKeys(range.Index, buckets, bucketBytes);
     }
 
     /// <summary>The keys in memory lie between the paged ones, so each bucket of the result is a single key.</summary>
-    private static List<KeyBucket> WithPagedKeys(RangeIndex index, RangeDescription range, List<KeyBucket> resident,
-        long bucketBytes)
+    private static List<KeyBucket> WithPagedKeys(RangeIndex index, List<KeyBucket> resident, long bucketBytes)
     {
-        var (points, page) = (resident.ConvertAll(bucket => bucket with { Last = bucket.First }), new IndexPage());
-        foreach (var (low, bytes) in index.Paged!.Sample(bucketBytes))
+        var (points, gathered) = (resident.ConvertAll(bucket => bucket with { Last = bucket.First }), 0.0);
+        PageSampler.Visit(index, default, Samples, (key, bytes, weight) =>
         {
-            index.ReadAscending(low, range.End.Span, range.Revision, page);
-            if (page.Count > 0) points.Add(new KeyBucket(page.Key(0).ToArray(), page.Key(0).ToArray(), bytes));
-        }
+            if ((gathered += weight * bytes) < bucketBytes) return;
+            points.Add(new KeyBucket(key.ToArray(), key.ToArray(), (long)gathered));
+            gathered = 0;
+        });
         points.Sort((one, other) => one.First.AsSpan().SequenceCompareTo(other.First));
         var buckets = new List<KeyBucket>();
         foreach (var point in points)

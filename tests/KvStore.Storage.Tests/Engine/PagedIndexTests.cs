@@ -237,6 +237,20 @@ public sealed class PagedIndexTests
             pair => Assert.True(pair.First.Last.AsSpan().SequenceCompareTo(pair.Second.First) < 0));
     }
 
+    [Theory, InlineData(10_000, 0), InlineData(64, 0.2)]
+    public void A_sample_of_an_interval_stands_for_its_paged_and_recent_keys(int leaves, double error)
+    {
+        using var twins = Tiny("memory");
+        using var store = twins.Open();
+        var range = Fill(store, Keys);
+        for (var key = Keys / 2; key < 3 * Keys / 2; key++) Put(range, key);
+        var (keys, estimate) = (new KeyBounds((byte[])[0x31, 7], (byte[])[0xC2, 9]), 0.0);
+
+        KeySizes.Sample(range, keys, leaves, (_, bytes, weight) => estimate += bytes * weight);
+
+        Assert.InRange(estimate / range.NewestBytesIn(keys), 1 - error, 1 + error);
+    }
+
     [Theory, InlineData(100_000, 32 << 10), InlineData(3_000_000, 256 << 10), InlineData(25_000_000, 1 << 20)]
     public void A_large_hash_table_is_filled_more_densely(long records, long buckets) => Assert.Equal(buckets,
         FasterSizes.BucketsFor(new FasterOptions { HashBuckets = 1 }, new FasterManifest(Guid.Empty, 1, records, 0)));

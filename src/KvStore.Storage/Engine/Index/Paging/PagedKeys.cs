@@ -99,23 +99,6 @@ internal sealed class PagedKeys(PageFile file, IndexBudget budget, KeyBounds bou
         Scratch<PartitionMerge>.Return(merge);
     }
 
-    /// <summary>Returns ascending positions that each stand for about this many bytes of keys and values.</summary>
-    public IEnumerable<(byte[] Low, long Bytes)> Sample(long bytesPerSample)
-    {
-        double gathered = 0;
-        foreach (var partition in Partitions)
-        {
-            if (partition.Runs is not [.., var oldest]) continue;
-            for (int page = 0; page < oldest.Pages; page++)
-            {
-                gathered += (double)partition.Bytes / oldest.Pages;
-                if (gathered < bytesPerSample) continue;
-                yield return (page == 0 ? partition.Low : oldest.LowOf(page).ToArray(), (long)gathered);
-                gathered = 0;
-            }
-        }
-    }
-
     /// <summary>Ends all reads and frees the memory. The file is unchanged, because a checkpoint may list it.</summary>
     public void Close()
     {
