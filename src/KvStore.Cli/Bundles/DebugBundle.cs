@@ -5,13 +5,14 @@ using KvStore.Client.Diagnostics;
 namespace KvStore.Cli.Bundles;
 
 /// <summary>The contents of <c>kvctl debug bundle</c>.</summary>
-internal sealed record DebugBundle(DateTimeOffset Time, KvInspection Inspection, KvEventList Events)
+internal sealed record DebugBundle(DateTimeOffset Time, KvInspection Inspection, KvEventList Events, KvSlowReport Slow)
 {
     /// <summary>The parts that are missing of nodes that answered.</summary>
     public IEnumerable<(ulong Node, string Omission)> Omissions =>
         from node in Inspection.Nodes
         let id = node.Status.NodeId
         from omission in node.Omissions.Concat(Explain("events", Events.Missing, id))
+            .Concat(Explain("slow calls", Slow.Missing, id))
         select (id, omission);
 
     /// <summary>The reports are collected at the same time, so an unresponsive node costs one timeout.</summary>
@@ -20,8 +21,9 @@ internal sealed record DebugBundle(DateTimeOffset Time, KvInspection Inspection,
     {
         var inspection = diagnostics.InspectAsync(cancellationToken);
         var events = diagnostics.ListEventsAsync(null, cancellationToken);
-        await Task.WhenAll(inspection, events).ConfigureAwait(false);
-        return new DebugBundle(time, inspection.Result, events.Result);
+        var slow = diagnostics.SlowAsync(null, cancellationToken);
+        await Task.WhenAll(inspection, events, slow).ConfigureAwait(false);
+        return new DebugBundle(time, inspection.Result, events.Result, slow.Result);
     }
 
     public IEnumerable<(string Name, byte[] Content)> Files()
@@ -29,6 +31,8 @@ internal sealed record DebugBundle(DateTimeOffset Time, KvInspection Inspection,
         yield return ("summary.json", Print(Summary()));
         yield return ("events.txt", Print(EventTable.Of(Events, OutputFormat.Text), OutputFormat.Text));
         yield return ("events.json", Print(EventTable.Of(Events, OutputFormat.Json)));
+        var keyless = new ReportCells(KeyEncoding.Utf8, OutputFormat.Json) { HidesKeys = true };
+        yield return ("slow-calls.json", Print(new SlowTables(keyless).Of(Slow, Slow.Calls).Single()));
         foreach (var node in Inspection.Nodes)
         {
             var folder = $"node-{node.Status.NodeId}";

@@ -8,7 +8,7 @@ namespace KvStore.Cli.Commands;
 internal static class DebugCommand
 {
     private const string DoesBundle = """
-        Writes the status, settings, metrics, events and recent logs of all reachable nodes to one archive.
+        Writes the status, settings, metrics, events, slow calls and recent logs of all reachable nodes to one archive.
 
         The archive contains no values, key names or secrets. It does contain addresses, paths, and the names of keyspaces and users. No quorum is needed. Missing nodes are reported, but the command fails only if no node answers.
         """;

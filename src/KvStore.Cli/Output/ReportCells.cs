@@ -1,4 +1,5 @@
 using KvStore.Client.Diagnostics;
+using KvStore.Protocol.Text;
 
 namespace KvStore.Cli.Output;
 
@@ -6,6 +7,9 @@ namespace KvStore.Cli.Output;
 internal sealed class ReportCells(KeyEncoding keys, OutputFormat format)
 {
     public bool IsJson => format == OutputFormat.Json;
+
+    /// <summary>Whether even the keys that the caller may read are hidden.</summary>
+    public bool HidesKeys { get; init; }
 
     public static double Milliseconds(TimeSpan duration) => Math.Round(duration.TotalMilliseconds, 1);
 
@@ -24,13 +28,17 @@ internal sealed class ReportCells(KeyEncoding keys, OutputFormat format)
 
     public string[] KeyColumns(string name) => IsJson ? ["keyspace", name, "hidden", "truncated"] : ["keyspace", name];
 
-    public object?[] Key(KvReportedKey key) => IsJson
-        ? [key.Keyspace, key.Key is { } bytes ? keys.Write(bytes) : (object?)null, key.Key is null, key.IsTruncated]
-        : [key.Keyspace, key.Key is not { } shown ? "(hidden)" : shown.Length == 0 ? "(none)"
-            : Printers.Show(keys.Write(shown)) + (key.IsTruncated ? "…" : "")];
+    public object?[] Key(KvReportedKey key) => Show(HidesKeys ? key with { Key = null } : key);
+
+    public string Cause(KvSlowCall call) => HidesKeys ? Redaction.OfMessage(call.Cause) : call.Cause;
 
     public string? User(string? name) =>
         IsJson ? name : name switch { null => "(unknown)", "" => "(anonymous)", _ => name };
 
     public string? Client(string? address) => IsJson || address is { Length: > 0 } ? address : "(unknown)";
+
+    private object?[] Show(KvReportedKey key) => IsJson
+        ? [key.Keyspace, key.Key is { } bytes ? keys.Write(bytes) : (object?)null, key.Key is null, key.IsTruncated]
+        : [key.Keyspace, key.Key is not { } shown ? "(hidden)" : shown.Length == 0 ? "(none)"
+            : Printers.Show(keys.Write(shown)) + (key.IsTruncated ? "…" : "")];
 }

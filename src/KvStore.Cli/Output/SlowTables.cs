@@ -55,7 +55,7 @@ internal sealed class SlowTables(ReportCells cells)
             Time(call.Time), call.Node, call.Operation + (call.BatchSize > 1 ? $"+{call.BatchSize - 1}" : ""),
             .. cells.Key(call.Key), (call.User.Length > 0 ? call.User + "@" : "") + cells.Client(call.Client),
             .. Times(call).Select(time => (object)Math.Round(time.TotalMilliseconds)),
-            call.Error is null ? call.Cause : $"{call.Cause}; it failed with {call.Error}",
+            call.Error is null ? cells.Cause(call) : $"{cells.Cause(call)}; it failed with {call.Error}",
         ]));
 
     private CommandResult Fields(IEnumerable<KvSlowCall> calls) => CommandResult.List(
@@ -69,6 +69,6 @@ internal sealed class SlowTables(ReportCells cells)
             Time(call.Time), call.Node, call.Group, call.Operation, call.BatchSize, .. cells.Key(call.Key), call.User,
             call.Client, call.Error, .. Times(call).Select(time => (object)ReportCells.Milliseconds(time)),
             call.Lock is { } holder ? CommandResult.One([.. HolderColumns.Zip(Holder(holder))]) : null,
-            CommandResult.List(["node"], call.SlowDisks.Select(node => new object?[] { node })), call.Cause,
+            CommandResult.List(["node"], call.SlowDisks.Select(node => new object?[] { node })), cells.Cause(call),
         ]));
 }

@@ -1,11 +1,13 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text;
+using Google.Protobuf;
 using KvStore.Cli.Bundles;
 using KvStore.Cli.Tests.Storages;
 using KvStore.Client;
 using KvStore.Client.Internal;
 using KvStore.Client.Users;
+using KvStore.Protocol.Surveys;
 using KvStore.Protocol.V1;
 using KvStore.Server;
 using KvStore.Server.Configuration;
@@ -46,6 +48,7 @@ public sealed class DebugBundleTests : IAsyncLifetime
         var signInToken = await StartAndPlantAsync();
         var complete = await BundleAsync("complete", "root");
         Assert.Equal("", complete.Run.Error);
+        Assert.Contains("\"threshold_ms\": 1,", complete.Files["slow-calls.json"], StringComparison.Ordinal);
         string[] parts = ["log.txt", "map.json", "metrics.txt", "settings.json", "status.json"];
         Assert.Equal([.. parts.Select(part => $"node-1/{part}"), .. parts.Select(part => $"node-2/{part}")],
             complete.Files.Keys.Where(name => name.Contains('/')));
@@ -98,7 +101,7 @@ public sealed class DebugBundleTests : IAsyncLifetime
     }
 
     [Fact]
-    public void The_keys_in_a_status_and_in_the_gauges_of_an_earlier_release_are_removed()
+    public void Keys_are_removed_from_a_status_from_slow_calls_and_from_the_gauges_of_an_earlier_release()
     {
         var replica = new ReplicaStatus { TornTransactions = { $"it starts at key '{Planted}'" } };
         var gauge = new Gauge { Name = "large", Labels = { ["prefix"] = Planted, ["keyspace"] = "a" }, Value = 2 };
@@ -106,8 +109,15 @@ public sealed class DebugBundleTests : IAsyncLifetime
         {
             Metrics = NodeInspector.Format(new() { Gauges = { gauge } }),
         };
-        var text = string.Concat(new DebugBundle(default, new([node], []), new([], 0, [])).Files()
+        var key = new ReportedKey { Key = ByteString.CopyFromUtf8($"it's {Planted}") };
+        var held = new ReportedLock { Kind = "turn", Key = key };
+        var slow = new SlowResponse { Calls = { new SlowCallRecord { Key = key, Lock = held, LockWaitUs = 1 } } };
+        slow.HeldLocks.Add(held);
+        var survey = SlowSurvey.Of(new([(1, (slow, DateTimeOffset.UnixEpoch))], []), since: TimeSpan.MaxValue);
+        var text = string.Concat(new DebugBundle(default, new([node], []), new([], 0, []), new(survey)).Files()
             .Select(file => Encoding.UTF8.GetString(file.Content)));
+        Assert.DoesNotContain(Planted, text, StringComparison.Ordinal);
+        Assert.Contains("[redacted] was locked by a turn", text, StringComparison.Ordinal);
         Assert.Contains("it starts at key [redacted]", text, StringComparison.Ordinal);
         Assert.Contains("large{prefix=\"[redacted]\",keyspace=\"a\"} 2\n", text, StringComparison.Ordinal);
     }
@@ -126,6 +136,7 @@ public sealed class DebugBundleTests : IAsyncLifetime
             {
                 NodeId = (ulong)i + 1, Founders = founders, DataGroups = 2, BalanceNewCluster = false,
                 Token = twice.Token, Warnings = twice.Warnings, AuditPrefixes = $"{Planted}/", SlowCallMilliseconds = 1,
+                SlowCallHistoryMilliseconds = 1,
                 OtlpEndpoint = $"http://user:{Planted}@{node.SpareAddress}/{Planted}", OtlpHeaders = $"key={Planted}",
                 HeartbeatMilliseconds = 100, ElectionTimeoutMinMilliseconds = 500,
                 ElectionTimeoutMaxMilliseconds = 1000,
