@@ -70,6 +70,23 @@ public sealed class ContinuousBackupTests(SingleNode node) : IClassFixture<Singl
     }
 
     [Fact]
+    public async Task Long_keys_of_an_etcd_keyspace_are_saved_between_short_ones()
+    {
+        await using var client = await node.ConnectAsync();
+        var etcd = client.Keyspace("etcd");
+        string[] keys = ["a", new('b', 70_000), "c", new('d', 70_000), "e"];
+        await SaveAsync(client, [], async () =>
+        {
+            foreach (var key in keys) await etcd.PutAsync($"long/{key}", key);
+        });
+        var run = await RunAsync("restore", Backups, "--keyspace", "etcd", "--prefix", "long/", "--as", "was/");
+        Assert.True(run.ExitCode == 0, run.Error);
+        Assert.Equal(keys.Select(key => ($"was/{key}", key)),
+            await etcd.ScanAsync("was/").Select(entry => (entry.KeyText, entry.ValueText)).ToListAsync());
+        await etcd.DeleteAsync(KvRange.All);
+    }
+
+    [Fact]
     public async Task The_nodes_tell_of_it_until_it_is_stopped()
     {
         await using var client = await node.ConnectAsync();

@@ -69,6 +69,9 @@ internal sealed class OutgoingSnapshot : IDisposable
     /// <summary>Another chunk could be under way.</summary>
     public bool HasMoreToSend => _window.HasRoom && (_presumedLost.Count > 0 || (!_done && !WantsMore));
 
+    /// <summary>The size of the oldest chunk under way. One large record can make it several mebibytes.</summary>
+    public long AwaitedBytes => _underWay.TryPeek(out var oldest) ? oldest.Flight.Bytes : 0;
+
     /// <summary>The follower has everything and has switched to it.</summary>
     public bool IsAcknowledged => _done && _underWay.Count + _presumedLost.Count == 0;
 

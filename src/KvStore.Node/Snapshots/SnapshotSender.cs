@@ -200,9 +200,10 @@ internal sealed class SnapshotSender
 
     private MonotonicTime? Look(MonotonicTime now)
     {
-        var patience = _roundTrips.Stretch(SendAgainAfter);
         foreach (var (key, (stream, applier)) in _streams.ToArray())
         {
+            // Copies of a large chunk that is merely slow would fill the link and delay the heartbeats.
+            var patience = _roundTrips.Stretch(SendAgainAfter) * (1 + (stream.AwaitedBytes >> 20));
             if (applier.Replica.StoppedReason is not null) End(key, SnapshotOutcome.Failed, "this replica has stopped");
             else if (now - stream.LastProgress >= FailAfter)
                 End(key, SnapshotOutcome.Failed, $"the follower has not answered for {FailAfter.TotalMinutes} minutes");

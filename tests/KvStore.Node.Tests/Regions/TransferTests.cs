@@ -67,6 +67,26 @@ public sealed class TransferTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void A_chunk_with_a_large_record_gets_more_time_before_it_is_sent_again()
+    {
+        Assert.True(TimeUntilSentAgain(valueBytes: 1_500_000) > TimeUntilSentAgain(valueBytes: 1) + 2 * ToFar);
+
+        static TimeSpan TimeUntilSentAgain(int valueBytes)
+        {
+            using var cluster = new DistantCluster();
+            var (world, sent) = (cluster.World, 0);
+            world.Run(cluster.PutAsync("a", new string('v', valueBytes)));
+            world.Network.Sent = (_, _, frame) => sent += frame.Chunks.Count(chunk => chunk.Number == 0);
+            world.Network.Filter = (_, _, frame) => frame.Chunks.Count == 0;
+            Reseed(cluster, valueBytes);
+            world.RunUntil(() => sent == 2, Enough);
+            var began = world.Clock.Now;
+            world.RunUntil(() => sent == 3, Enough);
+            return world.Clock.Now - began;
+        }
+    }
+
+    [Fact]
     public void A_range_move_survives_lost_repeated_and_overtaken_chunks_and_new_leaders()
     {
         const long Bytes = 8 << 20;
