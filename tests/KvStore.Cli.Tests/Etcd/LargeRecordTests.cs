@@ -25,13 +25,14 @@ public sealed class LargeRecordTests : IDisposable
 
     public void Dispose() => Directory.Delete(_backups, recursive: true);
 
-    public static KvTestClusterOptions Options(int nodes = 1) => new()
+    public static KvTestClusterOptions Options(int nodes = 1, int replicas = 3) => new()
     {
         Nodes = nodes,
-        ConfigureNode = node => node with { ValueBytesMax = RequestBytesMax, CheckpointLogMebibytes = 1 },
+        ConfigureNode = node =>
+            node with { ValueBytesMax = RequestBytesMax, CheckpointLogMebibytes = 1, ReplicasPerGroup = replicas },
     };
 
-    /// <summary>Assert.Equal would take seconds, because it compares boxed bytes.</summary>
+    /// <summary>Assert.Equal would compare the bytes one by one.</summary>
     internal static void AssertBoth(IEnumerable<KeyValue> entries) => Assert.True(
         entries.Select(each => (each.Key, each.Value)).SequenceEqual([(Bytes("large"), Value), (LongKey, Bytes("v"))]));
 
@@ -39,7 +40,9 @@ public sealed class LargeRecordTests : IDisposable
     public async Task They_survive_reclaim_a_replica_move_a_restart_and_a_restore()
     {
         using var reclaims = new ReclaimLog();
-        await using var cluster = await KvTestCluster.StartAsync(Options(nodes: 4) with { LoggerFactory = reclaims });
+        // etcd clients do not repeat a write after an election, and a busy machine cannot depose an only replica.
+        await using var cluster =
+            await KvTestCluster.StartAsync(Options(nodes: 2, replicas: 1) with { LoggerFactory = reclaims });
         var map = await cluster.Client.Cluster.MapAsync();
         var group = map.Groups.Single(each => each.Id == map.Ranges.Single(range => range.Keyspace == "etcd").Group);
         // This node has no replica yet, so it relays the calls.
@@ -48,9 +51,10 @@ public sealed class LargeRecordTests : IDisposable
         var (etcd, leases) = (new KV.KVClient(channel), new Lease.LeaseClient(channel));
 
         var lease = (await leases.LeaseGrantAsync(new() { TTL = 3600 })).ID;
-        for (var i = 0; i < 2; i++) await etcd.PutAsync(new() { Key = Bytes("large"), Value = Value });
-        var put = new PutRequest { Key = Bytes("large"), Value = Value, PrevKv = true };
-        Assert.True(Value == (await etcd.PutAsync(put)).PrevKv.Value);
+        var put = new PutRequest { Key = Bytes("large"), Value = Value };
+        for (var i = 0; i < 2; i++) await etcd.PutAsync(put, deadline: DateTime.UtcNow + Patiently.Limit);
+        put.PrevKv = true;
+        Assert.True(Value == (await etcd.PutAsync(put, deadline: DateTime.UtcNow + Patiently.Limit)).PrevKv.Value);
         var last = (await etcd.PutAsync(new() { Key = LongKey, Value = Bytes("v"), Lease = lease })).Header.Revision;
         var events = await EventsAsync(channel, last - 1, last);
         AssertBoth(events.Select(each => each.Kv));

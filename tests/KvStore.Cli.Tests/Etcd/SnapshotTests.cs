@@ -1,7 +1,9 @@
 using System.Diagnostics;
+using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using KvStore.Cli.Etcd;
+using KvStore.Client;
 using KvStore.Etcd.Snapshots;
 using KvStore.Etcd.V3;
 using KvStore.Grpc.Tests.Etcd;
@@ -66,11 +68,11 @@ public sealed class SnapshotTests : IDisposable
         await EtcdctlAsync("--endpoints", scene.Cluster.Endpoints[0], "snapshot", "save", In("kvstore.db"));
         await using (var second = await StartEtcdAsync(In("kvstore.db"), scene.Etcd.Endpoint))
             await EtcdctlAsync("--endpoints", second.Endpoint, "snapshot", "save", In("etcd.db"));
-        await using var last = await KvTestCluster.StartAsync(options);
+        await using var last = await KvTestCluster.StartAsync(options with { Nodes = 3 });
         await RestoreAsync(last, In("etcd.db"), exitCode: 0);
-        using var target = EtcdProcess.Connect(last.Endpoints[0]);
-        var all = new RangeRequest { Key = Unbounded, RangeEnd = Unbounded };
-        LargeRecordTests.AssertBoth((await new KV.KVClient(target).RangeAsync(all)).Kvs);
+        var restored = await last.Client.Keyspace("etcd").ScanAsync(KvRange.All).ToListAsync();
+        LargeRecordTests.AssertBoth(restored.Select(entry =>
+            new KeyValue { Key = ByteString.CopyFrom(entry.Key.Span), Value = ByteString.CopyFrom(entry.Value.Span) }));
     }
 
     [EtcdFact]
