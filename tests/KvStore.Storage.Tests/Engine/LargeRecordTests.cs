@@ -1,7 +1,6 @@
 using System.Text;
 using KvStore.Storage.Engine;
 using KvStore.Storage.Engine.Pieces;
-using KvStore.Storage.Scrubbing;
 using static KvStore.Storage.Tests.Engine.GroupStoreTests;
 
 namespace KvStore.Storage.Tests.Engine;
