@@ -8,7 +8,7 @@ namespace KvStore.Client.Tests.RealServer;
 internal sealed class DistantNode : Interceptor
 {
     private static readonly AsyncLocal<TimeSpan> Travelled = new();
-    private int _gets, _probes, _watchStreams;
+    private int _gets, _probes, _watchStreams, _watchResponses;
 
     /// <summary>The client's clock. It jumps ahead by the round trip, but only for the caller of a probe.</summary>
     public static TimeProvider Clock { get; } = new TravelClock();
@@ -18,6 +18,14 @@ internal sealed class DistantNode : Interceptor
     public bool IsLagging { get; set; }
 
     public bool RunsEarlierRelease { get; set; }
+
+    /// <summary>The responses to probes are held back until this task is complete.</summary>
+    public Task ProbesWaitFor { get; set; } = Task.CompletedTask;
+
+    /// <summary>The requests of watch streams are held back until this task is complete.</summary>
+    public Task WatchesWaitFor { get; set; } = Task.CompletedTask;
+
+    public int WatchResponses => Volatile.Read(ref _watchResponses);
 
     public int Gets => Volatile.Read(ref _gets);
 
@@ -39,6 +47,7 @@ internal sealed class DistantNode : Interceptor
         async Task<TResponse> ChangeAsync()
         {
             var response = await call.ResponseAsync;
+            await ProbesWaitFor;
             if (IsLagging) (response as ProbeResponse)!.CurrentGroups.Clear();
             return RunsEarlierRelease ? throw new RpcException(new Status(StatusCode.Unimplemented, "")) : response;
         }
@@ -48,8 +57,35 @@ internal sealed class DistantNode : Interceptor
         ClientInterceptorContext<TRequest, TResponse> context,
         AsyncDuplexStreamingCallContinuation<TRequest, TResponse> continuation)
     {
-        if (typeof(TRequest) == typeof(WatchRequest)) Interlocked.Increment(ref _watchStreams);
-        return continuation(context);
+        var call = continuation(context);
+        if (typeof(TRequest) != typeof(WatchRequest)) return call;
+        Interlocked.Increment(ref _watchStreams);
+        var stream = new WatchStream<TRequest, TResponse>(this, call);
+        return new(stream, stream, call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+    }
+
+    private sealed class WatchStream<TRequest, TResponse>(DistantNode node,
+        AsyncDuplexStreamingCall<TRequest, TResponse> call)
+        : IClientStreamWriter<TRequest>, IAsyncStreamReader<TResponse>
+    {
+        public WriteOptions? WriteOptions { get; set; }
+
+        public TResponse Current => call.ResponseStream.Current;
+
+        public Task CompleteAsync() => call.RequestStream.CompleteAsync();
+
+        public async Task WriteAsync(TRequest message)
+        {
+            await node.WatchesWaitFor;
+            await call.RequestStream.WriteAsync(message);
+        }
+
+        public async Task<bool> MoveNext(CancellationToken cancellationToken)
+        {
+            var hasNext = await call.ResponseStream.MoveNext(cancellationToken);
+            Interlocked.Increment(ref node._watchResponses);
+            return hasNext;
+        }
     }
 
     private sealed class TravelClock : TimeProvider

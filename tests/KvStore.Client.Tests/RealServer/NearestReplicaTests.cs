@@ -55,21 +55,31 @@ public sealed class NearestReplicaTests : IAsyncLifetime
         await UntilReadsGoToAsync(1);
     }
 
-    [Fact]
-    public async Task A_watch_moves_from_a_distant_leader_and_delivers_each_event_once()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_watch_that_moves_from_a_distant_leader_delivers_each_event_once(bool compactsMeanwhile)
     {
         var near = _links[Group.Leader % 3];
+        TaskCompletionSource established = new(), overtaken = new();
+        (near.ProbesWaitFor, near.WatchesWaitFor) = (established.Task, overtaken.Task);
         foreach (var link in _links.Where(link => link != near)) link.RoundTrip = Far;
         await using var watch = _client.WatchAsync(KvRange.Single(Key),
             new KvWatchOptions { Bookmarks = KvWatchBookmarks.Deliver }).GetAsyncEnumerator();
         Assert.True(await watch.MoveNextAsync());
+        established.SetResult();
 
         var writes = 0;
         await Patiently.UntilAsync(async () =>
         {
             await _client.PutAsync(Key, $"{++writes}");
             return near.WatchStreams > 0;
-        }, "the watch has moved");
+        }, "the watch begins to move");
+        await _client.PutAsync(Key, $"{++writes}");
+        await _client.PutAsync(Key, $"{++writes}");
+        if (compactsMeanwhile) await _client.CompactAsync((await _client.GetAsync(Key))!.Value.ModRevision, Key);
+        overtaken.SetResult();
+        await Patiently.UntilAsync(() => near.WatchResponses > 0, "the near node has responded");
         await _client.PutAsync(Key, $"{++writes}");
 
         var versions = new List<ulong>();

@@ -1,3 +1,5 @@
+using Grpc.Core;
+using KvStore.Client.Internal.Transport;
 using KvStore.Protocol.V1;
 using KvEntryMessage = KvStore.Protocol.V1.KeyValue;
 
@@ -6,10 +8,13 @@ namespace KvStore.Client.Internal.Watching;
 /// <summary>
 /// One watch at one node, as long as it lasts. Hands what it hears to its part of the watch, and ends with the reason.
 /// </summary>
-internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWatchListener
+/// <param name="predecessor">
+/// The attempt that serves the part until this one is established. At most one of them touches the part at a time.
+/// </param>
+internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher, WatchPlace place,
+    WatchAttempt? predecessor = null) : IWatchListener
 {
     private const int EventOverheadBytes = 200;
-    private static readonly TimeSpan RecentlyHeard = TimeSpan.FromMilliseconds(500);
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource<WatchOutcome> _outcome =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -18,7 +23,11 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWat
     private long _heardAt = dispatcher.Now;
     private uint _bookmarkMilliseconds;
     private bool _isOver;
-    private bool _isLeaving;
+    private (WatchLine Line, ulong Id)? _registration;
+    /// <summary>The predecessor has delivered everything up to this revision.</summary>
+    private ulong _delivered;
+
+    public WatchPlace Place => place;
 
     public Task<WatchOutcome> Outcome => _outcome.Task;
 
@@ -31,20 +40,44 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWat
     /// <summary>How often the node promised to be heard; 0 before the watch was established.</summary>
     public uint BookmarkMilliseconds => Volatile.Read(ref _bookmarkMilliseconds);
 
-    /// <summary>What comes from now on is not heard any more.</summary>
-    public void Stop()
+    /// <summary>Sends the request. A failure becomes the outcome.</summary>
+    public void Open(WatchCreate request)
     {
-        lock (_gate) _isOver = true;
+        if (place.Connection.Resting is { } resting)
+        {
+            Lost(resting);
+            return;
+        }
+        try
+        {
+            // The first update may hand the attempt to another thread, which closes it.
+            lock (_gate) _registration = place.Connection.Watches.Add(request, this, place.RelayedGroup);
+        }
+        catch (Exception e) when (e is RpcException or ObjectDisposedException or InvalidOperationException)
+        {
+            Lost(e is ObjectDisposedException ? Dispatcher.Disposed : FailureReader.Read(e, place.Connection.Address));
+        }
+    }
+
+    /// <summary>Ignores all further updates and cancels the watch at the node. Returns the successor, if any.</summary>
+    public WatchAttempt? Close()
+    {
+        End(WatchOutcome.Interrupted);
+        if (_registration is var (line, id)) line.Remove(id);
+        return _outcome.Task.Result.Successor;
     }
 
     /// <summary>
-    /// Ends the attempt so that the watch resumes at a better replica. A quiet watch first waits for its next update,
-    /// because its last revision may be compacted by now.
+    /// Returns the request with which another replica can take over. Returns null if the attempt is over. One that is
+    /// not established has nothing to lose, so it ends here.
     /// </summary>
-    public void Leave()
+    public WatchCreate? PrepareMove()
     {
-        lock (_gate) _isLeaving = true;
-        if (dispatcher.Elapsed(HeardAt) < RecentlyHeard) End(WatchOutcome.Interrupted);
+        lock (_gate)
+        {
+            if (!IsEstablished) End(WatchOutcome.Interrupted);
+            return _isOver ? null : part.Request(place.Route);
+        }
     }
 
     public void Lost(Failure failure) => End(new WatchOutcome(failure));
@@ -57,7 +90,12 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWat
             if (_isOver) return;
             switch (update.UpdateCase)
             {
+                case WatchUpdate.UpdateOneofCase.Created when predecessor?.HandOver(this) == false:
+                    End(WatchOutcome.Interrupted);
+                    break;
                 case WatchUpdate.UpdateOneofCase.Created:
+                    if (predecessor is not null) _delivered = part.Revision;
+                    predecessor = null;
                     IsEstablished = true;
                     Volatile.Write(ref _bookmarkMilliseconds, update.Created.BookmarkIntervalMs);
                     part.Established(update.Header);
@@ -65,44 +103,44 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWat
                 case WatchUpdate.UpdateOneofCase.Events:
                     Gather(update);
                     break;
-                case WatchUpdate.UpdateOneofCase.Bookmark:
+                case WatchUpdate.UpdateOneofCase.Bookmark when update.Header.Revision >= _delivered:
                     part.Bookmarked(update.Header);
                     break;
                 case WatchUpdate.UpdateOneofCase.Ended:
-                    _isOver = true;
-                    _outcome.TrySetResult(
-                        new WatchOutcome(update.Ended.Error is { } error
-                            ? Failure.From(error) : new Failure(ErrorCode.Unavailable, "the node closed the watch")));
+                    Lost(update.Ended.Error is { } error
+                        ? Failure.From(error) : new Failure(ErrorCode.Unavailable, "the node closed the watch"));
                     break;
             }
-            if (!_isLeaving || _events.Count > 0) return;
-            _isOver = true;
-            _outcome.TrySetResult(WatchOutcome.Interrupted);
         }
     }
 
-    private void End(WatchOutcome outcome)
+    private bool HandOver(WatchAttempt successor) => End(WatchOutcome.Interrupted with { Successor = successor });
+
+    /// <summary>Returns false if the attempt was over already.</summary>
+    private bool End(WatchOutcome outcome)
     {
-        Stop();
-        _outcome.TrySetResult(outcome);
+        lock (_gate)
+        {
+            _isOver = true;
+            return _outcome.TrySetResult(outcome);
+        }
     }
 
     private void Gather(WatchUpdate update)
     {
         foreach (var happened in update.Events.Events)
         {
+            if (happened.Kv.ModRevision <= _delivered) continue;
             _bytes += EventOverheadBytes + happened.CalculateSize();
             _events.Add(
                 new KvWatchEvent(happened.Deleted ? KvWatchEventKind.Delete : KvWatchEventKind.Put, Entry(happened.Kv),
                     happened.Previous is { } previous ? Entry(previous) : null));
         }
-        if (update.Events.More) return;
+        if (update.Events.More || update.Header.Revision <= _delivered) return;
         var (events, bytes) = (_events.ToArray(), _bytes);
         _events.Clear();
         _bytes = 0;
-        if (part.Happened(update.Header, events, bytes)) return;
-        _isOver = true;
-        _outcome.TrySetResult(WatchOutcome.Interrupted);
+        if (!part.Happened(update.Header, events, bytes)) End(WatchOutcome.Interrupted);
     }
 
     private static KvEntry Entry(KvEntryMessage kv) =>
@@ -116,4 +154,7 @@ internal sealed class WatchAttempt(WatchPart part, Dispatcher dispatcher) : IWat
 internal sealed record WatchOutcome(Failure? Failure)
 {
     public static readonly WatchOutcome Interrupted = new((Failure?)null);
+
+    /// <summary>The attempt at a better replica that has taken over.</summary>
+    public WatchAttempt? Successor { get; init; }
 }

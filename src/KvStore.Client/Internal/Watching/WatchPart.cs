@@ -1,7 +1,5 @@
 using Google.Protobuf;
-using Grpc.Core;
 using KvStore.Client.Internal.Routing;
-using KvStore.Client.Internal.Transport;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Internal.Watching;
@@ -23,6 +21,9 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
     private ulong? _revision = revision;
     private bool _wasEstablished;
     private bool _followsFailure;
+
+    /// <summary>For the attempt: all events up to this revision were handed on.</summary>
+    public ulong Revision => _revision ?? 0;
 
     /// <summary>Until the watch is cancelled, or ends with a failure that no other node would change.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -90,8 +91,8 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
             var failure = new Failure(ErrorCode.Unavailable, "no replica of the range is known");
             if (Aim(attempts) is { } place)
             {
-                var attempt = new WatchAttempt(this, dispatcher);
-                var outcome = await TryAsync(place, attempt, cancellationToken).ConfigureAwait(false);
+                var attempt = new WatchAttempt(this, dispatcher, place);
+                var outcome = await TryAsync(attempt, cancellationToken).ConfigureAwait(false);
                 if (attempt.IsEstablished) attempts = 0;
                 _followsFailure = outcome.Failure is not null;
                 if (outcome.Failure is null)
@@ -124,7 +125,7 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
     /// <summary>
     /// Chooses the replica for an attempt. The keys beyond the end of the range become a part of their own.
     /// </summary>
-    private Place? Aim(int attempts)
+    private WatchPlace? Aim(int attempts)
     {
         if (dispatcher.Topology.Current.Find(session.Keyspace, _interval.Start.Memory.Span) is not { } route)
             return null;
@@ -134,69 +135,85 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
             session.Begin(rest, _revision);
             _interval = _interval with { End = new KvBytes(route.End) };
         }
-        var node = dispatcher.Nearest.NodeForWatch(route.Group, attempts);
-        return dispatcher.Paths.To(route.Group, node, attempts) is { } path
-            ? new Place(route, node, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
+        return PlaceOf(route, attempts);
     }
 
-    private async Task<WatchOutcome> TryAsync(Place place, WatchAttempt attempt, CancellationToken cancellationToken)
+    private WatchPlace? PlaceOf(RangeRoute route, int attempts)
     {
-        if (place.Connection.Resting is { } resting) return new WatchOutcome(resting);
-        WatchLine line;
-        ulong id;
+        var node = dispatcher.Nearest.NodeForWatch(route.Group, attempts);
+        return dispatcher.Paths.To(route.Group, node, attempts) is { } path
+            ? new WatchPlace(route, node, path.Connection, path.IsForwarded ? route.Group.GroupId : null) : null;
+    }
+
+    /// <summary>Runs an attempt, and then each successor that takes over from it.</summary>
+    private async Task<WatchOutcome> TryAsync(WatchAttempt attempt, CancellationToken cancellationToken)
+    {
         try
         {
-            (line, id) = place.Connection.Watches.Add(Request(place.Route), attempt, place.RelayedGroup);
-        }
-        catch (Exception e) when (e is RpcException or ObjectDisposedException or InvalidOperationException)
-        {
-            return new WatchOutcome(e is ObjectDisposedException
-                ? Dispatcher.Disposed : FailureReader.Read(e, place.Connection.Address));
-        }
-        try
-        {
-            // The better replica may be the one that has just failed, so the watch does not return there at once.
-            for (var mayMove = !_followsFailure; ; mayMove = true)
+            attempt.Open(Request(attempt.Place.Route));
+            while (true)
             {
-                if (mayMove) _ = LeaveForBetterReplicaAsync(place, attempt);
-                var limit = attempt.BookmarkMilliseconds == 0
-                    ? EstablishTimeout
-                    : TimeSpan.FromMilliseconds(
-                        SilenceMillisecondsMin + SilentIntervalsMax * attempt.BookmarkMilliseconds);
-                try
-                {
-                    return await attempt.Outcome.WaitAsync(limit, session.Time, cancellationToken)
-                        .ConfigureAwait(false);
-                }
-                catch (TimeoutException) when (session.Time.GetElapsedTime(attempt.HeardAt) < limit)
-                {
-                    // Something came meanwhile.
-                    continue;
-                }
-                catch (TimeoutException)
-                {
-                    return new WatchOutcome(
-                        new Failure(ErrorCode.Unavailable,
-                            $"{place.Connection.Address}: the watch received no update for "
-                            + $"{FailureTranslation.Seconds(limit)}"));
-                }
+                var outcome = await AwaitOutcomeAsync(attempt, cancellationToken).ConfigureAwait(false);
+                if (outcome.Successor is null) return outcome;
+                attempt = attempt.Close()!;
             }
         }
         finally
         {
-            attempt.Stop();
-            line.Remove(id);
+            attempt.Close()?.Close();
         }
     }
 
-    private async Task LeaveForBetterReplicaAsync(Place place, WatchAttempt attempt)
+    private async Task<WatchOutcome> AwaitOutcomeAsync(WatchAttempt attempt, CancellationToken cancellationToken)
     {
-        if (place.RelayedGroup is null && await dispatcher.Nearest
-            .ShouldLeaveAsync(place.Route.Group, place.Node, ProbeAgeMax).ConfigureAwait(false))
-            attempt.Leave();
+        // The better replica may be the one that has just failed, so the watch does not return there at once.
+        for (var mayMove = !_followsFailure; ; mayMove = true)
+        {
+            if (mayMove && !attempt.Outcome.IsCompleted) _ = MoveToBetterReplicaAsync(attempt);
+            var limit = attempt.BookmarkMilliseconds == 0
+                ? EstablishTimeout
+                : TimeSpan.FromMilliseconds(SilenceMillisecondsMin + SilentIntervalsMax * attempt.BookmarkMilliseconds);
+            try
+            {
+                return await attempt.Outcome.WaitAsync(limit, session.Time, cancellationToken).ConfigureAwait(false);
+            }
+            catch (TimeoutException) when (session.Time.GetElapsedTime(attempt.HeardAt) < limit)
+            {
+                // Something came meanwhile.
+                continue;
+            }
+            catch (TimeoutException)
+            {
+                return new WatchOutcome(
+                    new Failure(ErrorCode.Unavailable,
+                        $"{attempt.Place.Connection.Address}: the watch received no update for "
+                        + $"{FailureTranslation.Seconds(limit)}"));
+            }
+        }
     }
 
-    private WatchCreate Request(RangeRoute route) => new()
+    /// <summary>
+    /// The current replica serves the watch until the better one has accepted it, because that one may have compacted
+    /// the position that the current one still holds.
+    /// </summary>
+    private async Task MoveToBetterReplicaAsync(WatchAttempt current)
+    {
+        var (route, node, _, relayedGroup) = current.Place;
+        if (relayedGroup is not null
+            || !await dispatcher.Nearest.ShouldLeaveAsync(route.Group, node, ProbeAgeMax).ConfigureAwait(false)
+            || PlaceOf(route, attempts: 0) is not { } better || better.Node == node
+            || current.PrepareMove() is not { } request)
+            return;
+        var successor = new WatchAttempt(this, dispatcher, better, current);
+        successor.Open(request);
+        await Task.WhenAny(current.Outcome, successor.Outcome, Task.Delay(EstablishTimeout, session.Time))
+            .ConfigureAwait(false);
+        // A successor that takes over at this very moment ends as interrupted, and the watch resumes as usual.
+        if (!current.Outcome.IsCompleted || (await current.Outcome.ConfigureAwait(false)).Successor != successor)
+            successor.Close();
+    }
+
+    public WatchCreate Request(RangeRoute route) => new()
     {
         Start = UnsafeByteOperations.UnsafeWrap(_interval.Start.Memory),
         End = UnsafeByteOperations.UnsafeWrap(_interval.End.Memory),
@@ -216,6 +233,4 @@ internal sealed class WatchPart(WatchSession session, Dispatcher dispatcher, KvR
         if (refreshed is null && attempts == 0 && failure.RetryAfter == TimeSpan.Zero) return;
         await dispatcher.PauseAsync(attempts, failure, deadline, cancellationToken).ConfigureAwait(false);
     }
-
-    private sealed record Place(RangeRoute Route, ulong Node, NodeConnection Connection, ulong? RelayedGroup);
 }
