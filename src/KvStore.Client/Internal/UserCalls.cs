@@ -34,8 +34,11 @@ internal sealed class UserCalls(KvClient client)
 
     public Task ImportAsync(ExportedUsers request, CancellationToken cancellationToken)
     {
-        return HasOnlyEtcdUsers(request.Content)
-            ? ImportEtcdAsync(Send, cancellationToken) : ChangeAsync("user.import", Send, cancellationToken);
+        const string Operation = "user.import";
+        if (!HasOnlyEtcdUsers(request.Content)) return ChangeAsync(Operation, Send, cancellationToken);
+        // Every bcrypt hash begins with these bytes. Any cluster can have etcd roles, and users without passwords.
+        return client.HasTls || request.Content.Span.IndexOf("$2"u8) >= 0
+            ? ImportEtcdAsync(Send, cancellationToken) : CallAsync(Operation, Send, cancellationToken);
 
         AsyncUnaryCall<UsersChanged> Send(UsersClient users, CallOptions options) =>
             users.ImportAsync(request, options);
