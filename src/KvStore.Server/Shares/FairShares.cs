@@ -40,7 +40,7 @@ internal sealed class FairShares(ITimeSource time)
         }
 
         var refusal = account.TryTake(operations, demand.Bytes);
-        if (refusal is not null) _refusals.AddOrUpdate(caller.Name, 1, static (_, count) => count + 1);
+        if (refusal is not null) _refusals.AddOrUpdate(AccountName(caller), 1, static (_, count) => count + 1);
         return refusal;
     }
 
@@ -56,7 +56,11 @@ internal sealed class FairShares(ITimeSource time)
 
     private ShareAccount? AccountOf(Caller caller) =>
         caller is { Kind: CallerKind.Certificate or CallerKind.Token or CallerKind.EtcdUser, IsForwarded: false }
-            ? _plan?.AccountOf(caller.Name) : null;
+            ? _plan?.AccountOf(AccountName(caller)) : null;
+
+    /// <summary>The users of an etcd keyspace share one account, because its root can create any number.</summary>
+    private static string AccountName(Caller caller) =>
+        caller.Kind == CallerKind.EtcdUser ? $"{caller.Keyspace}/*" : caller.Name;
 
     private sealed class Plan(Share usual, Dictionary<string, Share> own, ITimeSource time)
     {

@@ -59,6 +59,21 @@ public sealed class ShareAccountTests
         Assert.Null(shares.Admit(app, new AccessRequest("/kvstore.v1.Members/Drain", Scope.Cluster)));
     }
 
+    [Fact]
+    public void The_users_of_an_etcd_keyspace_share_one_rate_limit()
+    {
+        var shares = new FairShares(_clock);
+        shares.Change(new KvStoreServerOptions { ShareOperationsPerSecond = 1, SharesOfUsers = "free/*=0/0" });
+        var puts = new AccessRequest("/kvstore.v1.Kv/Transaction", Scope.Keys) { Operations = 10 };
+        Assert.Null(shares.Admit(User("blue", "root"), puts));
+        Assert.NotNull(shares.Admit(User("blue", "new"), puts));
+        foreach (var keyspace in (string[])["green", "free", "free"])
+            Assert.Null(shares.Admit(User(keyspace, "root"), puts));
+
+        static Caller User(string keyspace, string name) =>
+            new(CallerKind.EtcdUser, $"{keyspace}/{name}", "") { Keyspace = keyspace, EtcdName = name };
+    }
+
     [Theory]
     [InlineData("--SharesOfUsers=app=5", Share.Expected)]
     [InlineData("--SharesOfUsers=app=5/", Share.Expected)]
