@@ -71,6 +71,7 @@ internal enum EffectKind : byte
     CompactionRequested = 130,
     RevisionRaised = 131,
     LeaseKeyspace = 132,
+    LeasesExtended = 133,
 }
 
 /// <summary>

@@ -229,7 +229,7 @@ public sealed class GroupStateMachine
         _hash.Entry(entry.Index.Value, entry.Term.Value, _groupTime);
         _entry.Begin(entry, _groupTime, payload.ClusterVersion);
         _sessions.Expire(_groupTime);
-        _leases.BeginEntry(_groupTime);
+        _leases.BeginEntry(_groupTime, entry.Term, payload.ClusterVersion);
         _locks.ForgetEvents();
         Parts.BeginEntry();
         _ranges.Date(payload.UnixSecond);

@@ -28,7 +28,7 @@ internal static class LongEntry
     /// <summary>
     /// Above the nesting limit of transactions. A deeper transaction is rejected before it examines any key.
     /// </summary>
-    private const int DepthMax = 16;
+    private const int DepthMax = 64;
 
     public static bool Is(Entry entry)
     {

@@ -30,7 +30,7 @@ internal sealed class LeaseDuties(GroupReplica replica, GroupCalls calls)
     {
         if (raft.Role != RaftRole.Leader || replica.Machine is not { } machine) return;
         var agenda = machine.Leases.Agenda;
-        if (agenda.IsCollecting || agenda.NextDeadline <= clock.At(now)
+        if (agenda.IsCollecting || agenda.NextDeadline <= clock.At(now) || agenda.ExtendedIn < raft.Term
             || (agenda.NextDeadline != ulong.MaxValue && clock.Alone(now) >= TimeKeptEvery))
             Advance(proposals, now);
         _releases.Run(agenda.Releases, now);

@@ -17,14 +17,13 @@ internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
     {
         // A transaction across groups is acknowledged before its parts have attached and detached their keys.
         if (keysMax > 0) await reads.AwaitWritersAsync(group, cancellationToken);
-        return await ReadAsync(group, (table, groupTime) => Describe(table, id, keysMax, groupTime), cancellationToken);
+        return await ReadAsync(group, (table, left) => Describe(table, id, keysMax, left), cancellationToken);
     }
 
-    private static LeaseView? Describe(LeaseTable table, LeaseId id, int keysMax, ulong groupTime)
+    private static LeaseView? Describe(LeaseTable table, LeaseId id, int keysMax, Func<Lease, TimeSpan> left)
     {
         if (table.Find(id) is not { } lease) return null;
-        var remaining = lease is { IsOwn: true, Phase: LeasePhase.Live } && lease.Deadline > groupTime
-            ? TimeSpan.FromMicroseconds(lease.Deadline - groupTime) : TimeSpan.Zero;
+        var remaining = left(lease);
         return new LeaseView(id, TimeSpan.FromMicroseconds(lease.TimeToLive), remaining,
             !table.IsLive(id) || (lease.IsOwn && remaining == TimeSpan.Zero),
             [.. lease.Users], [.. lease.Keys.Take(keysMax).Select(key => new LeaseKey(key.Keyspace, key.Key))])
@@ -36,14 +35,20 @@ internal sealed class LeaseReads(ReadPath reads, ITimeSource time)
     /// <summary>A keyspace's live leases with greater ids, in order; with a granter, only that one's.</summary>
     public Task<IReadOnlyList<LeaseId>> ListAsync(GroupId group, LeaseId after, int limit, uint? granter,
         CancellationToken cancellationToken, KeyspaceId keyspace = default) =>
-        ReadAsync<IReadOnlyList<LeaseId>>(group, (table, groupTime) =>
+        ReadAsync<IReadOnlyList<LeaseId>>(group, (table, left) =>
         [.. table.All.Where(
-            lease => lease is { IsOwn: true, Phase: LeasePhase.Live } && lease.Deadline > groupTime
+            lease => left(lease) > TimeSpan.Zero
                 && (granter is null || lease.Granter == granter) && lease.Keyspace == keyspace
                 && lease.Id.CompareTo(after) > 0).Take(limit).Select(lease => lease.Id)], cancellationToken);
 
-    private async Task<T> ReadAsync<T>(GroupId group, Func<LeaseTable, ulong, T> read,
+    /// <param name="read">Takes the table, and a function that gives the remaining time of a lease.</param>
+    private async Task<T> ReadAsync<T>(GroupId group, Func<LeaseTable, Func<Lease, TimeSpan>, T> read,
         CancellationToken cancellationToken) =>
-        await reads.InspectAsync(group, ReadConsistency.Linearizable,
-            (machine, replica) => read(machine.Leases, replica.GroupTimeAt(time.Now)), cancellationToken);
+        await reads.InspectAsync(group, ReadConsistency.Linearizable, (machine, replica) =>
+        {
+            var now = replica.GroupTimeAt(time.Now);
+            return read(machine.Leases, lease => lease is { IsOwn: true, Phase: LeasePhase.Live }
+                && machine.Leases.DeadlineAt(lease, machine.AppliedTerm, now) is var deadline && deadline > now
+                    ? TimeSpan.FromMicroseconds(deadline - now) : TimeSpan.Zero);
+        }, cancellationToken);
 }

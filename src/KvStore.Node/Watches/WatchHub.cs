@@ -75,7 +75,7 @@ internal sealed class WatchHub : NodeWorker
             Interlocked.Decrement(ref _count);
             throw new NodeException(
                 new NodeError(NodeErrorCode.ResourceExhausted,
-                    $"this node has reached its limit of {_options.WatchesMax} watches")
+                    $"this node has reached its limit of {_options.WatchesMax} watches (WatchesMax)")
                 {
                     RetryAfter = TimeSpan.FromSeconds(1),
                 });

@@ -39,9 +39,13 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
     /// <summary>A compaction takes the history away from every reader of the keyspace.</summary>
     public void Compact() => Add("compact", KeyRights.ReadWrite, ByteString.Empty, ByteString.Empty);
 
-    /// <summary>Both branches, however deep.</summary>
-    public void Transaction(TransactionRequest transaction)
+    /// <summary>
+    /// Both branches, however deep. The users of an etcd keyspace have etcd's rules, by which a write needs permission
+    /// to read only for the previous entries.
+    /// </summary>
+    public void Transaction(TransactionRequest transaction, CallerKind caller = CallerKind.Nobody)
     {
+        var isStrict = caller != CallerKind.EtcdUser;
         // Even a transaction without keys returns the keyspace's revision.
         demand.Keyspace = keyspace;
         foreach (var compare in transaction.Compares)
@@ -50,12 +54,12 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
         {
             if (operation.Get is { } get) Add("get", KeyRights.Read, get.Key, get.HasEnd ? get.End : null);
             else if (operation.Put is { } put)
-                Add("put", put.ReturnPrevious || put.KeepValue || put.KeepLease || put.HasIncrement
+                Add("put", put.ReturnPrevious || put.HasIncrement || (isStrict && (put.KeepValue || put.KeepLease))
                     ? KeyRights.ReadWrite : KeyRights.Write, put.Key.Memory);
             else if (operation.Delete is { } delete)
-                Add("delete", delete.ReturnPrevious || delete.HasEnd ? KeyRights.ReadWrite : KeyRights.Write,
-                    delete.Key, delete.HasEnd ? delete.End : null);
-            else if (operation.Transaction is { } nested) Transaction(nested);
+                Add("delete", delete.ReturnPrevious || (isStrict && delete.HasEnd)
+                    ? KeyRights.ReadWrite : KeyRights.Write, delete.Key, delete.HasEnd ? delete.End : null);
+            else if (operation.Transaction is { } nested) Transaction(nested, caller);
         }
     }
 

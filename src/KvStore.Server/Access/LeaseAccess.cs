@@ -5,18 +5,22 @@ using KvStore.Protocol.V1;
 using KvStore.Server.Leases;
 using KvStore.Server.Routes;
 using KvStore.StateMachine.Users;
+using AttachedKey = KvStore.StateMachine.Leases.LeaseKey;
 using LeaseId = KvStore.StateMachine.Leases.LeaseId;
 
 namespace KvStore.Server.Access;
 
 /// <summary>
 /// Takes calls about leases through the gate. A lease is its granter's: ids can be guessed, and its end deletes keys
-/// and frees locks. Thread-safe.
+/// and frees locks. As in etcd, a user of an etcd keyspace may also use a lease whose keys it may all write, and the
+/// same rule applies to a keyspace's lease without a granter. Thread-safe.
 /// </summary>
 internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
 {
     /// <summary>Some 10 MiB; beyond it all are asked for anew.</summary>
     private const int KnownMax = 200_000;
+
+    private static readonly Routing AtLeader = new(ReplicaWanted.Leader, CallEffect.Reads, Forwarding.Again);
 
     /// <summary>Only ordinary leases, whose ids never come twice, so no entry is ever out of date.</summary>
     private readonly ConcurrentDictionary<ulong, uint> _users = [];
@@ -30,10 +34,16 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         (keyspace is not null && gate.LastUsers.IsEmpty && gate.IsGuarding) || Lacks(context, Scope.Cluster);
 
     /// <summary>The user to whose leases a list is cut; null: the caller sees all.</summary>
-    public uint? ListedUser(ServerCallContext context) =>
-        Lacks(context, Scope.Cluster)
-        && Lacks(context, new AccessRequest(context.Method, Scope.Backups) { AllowsEtcdRoot = true })
-            ? UserOf(context) : null;
+    public uint? ListedUser(ServerCallContext context, LeaseKeyspace? keyspace) =>
+        (Caller.Of(context) is { Kind: CallerKind.EtcdUser } caller && caller.Keyspace == keyspace?.Name)
+        || !Lacks(context, Scope.Cluster) || !Lacks(context, Scope.Backups) ? null : UserOf(context);
+
+    public bool MayWrite(ServerCallContext context, string keyspace, IEnumerable<AttachedKey> keys)
+    {
+        var demand = new AccessRequest("/kvstore.v1.Kv/Delete", Scope.Keys) { Keyspace = keyspace };
+        foreach (var key in keys) new KeyDemands(demand, keyspace).Delete(key.Key);
+        return !Lacks(context, demand);
+    }
 
     public bool MaySee(ServerCallContext context, LeaseKey key) =>
         !gate.IsGuarding || !Lacks(context,
@@ -68,6 +78,9 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
             if (user == 0 && use == LeaseUse.Renew) return null;
             var demand =
                 new AccessRequest(method, Scope.Keys) { LeaseUser = user, Keyspace = keyspace?.Name, Operations = 0 };
+            if (keyspace is not null && (caller.Kind == CallerKind.EtcdUser || user == 0) && Lacks(context, demand)
+                && await MayWriteKeysAsync(context, lease, keyspace).ConfigureAwait(false))
+                return null;
             return await gate.DecideAsync(caller, demand, cancellationToken).ConfigureAwait(false);
         }
         catch (NodeException e)
@@ -78,11 +91,23 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
 
     /// <summary>Returns the id of the user who granted the lease, 0 if none did, or null if it is unknown.</summary>
     /// <exception cref="NodeException">The lease's group does not answer.</exception>
-    public async Task<uint?> FindGranterAsync(ServerCallContext context, LeaseId lease, LeaseKeyspace? keyspace = null)
+    public Task<uint?> FindGranterAsync(ServerCallContext context, LeaseId lease, LeaseKeyspace? keyspace = null) =>
+        AskGroupAsync(FindUserAsync(context, lease, keyspace));
+
+    /// <summary>The group's leader decides, because the caller may not be allowed to see the keys.</summary>
+    private Task<bool> MayWriteKeysAsync(ServerCallContext context, ulong lease, LeaseKeyspace keyspace) =>
+        AskGroupAsync(router.ServeAsync(context, AtLeader, () => keyspace.Group, static group => group,
+            async group => await node.Leases.FindAsync(group, new(lease), int.MaxValue, context.CancellationToken)
+                .ConfigureAwait(false) is { } view && MayWrite(context, keyspace.Name, view.Keys),
+            async (channel, options) => (await new Lease.LeaseClient(channel).TimeToLiveAsync(
+                new() { Lease = lease, Group = keyspace.Group.Value, Keyspace = keyspace.Name, CheckWrite = true },
+                options).ResponseAsync.ConfigureAwait(false)).KeysWritable));
+
+    private static async Task<T> AskGroupAsync<T>(Task<T> answer)
     {
         try
         {
-            return await FindUserAsync(context, lease, keyspace).ConfigureAwait(false);
+            return await answer.ConfigureAwait(false);
         }
         catch (RpcException e)
         {
@@ -104,9 +129,7 @@ internal sealed class LeaseAccess(KvNode node, Router router, AccessGate gate)
         if (keyspace is null && _users.TryGetValue(lease.Value, out var known)) return known;
         var owner = keyspace?.Group ?? lease.Owner;
         if (!await node.Groups.ExistsAsync(owner, context.CancellationToken).ConfigureAwait(false)) return null;
-        var found = await router.ServeAsync(context,
-            new Routing(ReplicaWanted.Leader, CallEffect.Reads, Forwarding.Again), () => owner,
-            static group => group,
+        var found = await router.ServeAsync(context, AtLeader, () => owner, static group => group,
             async group =>
                 await node.Leases.FindAsync(group, lease, 0,
                     context.CancellationToken).ConfigureAwait(false) is { } view

@@ -15,7 +15,7 @@ internal sealed class RequestDemands(RangeResolver ranges)
     /// <exception cref="NodeException">It cannot be carried out, by anybody.</exception>
     public void Fill(AccessRequest demand, Caller caller, object request)
     {
-        if (demand.Scope == Scope.Keys) FillKeys(demand, request);
+        if (demand.Scope == Scope.Keys) FillKeys(demand, caller, request);
         else demand.Subject = Subjects.Of(request);
         if (request is SetPasswordRequest password) demand.Scope = ScopeOf(password, caller);
     }
@@ -25,7 +25,7 @@ internal sealed class RequestDemands(RangeResolver ranges)
         request.HasPassword && caller.Kind == CallerKind.Token && request.Name == caller.Name
             ? Scope.User : Scope.Users;
 
-    private void FillKeys(AccessRequest demand, object request)
+    private void FillKeys(AccessRequest demand, Caller caller, object request)
     {
         switch (request)
         {
@@ -33,7 +33,9 @@ internal sealed class RequestDemands(RangeResolver ranges)
             case PutRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Put(r.Key.Memory); break;
             case DeleteRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Delete(r.Key.Memory); break;
             case IncrementRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Increment(r.Key.Memory); break;
-            case TransactionRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Transaction(r); break;
+            case TransactionRequest r:
+                Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Transaction(r, caller.Kind);
+                break;
             case CompareAndSwapRequest r:
                 Write(r.Keyspace, r.Route, r.WriteId, r.Fence).CompareAndSwap(r.Key.Memory);
                 break;

@@ -20,6 +20,8 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
     /// </summary>
     public const string Header = "kvstore-etcd-user";
 
+    private readonly TokenRenewals _renewals = new();
+
     /// <summary>Whether passwords and tokens may arrive on this connection.</summary>
     public bool Accepts(HttpContext http) => http.HasTls() || options.EtcdPasswordsWithoutTls;
 
@@ -53,7 +55,7 @@ internal sealed class EtcdTokens(AccessGate gate, Tokens tokens, KvStoreServerOp
             && shown.Kind != CallerKind.EtcdUser ? shown : shown with { Kind = CallerKind.BadToken, Name = "" });
 
         Caller? Read() => token.StartsWith(Prefix, StringComparison.Ordinal)
-            && tokens.Read(token.AsSpan(Prefix.Length), KeyOf(keyspace)) is var (name, stamp)
+            && tokens.Read(token.AsSpan(Prefix.Length), KeyOf(keyspace), _renewals) is var (name, stamp)
                 ? As(shown, keyspace, name, stamp) : null;
     }
 

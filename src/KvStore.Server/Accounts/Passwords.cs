@@ -18,11 +18,15 @@ internal sealed partial class Passwords(SemaphoreSlim turns)
     public const int LengthMin = 8, LengthMax = 1024, WaitingMax = 16;
     /// <summary>The highest cost takes about a second, during which the hash occupies a turn.</summary>
     public const int BcryptCostMin = 4, BcryptCostMax = 14;
+    /// <summary>etcd clients do not retry a refused sign-in, and all of them sign in when a fleet restarts.</summary>
+    public const int BcryptWaitingMax = 4096;
     private const int SaltBytes = 16, HashBytes = 32, MemoryKibibytes = 19 << 10, Passes = 2;
 
     /// <summary>Stands in where there is none, so that the time taken tells nothing.</summary>
     private static readonly PasswordRecord Unmatched = Unhashed();
-    private int _waiting;
+    /// <summary>Few bcrypt hashes wait for a turn at once, which leaves room for the cluster's own users.</summary>
+    private readonly SemaphoreSlim _bcryptQueue = new(WaitingMax / 2);
+    private int _waiting, _bcryptWaiting;
 
     public Passwords() : this(new SemaphoreSlim(Math.Max(1, Environment.ProcessorCount / 8)))
     {
@@ -69,17 +73,35 @@ internal sealed partial class Passwords(SemaphoreSlim turns)
 
     private async Task<T> InTurnAsync<T>(Func<T> hash, CancellationToken cancellationToken)
     {
-        await TakeTurnAsync(cancellationToken).ConfigureAwait(false);
         try
         {
+            if (Interlocked.Increment(ref _bcryptWaiting) > BcryptWaitingMax) throw TooMany();
+            await _bcryptQueue.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _bcryptWaiting);
+        }
+        var hasTurn = false;
+        try
+        {
+            await TakeTurnAsync(cancellationToken).ConfigureAwait(false);
+            hasTurn = true;
             // The calling thread may be one that serves connections.
             return await Task.Run(hash, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
-            turns.Release();
+            if (hasTurn) turns.Release();
+            _bcryptQueue.Release();
         }
     }
+
+    private static NodeException TooMany() => new(new NodeError(NodeErrorCode.ResourceExhausted,
+        "too many password checks are queued on this node; retry shortly")
+    {
+        RetryAfter = TimeSpan.FromMilliseconds(250),
+    });
 
     private static PasswordRecord Unhashed() => new()
     {
@@ -109,13 +131,7 @@ internal sealed partial class Passwords(SemaphoreSlim turns)
     {
         try
         {
-            if (Interlocked.Increment(ref _waiting) > WaitingMax)
-                throw new NodeException(
-                    new NodeError(NodeErrorCode.ResourceExhausted,
-                        "too many password checks are queued on this node; retry shortly")
-                    {
-                        RetryAfter = TimeSpan.FromMilliseconds(250),
-                    });
+            if (Interlocked.Increment(ref _waiting) > WaitingMax) throw TooMany();
             await turns.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
         finally

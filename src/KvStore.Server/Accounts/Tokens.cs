@@ -36,7 +36,8 @@ internal sealed class Tokens(TimeProvider time)
         Read(text, users.State.TokenKey.Span);
 
     /// <summary>Returns null if the key is empty, did not make the token, or the token has expired.</summary>
-    public (string Name, ulong Stamp)? Read(ReadOnlySpan<char> text, ReadOnlySpan<byte> key)
+    public (string Name, ulong Stamp)? Read(ReadOnlySpan<char> text, ReadOnlySpan<byte> key,
+        TokenRenewals? renewals = null)
     {
         Span<byte> token = stackalloc byte[NameAt + EtcdAuthRules.NameBytesMax];
         if (key.IsEmpty
@@ -45,9 +46,9 @@ internal sealed class Tokens(TimeProvider time)
             return null;
         Span<byte> expected = stackalloc byte[EndAt];
         HMACSHA256.HashData(key, token[EndAt..length], expected);
-        if (!CryptographicOperations.FixedTimeEquals(expected, token[..EndAt])
-            || BinaryPrimitives.ReadInt64LittleEndian(token[EndAt..]) <= time.GetUtcNow().ToUnixTimeSeconds())
-            return null;
+        if (!CryptographicOperations.FixedTimeEquals(expected, token[..EndAt])) return null;
+        var (end, now) = (BinaryPrimitives.ReadInt64LittleEndian(token[EndAt..]), time.GetUtcNow().ToUnixTimeSeconds());
+        if (!(renewals?.TryRenew(BinaryPrimitives.ReadUInt128LittleEndian(token), end, now) ?? end > now)) return null;
         return (Encoding.UTF8.GetString(token[NameAt..length]),
             BinaryPrimitives.ReadUInt64LittleEndian(token[StampAt..]));
     }

@@ -316,6 +316,11 @@ public sealed record KvStoreServerOptions
         Max = 65_536)]
     public int LeaseMebibytesMax { get; init; } = 256;
 
+    /// <summary>The maximum number of open watches on the node.</summary>
+    [Setting("The maximum number of open watches on the node. Further ones fail with `RESOURCE_EXHAUSTED`.",
+        Max = 100_000_000)]
+    public int WatchesMax { get; init; } = 100_000;
+
     /// <summary>The number of seconds for which superseded values can be read and watched.</summary>
     [Setting("The history retention: how long superseded values remain available to reads and watches, unless "
         + "`HistoryRevisionsKept` is reached first.", Max = 31_536_000)]
@@ -451,6 +456,7 @@ public sealed record KvStoreServerOptions
         SessionTimeToLive = TimeSpan.FromSeconds(SessionTimeToLiveSeconds),
         SessionBytesMax = (long)SessionMebibytesMax << 20,
         EtcdPorts = EtcdPorts,
+        WatchesMax = WatchesMax,
         HistoryKept = TimeSpan.FromSeconds(HistorySecondsKept),
         HistoryRevisionsKept = (ulong)HistoryRevisionsKept,
         BackupHistoryBytesMax = (long)BackupHistoryMebibytesMax << 20,

@@ -47,14 +47,15 @@ internal sealed class EtcdApi
         var passwords =
             new EtcdPasswords(access.Gate, access.Passwords, access.EtcdTokens, native, options.EtcdBcryptCost);
         var large = new LargeResponses(node.Memory, node.MemoryPlan.ResponseBytes);
+        inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
+            new EtcdWatchService(node, keyspaces, revisions, headers, access.ForWatches, stopping)))));
         // A service needs no guard of its own if it reaches data only through the guarded native handlers.
         ServerServiceDefinition[] services =
         [
             inner.Add(relay.Wrap(KV.BindService(
                 new EtcdKvService(native, keyspaces, headers, large, options.ValueBytesMax)))),
             inner.Add(relay.Wrap(Lease.BindService(new EtcdLeaseService(native, keyspaces, revisions, headers)))),
-            inner.Add(access.Calls.Wrap(relay.WrapStreams(Watch.BindService(
-                new EtcdWatchService(node, keyspaces, revisions, headers, access.ForWatches, stopping))))),
+            Watch.BindService(new WatchSignIn(inner, access.Gate, keyspaces, headers)),
             access.Calls.Wrap(relay.WrapStreams(Maintenance.BindService(maintenance))),
             Cluster.BindService(new EtcdClusterService(keyspaces, headers, new EtcdMembers(node, ranges, ports),
                 new MemberRemoval(node, native))),

@@ -124,7 +124,7 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
                 var page = new LeaseListResponse();
                 page.Leases.AddRange(
                     (await node.Leases.ListAsync(new GroupId(next), new LeaseId(after), LeasesPerPageMax,
-                        access.ListedUser(context), context.CancellationToken, keyspace?.Id ?? default)
+                        access.ListedUser(context, keyspace), context.CancellationToken, keyspace?.Id ?? default)
                         .ConfigureAwait(false))
                     .Select(lease => lease.Value));
                 return page;
@@ -148,9 +148,10 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
     private async Task<LeaseTimeToLiveResponse> TimeToLiveHereAsync(GroupId group, LeaseTimeToLiveRequest request,
         ServerCallContext context)
     {
-        var lease =
-            await node.Leases.FindAsync(group, new LeaseId(request.Lease), request.Keys ? KeysPerGroupMax : 0,
-                context.CancellationToken).ConfigureAwait(false);
+        var needsAll = request is { Keyspace.Length: > 0 } and ({ Keys: true, AllKeys: true } or { CheckWrite: true });
+        var lease = await node.Leases.FindAsync(group, new LeaseId(request.Lease),
+            needsAll ? int.MaxValue : request.Keys ? KeysPerGroupMax : 0, context.CancellationToken)
+            .ConfigureAwait(false);
         if (lease is null || !IsMeant(lease, request) || (request.Group == 0 && lease.HasEnded))
             return request.Group == 0
                 ? throw NotFound(request.Lease) : new LeaseTimeToLiveResponse { Lease = request.Lease };
@@ -158,14 +159,16 @@ internal sealed class LeaseService(KvNode node, RangeResolver ranges, Router rou
         {
             Lease = request.Lease, TtlMs = (ulong)lease.TimeToLive.TotalMilliseconds,
             RemainingMs = (ulong)lease.Remaining.TotalMilliseconds, Granter = lease.Granter,
+            KeysWritable = needsAll && request.CheckWrite && access.MayWrite(context, request.Keyspace, lease.Keys),
         };
+        if (!request.Keys) return answer;
         answer.Keys.AddRange(
             lease.Keys.Select(
                 key => new Proto.LeaseKey
                 {
                     Keyspace = NameOf(key.Keyspace), Key = ByteString.CopyFrom(key.Key.Span),
                 }).Where(key => access.MaySee(context, key)));
-        if (request.Group != 0 || !request.Keys) return answer;
+        if (request.Group != 0) return answer;
         foreach (var user in lease.Users)
         {
             var part = new LeaseTimeToLiveRequest { Lease = request.Lease, Keys = true, Group = user.Value };

@@ -29,8 +29,8 @@ namespace KvStore.Server.Routes;
 internal sealed class Router(KvNode node, ITimeSource time, NodeTls? tls, Func<NodeId, bool> takesTls) : IDisposable
 {
     private const string Header = "kvstore-forwarded";
-    /// <summary>Matches the SDK's limit. A watch event can carry two values.</summary>
-    private const int ResponseBytesMax = 256 << 20;
+    /// <summary>The largest response is that of a relayed etcd Range.</summary>
+    private const int ResponseBytesMax = 1 << 30;
     /// <summary>Smaller than the SDK's, because a node buffers a window for each relayed reader that stalls.</summary>
     private const int StreamWindowBytes = 1 << 20;
     private readonly ConcurrentDictionary<(NodeId Node, string Address, bool HasTls), GrpcChannel> _channels = [];

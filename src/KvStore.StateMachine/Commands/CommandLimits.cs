@@ -1,4 +1,5 @@
 using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Transactions;
 
 namespace KvStore.StateMachine.Commands;
 
@@ -33,6 +34,8 @@ public sealed record CommandLimits
 
     public int LargestBatch { get; private init; } = BatchBytesMax;
 
+    public TransactionDialect Dialect { get; private init; }
+
     /// <param name="valueBytesMax">The node's setting.</param>
     public static CommandLimits ForOrdinary(int valueBytesMax) =>
         new() { ValueBytesMax = Math.Min(valueBytesMax, OrdinaryValueBytesMax) };
@@ -42,7 +45,7 @@ public sealed record CommandLimits
     public static CommandLimits ForEtcd(int valueBytesMax) => new()
     {
         ValueBytesMax = valueBytesMax, LongestKey = Math.Max(KeyBytesMax, valueBytesMax),
-        LargestBatch = Math.Max(BatchBytesMax, 2 * valueBytesMax + (1 << 20)),
+        LargestBatch = Math.Max(BatchBytesMax, 2 * valueBytesMax + (1 << 20)), Dialect = TransactionDialect.Etcd,
     };
 
     /// <summary>The limits that do not depend on a setting, which are those that apply checks.</summary>

@@ -105,7 +105,7 @@ public static class CommandValidator
     {
         try
         {
-            TransactionFields.Check(command.Transaction);
+            TransactionFields.Check(command.Transaction, limits.Dialect);
             var transaction = Transaction.Parser.ParseFrom(command.Transaction);
             TransactionRules.Check(transaction, colocation, limits);
             if (transaction.AcrossRanges) features |= Features.AcrossRanges;

@@ -64,8 +64,8 @@ internal sealed class KeyspaceTable
         var (room, growth) = (RoomIn(range.Descriptor.Keyspace, range.Store.Bytes), 0L);
         for (var i = 0; i < staged.InOrder.Count; i++)
             if (staged.InOrder[i].Put is { Value: var put }) growth += put.Key.Length + put.Value.Length;
-        for (var i = 0; i < staged.InOrder.Count && growth > room; i++)
-            growth -= range.Store.NewestBytesOf(staged.InOrder[i].Key.Span);
+        foreach (var key in growth > room ? staged.SingleKeys() : [])
+            if ((growth -= range.Store.NewestBytesOf(key.Span)) <= room) break;
         for (var i = 0; i < staged.Intervals.Length && growth > room; i++)
             growth -= range.Store.NewestBytesIn(staged.Intervals[i].Keys);
         if (!Admit(range.Descriptor.Keyspace, growth, room))

@@ -11,6 +11,9 @@ namespace KvStore.StateMachine.Leases;
 internal sealed record LeaseAgenda(ulong NextDeadline, bool IsCollecting, IReadOnlyList<LeaseRelease> Releases)
 {
     public static readonly LeaseAgenda Empty = new(ulong.MaxValue, false, []);
+
+    /// <summary>The leader of any later term has leases to extend, for which it needs an entry.</summary>
+    public Term ExtendedIn { get; init; } = new(ulong.MaxValue);
 }
 
 /// <summary>Leases that have ended and that a group may still hold keys of.</summary>

@@ -23,6 +23,11 @@ public static class LeaseLimits
     /// How long, in group time, another group's lease may stay announced here without a confirmation.
     /// </summary>
     internal const ulong PendingMicroseconds = 60_000_000;
+    /// <summary>
+    /// A new leader leaves a lease of an etcd keyspace its whole TTL, up to this much. Longer leases would otherwise
+    /// never expire in a cluster that moves its leaders now and then.
+    /// </summary>
+    internal const ulong ExtensionMicrosecondsMax = 300_000_000;
 
     /// <summary>What a lease, an attached key (besides its bytes) and a registered group count for.</summary>
     internal const long LeaseBytes = 256, KeyBytes = 128, UserBytes = 48;

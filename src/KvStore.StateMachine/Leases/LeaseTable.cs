@@ -7,8 +7,8 @@ namespace KvStore.StateMachine.Leases;
 
 /// <summary>
 /// The leases of a group, with the keys of the group that are attached to them. Time is group time, which the entries
-/// carry, so that every replica ends a lease at the same entry and a change of leaders neither resets nor shortens a
-/// deadline. A lease counts as ended from its deadline on, though the entry that deletes its keys comes a little later.
+/// carry, so that every replica ends a lease at the same entry and a change of leaders never shortens a deadline. A
+/// lease counts as ended from its deadline on, though the entry that deletes its keys comes a little later.
 /// </summary>
 /// <param name="hasClaim">Whether a lease holds a lock or waits for one. Such a lease outlives its keys.</param>
 internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, bool> hasClaim)
@@ -45,6 +45,9 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     private ulong _lastNumber;
     /// <summary>The newest ticket. Only grows, so that a late confirmation never meets another announcement.</summary>
     private ulong _lastTicket;
+    /// <summary>The newest term that has extended the leases of keyspaces, or 0 below cluster version 4.</summary>
+    private ulong _extendedTerm;
+    private int _keyspaceLeases;
 
     public int Count => _leases.Count;
     internal int QueuedDeadlines => _deadlines.Count;
@@ -71,7 +74,32 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     /// </summary>
     public bool Knows(LeaseId id) => id.Owner == group || _known.ContainsKey(id);
 
-    public void BeginEntry(ulong groupTime) => Now = groupTime;
+    /// <summary>
+    /// As in etcd, the first entry of a new leader extends the leases of etcd keyspaces, because their holders could
+    /// not renew them without a leader. A lease that an earlier entry has seen expire stays expired.
+    /// </summary>
+    public void BeginEntry(ulong groupTime, Term term = default, uint clusterVersion = 0)
+    {
+        // A new leader may name an older cluster version until its map has caught up.
+        if (term.Value > _extendedTerm && (_extendedTerm > 0 || clusterVersion >= ClusterVersions.ExtendedEtcdLeases))
+        {
+            if (_keyspaceLeases > 0)
+            {
+                foreach (var lease in _leases.Values) lease.Deadline = ExtendedDeadline(lease, groupTime);
+                hash.Change(EffectKind.LeasesExtended, (ulong)_keyspaceLeases, 0, 0);
+            }
+            (_extendedTerm, _agendaIsOld) = (term.Value, true);
+        }
+        Now = groupTime;
+    }
+
+    /// <summary>The deadline that a lease would have in an entry of this term and time.</summary>
+    public ulong DeadlineAt(Lease lease, Term term, ulong groupTime) =>
+        _extendedTerm > 0 && term.Value > _extendedTerm ? ExtendedDeadline(lease, groupTime) : lease.Deadline;
+
+    private ulong ExtendedDeadline(Lease lease, ulong groupTime) =>
+        lease.Keyspace == KeyspaceId.None || !IsLive(lease) ? lease.Deadline
+            : Math.Max(lease.Deadline, groupTime + Math.Min(lease.TimeToLive, LeaseLimits.ExtensionMicrosecondsMax));
 
     public void EndEntry()
     {
@@ -314,6 +342,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     public void Capture(GroupState state)
     {
         (state.LeaseNumber, state.LeaseTicket, state.LeaseBytesMax) = (_lastNumber, _lastTicket, BytesMax);
+        state.LeaseTerm = _extendedTerm;
         state.Leases.AddRange(All.Select(lease => new LeaseState
         {
             Lease = lease.Id.Value, TimeToLiveUs = lease.TimeToLive, DeadlineUs = lease.Deadline,
@@ -328,7 +357,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     public void Restore(GroupState state, IEnumerable<(LeaseId Lease, AttachedKey Key)> attached)
     {
         Invariant.That(_leases.Count == 0);
-        (_lastNumber, _lastTicket) = (state.LeaseNumber, state.LeaseTicket);
+        (_lastNumber, _lastTicket, _extendedTerm) = (state.LeaseNumber, state.LeaseTicket, state.LeaseTerm);
         if (state.LeaseBytesMax != 0) BytesMax = state.LeaseBytesMax;
         foreach (var record in state.Leases)
         {
@@ -364,6 +393,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
     private void Insert(Lease lease)
     {
         _leases.Add(lease.Id, lease);
+        if (lease.Keyspace != KeyspaceId.None) _keyspaceLeases++;
         Bytes += lease.Bytes;
         _agendaIsOld = true;
         if (lease.Phase == LeasePhase.Live && lease.Id.Owner != group) _known[lease.Id] = true;
@@ -382,6 +412,7 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
         if (lease.Phase != LeasePhase.Ending || lease.Keys.Count > 0 || lease.Users.Count > 0 || lease.Pins > 0)
             return;
         _leases.Remove(lease.Id);
+        if (lease.Keyspace != KeyspaceId.None) _keyspaceLeases--;
         lease.IsGone = true;
         Bytes -= lease.Bytes;
         hash.Change(EffectKind.LeaseRemoved, lease.Id.Value, 0, 0);
@@ -428,6 +459,9 @@ internal sealed class LeaseTable(GroupId group, EffectHash hash, Func<LeaseId, b
                 told.Add(id);
             }
         return new LeaseAgenda(PeekDeadline()?.Deadline ?? ulong.MaxValue, IsCollecting,
-            [.. releases.Select(release => new LeaseRelease(release.Key, release.Value))]);
+            [.. releases.Select(release => new LeaseRelease(release.Key, release.Value))])
+        {
+            ExtendedIn = _extendedTerm > 0 && _keyspaceLeases > 0 ? new(_extendedTerm) : LeaseAgenda.Empty.ExtendedIn,
+        };
     }
 }

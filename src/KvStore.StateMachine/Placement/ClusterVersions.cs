@@ -66,8 +66,11 @@ public static class ClusterVersions
     /// <summary>The results of a transaction in an etcd keyspace have a higher limit.</summary>
     public const uint LargeEtcdResults = 4;
 
-    /// <summary>An etcd keyspace can have keys above 4 KiB and values above 3 MiB.</summary>
+    /// <summary>An etcd keyspace can have keys above 4 KiB and values above 3 MiB, and etcd's transactions.</summary>
     public const uint LargeEtcdRecords = 4;
+
+    /// <summary>A new leader extends the leases of etcd keyspaces.</summary>
+    public const uint ExtendedEtcdLeases = 4;
 
     /// <summary>An etcd keyspace can have its own users and roles.</summary>
     public const uint EtcdAuth = 4;

@@ -9,40 +9,51 @@ namespace KvStore.StateMachine.Transactions;
 /// nested transaction exclude each other. It looks at the transaction alone, not at what is stored, so that a program
 /// either always or never gets the error.
 /// </summary>
-internal sealed class DuplicateWrites
+/// <remarks>
+/// etcd accepts a put inside a delete that has no end, and a put in one nested transaction that another one deletes.
+/// Its dialect therefore allows both, and the operations then take effect in order.
+/// </remarks>
+internal sealed class DuplicateWrites(TransactionDialect dialect)
 {
-    /// <summary>A put or a deleted interval, by the operation of the list at hand that holds it.</summary>
-    private readonly record struct Put(ReadOnlyMemory<byte> Key, int Operation);
-    private readonly record struct Deletion(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, int Operation);
+    /// <summary>In etcd's dialect, all nested transactions of a list count as this one operation for deletes.</summary>
+    private const int AnyNested = -1;
+
+    /// <summary>
+    /// A put or a deleted interval, by the operation of the list at hand that holds it. A put and a delete may overlap
+    /// only if they have the same owner.
+    /// </summary>
+    private readonly record struct Put(ReadOnlyMemory<byte> Key, int Operation, int Owner);
+    private readonly record struct Deletion(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End, int Owner);
 
     private readonly List<Put> _puts = [];
     private readonly List<Deletion> _deletions = [];
 
     /// <exception cref="TransactionRefusedException">There is one; names it.</exception>
-    public static void Check(Transaction transaction)
+    public static void Check(Transaction transaction, TransactionDialect dialect)
     {
-        Collect(transaction.Success);
-        Collect(transaction.Failure);
+        Collect(transaction.Success, dialect);
+        Collect(transaction.Failure, dialect);
     }
 
-    private static DuplicateWrites Collect(IReadOnlyList<TransactionOperation> operations)
+    private static DuplicateWrites Collect(IReadOnlyList<TransactionOperation> operations, TransactionDialect dialect)
     {
-        var writes = new DuplicateWrites();
+        var writes = new DuplicateWrites(dialect);
         for (var i = 0; i < operations.Count; i++)
         {
             switch (operations[i].OperationCase)
             {
                 case TransactionOperation.OperationOneofCase.Put:
-                    writes._puts.Add(new Put(operations[i].Put.Key.Memory, i));
+                    writes._puts.Add(new Put(operations[i].Put.Key.Memory, i, i));
                     break;
                 case TransactionOperation.OperationOneofCase.Delete:
                     var delete = operations[i].Delete;
+                    if (dialect == TransactionDialect.Etcd && delete is { HasEnd: true, End.IsEmpty: true }) break;
                     writes._deletions.Add(
                         new Deletion(delete.Key.Memory, delete.HasEnd ? delete.End.Memory : After(delete.Key), i));
                     break;
                 case TransactionOperation.OperationOneofCase.Transaction:
-                    writes.Take(Collect(operations[i].Transaction.Success), i);
-                    writes.Take(Collect(operations[i].Transaction.Failure), i);
+                    writes.Take(Collect(operations[i].Transaction.Success, dialect), i);
+                    writes.Take(Collect(operations[i].Transaction.Failure, dialect), i);
                     break;
             }
         }
@@ -52,8 +63,9 @@ internal sealed class DuplicateWrites
 
     private void Take(DuplicateWrites inner, int operation)
     {
-        foreach (var put in inner._puts) _puts.Add(put with { Operation = operation });
-        foreach (var deletion in inner._deletions) _deletions.Add(deletion with { Operation = operation });
+        var owner = dialect == TransactionDialect.Etcd ? AnyNested : operation;
+        foreach (var put in inner._puts) _puts.Add(new Put(put.Key, operation, owner));
+        foreach (var deletion in inner._deletions) _deletions.Add(deletion with { Owner = owner });
     }
 
     private void ThrowIfTwice()
@@ -66,27 +78,22 @@ internal sealed class DuplicateWrites
             if (_puts[i].Operation != _puts[i - 1].Operation && _puts[i].Key.Span.SequenceEqual(_puts[i - 1].Key.Span))
                 throw Twice(_puts[i].Key.Span);
         if (_deletions.Count == 0) return;
-        var nextOfOther = NextOfOtherOperation();
+        var nextOfOther = NextOfOtherOwner();
         foreach (var deletion in _deletions)
         {
             var i = LowerBound(deletion.Start.Span);
-            if (i < _puts.Count && _puts[i].Operation == deletion.Operation) i = nextOfOther[i];
+            if (i < _puts.Count && _puts[i].Owner == deletion.Owner) i = nextOfOther[i];
             if (i < _puts.Count && (deletion.End.IsEmpty || _puts[i].Key.Span.SequenceCompareTo(deletion.End.Span) < 0))
                 throw Twice(_puts[i].Key.Span);
         }
     }
 
-    /// <summary>
-    /// For each put the next one that is not of the same operation, so that each deletion is checked in logarithmic
-    /// time.
-    /// </summary>
-    private int[] NextOfOtherOperation()
+    /// <summary>For each put the next one with another owner. A delete is then checked in logarithmic time.</summary>
+    private int[] NextOfOtherOwner()
     {
         var next = new int[_puts.Count];
         next[^1] = _puts.Count;
-        for (var i = _puts.Count - 2; i >= 0;
-             i--)
-            next[i] = _puts[i].Operation == _puts[i + 1].Operation ? next[i + 1] : i + 1;
+        for (var i = _puts.Count - 2; i >= 0; i--) next[i] = _puts[i].Owner == _puts[i + 1].Owner ? next[i + 1] : i + 1;
         return next;
     }
 

@@ -15,8 +15,8 @@ internal readonly record struct StagedWrite(ReadOnlyMemory<byte> Key, StagedPut?
 internal sealed record StagedPut(KeyValue Value);
 
 /// <summary>
-/// What a transaction has written so far: in order, for the records, and by key, for its own reads. No key twice (the
-/// rules see to it). A deleted interval is staged as a whole if possible, and otherwise key by key.
+/// What a transaction has written so far: in order, for the records, and by key, for its own reads. Only etcd's
+/// dialect writes a key twice. A deleted interval is staged as a whole if possible, and otherwise key by key.
 /// </summary>
 internal sealed class StagedWrites
 {
@@ -27,10 +27,11 @@ internal sealed class StagedWrites
 
     private readonly PiecewiseList<StagedWrite> _inOrder = new();
     /// <summary>
-    /// The first writes of <see cref="_inOrder"/>, as many as the newest read found: a transaction that only deletes a
-    /// million keys sorts none.
+    /// The last write of each key among the first <see cref="_sorted"/> writes, which are those that the newest read
+    /// found: a transaction that only deletes a million keys sorts none.
     /// </summary>
     private readonly SortedSet<StagedWrite> _byKey = new(new ByKey());
+    private int _sorted;
 
     /// <summary>Every read of the transaction searches all staged intervals, so their number is limited.</summary>
     private const int IntervalsMax = 64;
@@ -113,6 +114,10 @@ internal sealed class StagedWrites
         store.Touch(hashes);
     }
 
+    /// <summary>The written keys that lie in none of the <see cref="Intervals"/>, each once.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> SingleKeys() =>
+        Sorted().Select(write => write.Key).Where(key => !IsInDeletedInterval(key.Span));
+
     public StagedWrite? Find(ReadOnlyMemory<byte> key) =>
         _inOrder.Count != 0 && Sorted().TryGetValue(Probe(key), out var found) ? found
             : IsInDeletedInterval(key.Span) ? new StagedWrite(key, Put: null) : null;
@@ -126,8 +131,15 @@ internal sealed class StagedWrites
 
     private SortedSet<StagedWrite> Sorted()
     {
-        while (_byKey.Count < _inOrder.Count)
-            Raft.Invariant.That(_byKey.Add(_inOrder[_byKey.Count]), "a transaction writes a key once");
+        for (; _sorted < _inOrder.Count; _sorted++)
+        {
+            var write = _inOrder[_sorted];
+            if (_byKey.Add(write)) continue;
+            Raft.Invariant.That(_byKey.TryGetValue(write, out var earlier) && earlier.Deletes != write.Deletes,
+                "the puts and deletes of a key alternate");
+            _byKey.Remove(earlier);
+            _byKey.Add(write);
+        }
         return _byKey;
     }
 

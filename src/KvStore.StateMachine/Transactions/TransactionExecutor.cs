@@ -22,8 +22,7 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
         var keyspace = range.Descriptor.Keyspace;
         try
         {
-            var key = TransactionRules.Check(transaction, range.Descriptor.Colocation,
-                CommandLimits.Frozen(range.Descriptor.IsEtcd, entry.ClusterVersion));
+            var key = TransactionRules.Check(transaction, range.Descriptor.Colocation, LimitsOf(range));
             // If the transaction may leave the range without across_ranges, the leader has set that field.
             if (!transaction.AcrossRanges
                 && !new ColocationUnit(range.Descriptor.Colocation, key.Span).LiesIn(range.Descriptor)
@@ -55,6 +54,9 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
     public static TransactionRefusedException TooLarge(int bytesMax = TransactionLimits.ResponseBytesMax) =>
         TransactionRefusedException.Invalid($"the results take more than {bytesMax} bytes");
 
+    private CommandLimits LimitsOf(HostedRange range) =>
+        CommandLimits.Frozen(range.Descriptor.IsEtcd, entry.ClusterVersion);
+
     private int ResponseBytesMaxOf(HostedRange range, scoped in CommandView command) =>
         range.Descriptor.IsEtcd && command.Sequence == 0 && entry.ClusterVersion >= ClusterVersions.LargeEtcdResults
             ? TransactionLimits.EtcdResponseBytesMax : TransactionLimits.ResponseBytesMax;
@@ -70,7 +72,8 @@ internal sealed class TransactionExecutor(RecordWriter records, LeaseAttachments
 
     private TransactionResponse Run(HostedRange range, Transaction transaction, StagedWrites staged, int bytesMax)
     {
-        using var reads = new TransactionReads(range, staged);
+        using var reads = new TransactionReads(range, staged, LimitsOf(range).Dialect == TransactionDialect.Etcd
+            ? TransactionLimits.EtcdKeysVisitedMax : TransactionLimits.KeysVisitedMax);
         var path = TransactionPath.Choose(transaction, new CompareEvaluation(reads, entry.VersionOverflow));
         var response = new TransactionRun(range, reads, staged, leases, entry) { ResponseBytesMax = bytesMax }
             .Execute(transaction, path);

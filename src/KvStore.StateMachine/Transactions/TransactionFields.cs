@@ -13,17 +13,18 @@ internal static class TransactionFields
     private const uint V = WireReader.Varint, B = WireReader.LengthDelimited;
 
     /// <exception cref="TransactionRefusedException">They are not.</exception>
-    public static void Check(ReadOnlySpan<byte> transaction) => Check(transaction, Message.Transaction, 1);
+    public static void Check(ReadOnlySpan<byte> transaction, TransactionDialect dialect = TransactionDialect.Native) =>
+        Check(transaction, Message.Transaction, 1,
+            dialect == TransactionDialect.Etcd ? TransactionLimits.EtcdDepthMax : TransactionLimits.DepthMax);
 
-    private static void Check(ReadOnlySpan<byte> bytes, Message message, int depth)
+    private static void Check(ReadOnlySpan<byte> bytes, Message message, int depth, int depthMax)
     {
-        if (depth > TransactionLimits.DepthMax)
-            throw TransactionRefusedException.Invalid($"transactions nest more than {TransactionLimits.DepthMax} deep");
+        if (depth > depthMax) throw TransactionRefusedException.Invalid($"transactions nest more than {depthMax} deep");
         var reader = new WireReader(bytes);
         while (reader.TryReadTag(out var tag))
         {
             if (MessageOf(message, tag) is { } inner)
-                Check(reader.ReadBytes(), inner, inner == Message.Transaction ? depth + 1 : depth);
+                Check(reader.ReadBytes(), inner, inner == Message.Transaction ? depth + 1 : depth, depthMax);
             else if (IsKnown(message, tag) || (depth == 1 && IsKnownAtTop(message, tag))) reader.Skip(tag);
             else
                 throw TransactionRefusedException.Invalid(

@@ -37,9 +37,10 @@ internal sealed class TransactionRules
             throw TransactionRefusedException.Invalid($"turn: requires across_ranges");
         if (transaction.Reservation.Length > TransactionLimits.ReservationBytesMax)
             throw TransactionRefusedException.Invalid($"reservation: is not a token that ReserveKeys has returned");
-        var rules = new TransactionRules(transaction.AcrossRanges ? null : colocation, limits ?? CommandLimits.Default);
+        limits ??= CommandLimits.Default;
+        var rules = new TransactionRules(transaction.AcrossRanges ? null : colocation, limits);
         rules.CheckTransaction(transaction);
-        DuplicateWrites.Check(transaction);
+        DuplicateWrites.Check(transaction, transaction.AcrossRanges ? TransactionDialect.Native : limits.Dialect);
         return rules._first ?? throw TransactionRefusedException.Invalid($"the transaction names no key");
     }
 

@@ -44,23 +44,28 @@ public sealed class AuthDifferentialTests(ITestOutputHelper output)
     private async Task<Findings> RunAsync(EtcdEndpoint theirs, EtcdEndpoint ours)
     {
         var findings = new Findings(Seed);
+        foreach (var (user, request) in AuthScript.Requests())
+            await CompareAsync(user == "" ? null : new() { Name = user, Password = AuthScript.Password }, request);
         for (; findings.Step < Steps; findings.Step++)
+            await CompareAsync(
+                _random.Next(10) == 0 ? null : new() { Name = Pick([.. Users, "root"]), Password = Password() },
+                NextRequest());
+        return findings;
+
+        async Task CompareAsync(AuthenticateRequest? signIn, IMessage request)
         {
             (theirs.Token, ours.Token) = ("", "");
-            if (_random.Next(10) > 0)
+            if (signIn is not null)
             {
-                var signIn = new AuthenticateRequest { Name = Pick([.. Users, "root"]), Password = Password() };
                 var (their, our) = (await theirs.SendAsync(signIn), await ours.SendAsync(signIn));
                 (theirs.Token, ours.Token) = (TakeToken(their), TakeToken(our));
                 findings.Compare(signIn, their, our);
             }
-            var request = NextRequest();
             var (expected, actual) = (await theirs.SendAsync(request), await ours.SendAsync(request));
             findings.Compare(request, expected, actual);
             // After different changes, all later answers would differ.
             if (expected.Response is null != actual.Response is null) findings.AssertNone();
         }
-        return findings;
 
         static string TakeToken(Outcome outcome)
         {

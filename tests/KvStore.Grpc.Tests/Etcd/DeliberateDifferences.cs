@@ -22,11 +22,6 @@ internal static class DeliberateDifferences
                 range.SortOrder = SortOrder.Ascend;
             // In a transaction, etcd takes a negative revision for a compacted one. For KvStore it is the newest.
             if (request is TxnRequest && part is RangeRequest { Revision: < 0 } newest) newest.Revision = 0;
-            // etcd does not notice a put inside a delete without an end. KvStore refuses it as a duplicate key.
-            if (part is DeleteRangeRequest delete && delete.RangeEnd == RequestGenerator.Unbounded)
-                delete.RangeEnd = RequestGenerator.AboveAllKeys;
-            // etcd accepts one compaction at revision 0, which discards nothing. KvStore always refuses it.
-            if (part is CompactionRequest { Revision: 0 } nothing) nothing.Revision = -1;
             // Not a difference: later requests must not race with etcd's compaction in the background.
             if (part is CompactionRequest compaction) compaction.Physical = true;
         }
@@ -37,10 +32,18 @@ internal static class DeliberateDifferences
     public static bool IsRefusedOnlyByKvStore(IMessage request) =>
         // As etcd 3.6. An unknown sort target can crash etcd 3.4.
         PartsOf(request).Any(part => part is RangeRequest range
-            && !(Enum.IsDefined(range.SortOrder) && Enum.IsDefined(range.SortTarget)))
-        // etcd does not notice a put that a later nested transaction deletes. KvStore refuses it as a duplicate key.
-        || PartsOf(request).Any(part => part is TxnRequest transaction
-            && (DeletesEarlierNestedPut(transaction.Success) || DeletesEarlierNestedPut(transaction.Failure)));
+            && !(Enum.IsDefined(range.SortOrder) && Enum.IsDefined(range.SortTarget)));
+
+    /// <summary>Whether etcd refuses a request that KvStore executes, or cannot execute it. Neither gets it.</summary>
+    public static bool IsLeftOut(IMessage request, StoreFacts facts) =>
+        // Before the first compaction, etcd accepts revision 0 only once, and KvStore any number of times.
+        (request is CompactionRequest { Revision: 0 } && facts.Compacted == 0)
+        // etcd accepts a nested put that a later nested transaction deletes. KvStore also accepts the opposite order.
+        || PartsOf(request).OfType<TxnRequest>()
+            .Any(part => PutsAfterNestedDelete(part.Success) || PutsAfterNestedDelete(part.Failure))
+        // etcd panics if a put keeps the value or the lease of a key that the transaction has deleted.
+        || PartsOf(request).OfType<PutRequest>().Any(put => (put.IgnoreValue || put.IgnoreLease)
+            && PartsOf(request).OfType<DeleteRangeRequest>().Any(delete => Deletes(delete, put)));
 
     /// <summary>KvStore orders a key's negative lease id above all positive ones. Equality is the same.</summary>
     public static bool IsComparable(Compare compare, List<long> leases) => !leases.Exists(lease => lease < 0)
@@ -60,18 +63,21 @@ internal static class DeliberateDifferences
     /// </summary>
     public static bool IsAtCompaction(Event change, long compacted) => change.Kv.ModRevision == compacted;
 
-    private static bool DeletesEarlierNestedPut(IEnumerable<RequestOp> branch)
+    private static bool PutsAfterNestedDelete(IEnumerable<RequestOp> branch)
     {
-        var puts = new List<ByteString>();
+        var deletes = new List<DeleteRangeRequest>();
         foreach (var nested in branch.Select(operation => operation.RequestTxn).OfType<TxnRequest>())
         {
-            if (PartsOf(nested).OfType<DeleteRangeRequest>()
-                .Any(delete => puts.Exists(key => KeyInterval.Contains(delete.Key, delete.RangeEnd, key))))
+            if (PartsOf(nested).OfType<PutRequest>().Any(put => deletes.Exists(delete => Deletes(delete, put))))
                 return true;
-            puts.AddRange(PartsOf(nested).OfType<PutRequest>().Select(put => put.Key));
+            deletes.AddRange(PartsOf(nested).OfType<DeleteRangeRequest>()
+                .Where(delete => delete.RangeEnd != RequestGenerator.Unbounded));
         }
         return false;
     }
+
+    private static bool Deletes(DeleteRangeRequest delete, PutRequest put) =>
+        KeyInterval.Contains(delete.Key, delete.RangeEnd, put.Key);
 
     /// <summary>The request itself and all operations in it, at any depth.</summary>
     private static IEnumerable<IMessage> PartsOf(IMessage request) => request is not TxnRequest transaction ? [request]

@@ -48,16 +48,22 @@ public sealed class DifferentialTests(ITestOutputHelper output)
         var generator = new RequestGenerator(random, facts);
         using var watches = new WatchComparison(etcd, kvStore, facts, findings);
         await watches.StartAsync();
+        await CompareAsync(new CompactionRequest { Revision = 0 });
         for (; findings.Step < Steps; findings.Step++)
         {
             var (choice, open, unusedId) = (random.Next(100), watches.OpenIds, 1_000_000L + findings.Step);
-            if (choice >= 8) await CompareAsync(generator.Next());
+            if (choice >= 8)
+            {
+                if (generator.Next() is var request && !DeliberateDifferences.IsLeftOut(request, facts))
+                    await CompareAsync(request);
+            }
             else if (choice == 0) await watches.RequestProgressAsync();
             else if (choice == 1) await watches.CancelAsync(unusedId);
             else if (open.Count < WatchesMax) await watches.CreateAsync(generator.NextWatch(unusedId, open));
             else await watches.CancelAsync(open[random.Next(open.Count)]);
         }
         foreach (var id in watches.OpenIds) await watches.CancelAsync(id);
+        foreach (var request in RequestGenerator.Large()) await CompareAsync(request);
         return findings;
 
         async Task CompareAsync(IMessage request)

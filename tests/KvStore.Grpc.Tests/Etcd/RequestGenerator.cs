@@ -28,9 +28,6 @@ internal sealed class RequestGenerator(Random random, StoreFacts facts)
 
     public static ByteString Unbounded { get; } = ByteString.CopyFrom(0);
 
-    /// <summary>A key above all keys that are generated.</summary>
-    public static ByteString AboveAllKeys { get; } = ByteString.CopyFrom(0xff, 0xff, 0xff);
-
     public IMessage Next()
     {
         _hasRisk = false;
@@ -40,6 +37,7 @@ internal sealed class RequestGenerator(Random random, StoreFacts facts)
             < 94 => Put(),
             94 => new PutRequest { Key = Pick(Keys), Value = ByteString.CopyFrom(new byte[1_600_000]) },
             < 105 => Delete(),
+            < 110 => Rewrite(),
             < 173 => Transaction(depth: 1),
             < 175 => Compaction(),
             < 183 => new LeaseGrantRequest
@@ -51,6 +49,32 @@ internal sealed class RequestGenerator(Random random, StoreFacts facts)
             < 197 => new LeaseKeepAliveRequest { ID = AnyLease() },
             _ => new LeaseLeasesRequest(),
         };
+    }
+
+    /// <summary>Requests of a size that the random ones never reach. They are within etcd's default limits.</summary>
+    public static IEnumerable<IMessage> Large()
+    {
+        var deep = new TxnRequest
+        {
+            Success =
+            {
+                new RequestOp { RequestPut = new() { Key = Keys[1], PrevKv = true } },
+                new RequestOp { RequestRange = new() { Key = Keys[1] } },
+            },
+        };
+        for (var depth = 1; depth < 48; depth++)
+            deep = new TxnRequest
+            {
+                Compare = { new Compare { Key = Keys[1], Version = -1 } },
+                Failure = { new RequestOp { RequestTxn = deep } },
+            };
+        yield return deep;
+        const long lease = 4711;
+        yield return new LeaseGrantRequest { ID = lease, TTL = 3_600 };
+        var puts = Texts([.. Enumerable.Range(0, 10_001).Select(i => $"many/{i}")])
+            .Select(key => new RequestOp { RequestPut = new() { Key = key, Lease = lease } });
+        foreach (var some in puts.Chunk(128)) yield return new TxnRequest { Success = { some } };
+        yield return new LeaseTimeToLiveRequest { ID = lease, Keys = true };
     }
 
     public WatchCreateRequest NextWatch(long unusedId, IReadOnlyList<long> usedIds)
@@ -120,6 +144,25 @@ internal sealed class RequestGenerator(Random random, StoreFacts facts)
         for (var i = random.Next(5 - depth); i > 0; i--) transaction.Success.Add(Operation(depth));
         for (var i = random.Next(5 - depth); i > 0; i--) transaction.Failure.Add(Operation(depth));
         return transaction;
+    }
+
+    /// <summary>Puts and deletes of the same keys in an order that etcd accepts, with reads between them.</summary>
+    private TxnRequest Rewrite()
+    {
+        var keys = new Queue<ByteString>(Keys.OrderBy(_ => random.Next()));
+        var operations = Enumerable.Range(0, 6).Select(_ => random.Next(3) switch
+        {
+            0 => new RequestOp { RequestRange = new() { Key = Pick(Keys), RangeEnd = End() } },
+            1 => new RequestOp { RequestPut = new() { Key = keys.Dequeue(), Value = Pick(Values), PrevKv = OneIn(2) } },
+            _ => new RequestOp
+            {
+                RequestDeleteRange = new() { Key = Pick(Keys), RangeEnd = Unbounded, PrevKv = OneIn(2) },
+            },
+        });
+        if (!OneIn(4)) return new TxnRequest { Success = { operations } };
+        TxnRequest put = new() { Success = { new RequestOp { RequestPut = new() { Key = keys.Peek() } } } },
+            delete = new() { Success = { new RequestOp { RequestDeleteRange = new() { Key = keys.Peek() } } } };
+        return new() { Success = { new RequestOp { RequestTxn = put }, new RequestOp { RequestTxn = delete } } };
     }
 
     private RequestOp Operation(int depth) => random.Next(depth < 3 ? 10 : 8) switch

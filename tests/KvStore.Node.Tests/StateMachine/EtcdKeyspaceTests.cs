@@ -166,6 +166,58 @@ public sealed class EtcdKeyspaceTests : IDisposable
         Assert.Equal(CommandStatus.Ok, Write(Leased("b", lease)).Status);
     }
 
+    [Theory]
+    [InlineData(3, 2, 3600)]
+    [InlineData(4, 3501, 3800)]
+    public void A_new_leader_extends_the_leases_that_no_entry_has_seen_expire(uint version, ulong brief, ulong lasting)
+    {
+        _version = version;
+        Create();
+        Grant(5);
+        _group.Time = Second;
+        Apply(new() { GrantLease = new() { TimeToLiveUs = 3599 * Second, Lease = 6, KeyspaceId = Etcd } });
+        Grant(7);
+        var ordinary = (ulong)Grant(0, keyspace: 0).Number;
+        _group.InstallOwnSnapshot();
+
+        // The new leader's map still has version 3.
+        (_group.Term, _group.Time, _version) = (new Term(2), 3500 * Second, 3);
+        Apply(new() { CompareHash = new() });
+        _group.InstallOwnSnapshot();
+        _group.Time += 10 * Second;
+        Apply(new() { CompareHash = new() });
+        Assert.Equal([1, lasting, brief, 2], ((ulong[])[5, 6, 7, ordinary])
+            .Select(id => _group.Machine.Leases.Find(new LeaseId(id))!.Deadline / Second));
+    }
+
+    [Fact]
+    public void A_transaction_may_put_a_key_that_it_deletes_from_version_4_on_and_frees_its_quota_once()
+    {
+        Create();
+        Write(Put("a", "1234"), Put("b", "1234"));
+        Apply(new() { SetKeyspaceQuota = new() { KeyspaceId = Etcd, Version = 1, Bytes = 10 } });
+        Assert.Equal(CommandStatus.InvalidArgument, Replace("123456789").Status);
+        _version = 4;
+        Assert.Equal(CommandStatus.QuotaExceeded, Replace("1234567890").Status);
+        Assert.Equal(CommandStatus.Ok, Replace("123456789").Status);
+        _group.InstallOwnSnapshot();
+        _group.Checkpoint();
+        _group.CrashAndRecover();
+        Assert.Equal(["a=123456789 4/4/1"], _group.Content());
+
+        CommandResult Replace(string value) => Write(new Command
+        {
+            Transaction = new()
+            {
+                Success =
+                {
+                    new TransactionOperation { Delete = new() { Key = Bytes("a"), End = Bytes("") } },
+                    new TransactionOperation { Put = new() { Key = Bytes("a"), Value = Bytes(value) } },
+                },
+            },
+        });
+    }
+
     private static Command Leased(string key, ulong lease) => new() { Put = new() { Key = Bytes(key), Lease = lease } };
 
     private void Create()

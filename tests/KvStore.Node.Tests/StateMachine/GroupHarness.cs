@@ -40,6 +40,7 @@ internal sealed class GroupHarness : IDisposable
     public ulong Time { get; set; }
     /// <summary>The cluster version that entries name.</summary>
     public uint Version { get; set; }
+    public Term Term { get; set; } = new(1);
     public IReadOnlyList<Entry> Log => _log;
     public GroupStore GroupStore => _store;
     public RangeStore Store => _store.FindRange(Machine.Owned.Find(new RangeId(RangeNumber))!.Store.Stay)!;
@@ -102,7 +103,7 @@ internal sealed class GroupHarness : IDisposable
         return results;
     }
 
-    public Entry NextEntry(EntryKind kind, byte[] payload) => new(new Term(1), Machine.Applied.Next, kind, payload);
+    public Entry NextEntry(EntryKind kind, byte[] payload) => new(Term, Machine.Applied.Next, kind, payload);
 
     public void Apply(Entry entry, List<CommandResult>? results = null)
     {

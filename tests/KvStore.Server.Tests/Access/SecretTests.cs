@@ -28,6 +28,38 @@ public sealed class SecretTests
     }
 
     [Fact]
+    public void A_renewed_token_expires_only_when_it_is_no_longer_used()
+    {
+        var (clock, renewals) = (new Clock(), new TokenRenewals());
+        var tokens = new Tokens(clock);
+        var (used, idle) = (tokens.Make("ada", 7, "key"u8), tokens.Make("bob", 7, "key"u8));
+        for (var i = 0; i < 10; i++)
+        {
+            clock.Now += TimeSpan.FromSeconds(TokenRenewals.IdleSeconds - 1);
+            Assert.NotNull(tokens.Read(used, "key"u8, renewals));
+            if (i < 2) Assert.NotNull(tokens.Read(idle, "key"u8, renewals));
+        }
+        Assert.Equal(1, renewals.Count);
+        Assert.Null(tokens.Read(idle, "key"u8, renewals));
+        Assert.Null(tokens.Read(used, "another key"u8, renewals));
+        clock.Now += TimeSpan.FromSeconds(TokenRenewals.IdleSeconds);
+        Assert.Null(tokens.Read(used, "key"u8, renewals));
+    }
+
+    [Fact]
+    public async Task A_crowd_of_etcd_users_waits_and_leaves_room_for_the_users_of_the_cluster()
+    {
+        using var turns = new SemaphoreSlim(0);
+        var (passwords, hash) = (new Passwords(turns), BCrypt.Net.BCrypt.HashPassword("a", Passwords.BcryptCostMin));
+        var crowd = Task.WhenAll(Enumerable.Range(0, 2 * Passwords.WaitingMax)
+            .Select(_ => passwords.MatchesBcryptAsync("a", hash, default)));
+        var administrator = passwords.MatchesAsync("a", null, default);
+        turns.Release();
+        Assert.DoesNotContain(false, await crowd);
+        Assert.False(await administrator);
+    }
+
+    [Fact]
     public async Task A_crowd_of_passwords_is_told_to_come_again()
     {
         using var turns = new SemaphoreSlim(0);

@@ -45,8 +45,10 @@ public sealed class LimitsPageTests
         yield return ("Size of a transaction's response",
             $"{Size(CommandLimits.BatchBytesMax)} minus {Size(rest)}, or "
             + $"{Size(TransactionLimits.EtcdResponseBytesMax)} through the etcd API", Invalid);
-        yield return ("Keys examined by a transaction", Count(TransactionLimits.KeysVisitedMax), Invalid);
-        yield return ("Nesting depth of transactions", $"{TransactionLimits.DepthMax} levels", Invalid);
+        yield return ("Keys examined by a transaction", $"{Count(TransactionLimits.KeysVisitedMax)}, or "
+            + $"{Count(TransactionLimits.EtcdKeysVisitedMax)} in an etcd keyspace", Invalid);
+        yield return ("Nesting depth of transactions",
+            $"{TransactionLimits.DepthMax} levels, or {TransactionLimits.EtcdDepthMax} in an etcd keyspace", Invalid);
         yield return ("History retention",
             $"{Count(settings.HistorySecondsKept)} s (`HistorySecondsKept`) and at most "
             + $"{Count(settings.HistoryRevisionsKept)} revisions per range (`HistoryRevisionsKept`), "
@@ -68,7 +70,7 @@ public sealed class LimitsPageTests
         yield return ("Size of all locks per group", Size(LockLimits.TableBytesMax), Exhausted);
         yield return ("Watches per stream",
             $"{Count(WatchStream.WatchesMax)}, or {Count(node.WatchesMax / 2)} through the etcd API", Exhausted);
-        yield return ("Watches per node", Count(node.WatchesMax), Exhausted);
+        yield return ("Watches per node", $"{Count(node.WatchesMax)} (`WatchesMax`)", Exhausted);
         yield return ("Queued watch events per node",
             Size(node.WatchQueueBytesMax), "Slow watches catch up from the history later.");
         yield return ("Queued writes per group",

@@ -18,6 +18,8 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
     /// happens only after a closing brace, and a limited number of times.
     /// </summary>
     private const int LongBytes = 64 << 10, LongParsesMax = 16;
+    /// <summary>A transaction takes three levels of JSON for each of its own.</summary>
+    private const int DepthMax = 3 * StateMachine.Transactions.TransactionLimits.EtcdDepthMax + 2;
 
     private readonly Lock _lock = new();
     private Task _reading = Task.CompletedTask;
@@ -102,7 +104,7 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
         if (bytes.IsEmpty) return null;
         try
         {
-            var reader = new Utf8JsonReader(bytes, isComplete, default);
+            var reader = new Utf8JsonReader(bytes, isComplete, new JsonReaderState(new() { MaxDepth = DepthMax }));
             if (!JsonDocument.TryParseValue(ref reader, out var document)) return null;
             using (document)
             {
@@ -110,7 +112,7 @@ internal sealed class JsonRequests<T>(HttpContext http, MessageDescriptor type, 
                 return (T)JsonToProtobuf.Parse(document.RootElement, type);
             }
         }
-        catch (JsonException e)
+        catch (Exception e) when (e is JsonException or InvalidProtocolBufferException)
         {
             throw Invalid(e.Message);
         }

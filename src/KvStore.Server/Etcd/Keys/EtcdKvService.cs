@@ -97,8 +97,15 @@ internal sealed class EtcdKvService(LocalServices native, EtcdKeyspaces keyspace
     public override async Task<CompactionResponse> Compact(CompactionRequest request, ServerCallContext context)
     {
         var keyspace = keyspaces.Of(context);
-        // The first revision is 1, so there is nothing below it.
-        if (request.Revision < 1) throw EtcdError.Compacted.ToException();
+        if (request.Revision < 1)
+        {
+            // The first revision is 1, so nothing is discarded. etcd accepts revision 0 before its first compaction.
+            var history = await _history(
+                new() { Keyspace = keyspace.Name, Consistency = Native.Consistency.Follower }, context)
+                .ConfigureAwait(false);
+            return request.Revision < 0 || history.CompactRevision > 0 ? throw EtcdError.Compacted.ToException()
+                : new CompactionResponse { Header = headers.Of(keyspace, (long)history.Header.Revision) };
+        }
         var compact = new Native.CompactRequest { Keyspace = keyspace.Name, Revision = (ulong)request.Revision };
         var result = await _compact(compact, context).ConfigureAwait(false);
         return new CompactionResponse { Header = headers.Of(keyspace, (long)result.Header.Revision) };

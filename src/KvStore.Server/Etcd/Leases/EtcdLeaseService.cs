@@ -111,7 +111,8 @@ internal sealed class EtcdLeaseService(LocalServices native, EtcdKeyspaces keysp
     {
         try
         {
-            return await _timeToLive(new() { Keyspace = keyspace.Name, Lease = (ulong)request.ID, Keys = request.Keys },
+            return await _timeToLive(
+                new() { Keyspace = keyspace.Name, Lease = (ulong)request.ID, Keys = request.Keys, AllKeys = true },
                 context).ConfigureAwait(false);
         }
         catch (RpcException e) when (EtcdErrors.NativeOf(e)?.Code == Native.ErrorCode.LeaseNotFound)

@@ -19,7 +19,7 @@ internal sealed class EtcdWatchStream(EtcdKeyspace keyspace, WatchRequests reque
     WatchAccess? access, IServerStreamWriter<WatchResponse> responses, int watchesMax)
 {
     /// <summary>The id in a refusal, and in the answer to a progress request.</summary>
-    private const long NoWatch = -1;
+    public const long NoWatch = -1;
     private const int StepsMax = 64;
 
     private readonly Channel<WatchStep> _steps = Channel.CreateBounded<WatchStep>(StepsMax);

@@ -22,7 +22,9 @@ internal static class WatchEvents
         {
             var revision = (long)change.Revision.Value;
             // Events are shared between watches, so they may carry a previous entry that this one did not ask for.
-            var previous = revision >= previousFrom ? change.Previous : null;
+            // A creation has none, even if the same transaction has deleted the key before.
+            var isCreation = change.Current.Create == change.Revision;
+            var previous = revision >= previousFrom && !isCreation ? change.Previous : null;
             var size = SizeOf(change.Current) + (previous is null ? 0 : SizeOf(previous.Value));
             if (bytes > 0 && bytes + size > BytesMax && (revision != last || watch.Request.Fragment))
             {

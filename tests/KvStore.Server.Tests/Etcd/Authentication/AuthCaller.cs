@@ -75,8 +75,11 @@ internal sealed class AuthCaller(CallInvoker connection, string token = "")
         Assert.Equal(Bytes("ann/key"), Assert.Single(await watches.EventsAsync(1)).Kv.Key);
         Assert.Equal([Bytes("ann/key")], (await ann.Data.TimeToLiveAsync(lease)).Keys);
         Assert.Equal([(lease, 3600)], await ann.Data.KeepAliveAsync(lease));
-        Assert.Empty((await bob.Data.Leases.LeaseLeasesAsync(new())).Leases);
-        Assert.Contains((await root.Data.Leases.LeaseLeasesAsync(new())).Leases, each => each.ID == lease);
+        Assert.Contains((await bob.Data.Leases.LeaseLeasesAsync(new())).Leases, each => each.ID == lease);
+        var shared = (await ann.Data.GrantAsync()).ID;
+        await bob.Data.PutAsync("bob/shared", lease: shared);
+        Assert.Equal([(shared, 3600)], await bob.Data.KeepAliveAsync(shared));
+        await bob.Data.RevokeAsync(shared);
         var held = await bob.Locks.LockAsync(new() { Name = Bytes("bob/lock") });
 
         foreach (var (caller, error) in new[]
@@ -88,6 +91,9 @@ internal sealed class AuthCaller(CallInvoker connection, string token = "")
             await RefusedAsync(error, caller.Data.RangeAsync(Folder("ann")));
             await RefusedAsync(error, caller.Data.TxnAsync(Get(Key("ann/key"))));
             await RefusedAsync(error, caller.Data.TxnAsync(Put("bob/key"), Get(Key("ann/key"))));
+            using var refused = caller.Data.Watch();
+            Assert.Equal($"rpc error: code = {error.Status.StatusCode} desc = {error.Status.Detail}",
+                (await refused.CreateAsync(EtcdWatchCall.Of(Folder("ann")))).CancelReason);
             await RefusedAsync(error, caller.Data.CompactAsync(2));
             await RefusedAsync(error, caller.Data.KeepAliveAsync(lease));
             await RefusedAsync(error, caller.Data.RevokeAsync(lease));
@@ -103,7 +109,6 @@ internal sealed class AuthCaller(CallInvoker connection, string token = "")
         await RefusedAsync(EtcdError.UserNameEmpty, Data.GrantAsync());
         await RefusedAsync(EtcdError.UserNameEmpty, Data.TimeToLiveAsync(lease));
         await RefusedAsync(EtcdError.UserNameEmpty, Data.Leases.LeaseLeasesAsync(new()).ResponseAsync);
-        using (var anonymous = Data.Watch()) await RefusedAsync(EtcdError.UserNameEmpty, anonymous.NextAsync());
         await RefusedAsync(EtcdError.PermissionDenied, ann.Locks.UnlockAsync(new() { Key = held.Key }).ResponseAsync);
         await RefusedAsync(EtcdError.PermissionDenied,
             root.Data.Maintenance.MoveLeaderAsync(new() { TargetID = 1 }).ResponseAsync);

@@ -112,12 +112,18 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
 
     [Theory]
     [MemberData(nameof(Nodes))]
-    public async Task Only_users_of_its_keyspace_renew_a_lease_without_a_granter(int node)
+    public async Task Only_users_of_its_keyspace_use_a_lease_without_a_granter(int node)
     {
         var asNode = new EtcdCaller(cluster.Dial(cluster.Homes[0].Options.TlsCertificateFile, node));
         var lease = (await asNode.GrantAsync()).ID;
         await DeniedAsync((await AddAsync("outsider", node, UserCluster.On("l/"))).KeepAliveAsync(lease));
-        Assert.Equal([(lease, 3600)], await (await AddAsync("insider", node, On("l/"))).KeepAliveAsync(lease));
+        var insider = await AddAsync("insider", node, On("l/"));
+        await asNode.PutAsync("foreign", lease: lease);
+        Assert.Equal([(lease, 3600)], await insider.KeepAliveAsync(lease));
+        await DeniedAsync(insider.RevokeAsync(lease));
+        await asNode.PutAsync("foreign");
+        await insider.PutAsync("l/own", lease: lease);
+        await insider.RevokeAsync(lease);
     }
 
     [Theory]
@@ -154,11 +160,13 @@ public sealed class EtcdAccessTests(UserCluster cluster) : IClassFixture<UserClu
         using var watch = etcd.Watch();
         Task[] calls =
         [
-            etcd.RangeAsync(Key("a")), etcd.TxnAsync(), etcd.GrantAsync(), etcd.TimeToLiveAsync(1), watch.NextAsync(),
+            etcd.RangeAsync(Key("a")), etcd.TxnAsync(), etcd.GrantAsync(), etcd.TimeToLiveAsync(1),
             etcd.KeepAliveAsync(1), etcd.Leases.LeaseLeasesAsync(new(), Patient).ResponseAsync,
             etcd.Maintenance.StatusAsync(new(), Patient).ResponseAsync,
         ];
         foreach (var call in calls) await FailsAsync(StatusCode.InvalidArgument, "user name is empty", call);
+        Assert.EndsWith("user name is empty", (await watch.CreateAsync(EtcdWatchCall.Of(Key("a")))).CancelReason,
+            StringComparison.Ordinal);
         await DeniedAsync(new EtcdCaller(cluster.Dial(cluster.Authority.MakeClient("stranger"), node)).PutAsync("a"));
     }
 

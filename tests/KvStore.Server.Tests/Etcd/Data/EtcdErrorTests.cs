@@ -43,6 +43,10 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
         InvalidAsync("duplicate key given in txn request", _etcd.TxnAsync(Put("a"), Put("a")));
 
     [Fact]
+    public Task Nested_too_deep() => InvalidAsync("transaction.transactions nest more than 48 deep", _etcd.TxnAsync(
+        Enumerable.Range(0, 48).Aggregate(Put("a"), (op, _) => new() { RequestTxn = new() { Success = { op } } })));
+
+    [Fact]
     public Task Invalid_sort_option() => InvalidAsync("invalid sort option",
         _etcd.RangeAsync(new() { Key = Bytes("a"), SortOrder = (RangeRequest.Types.SortOrder)7 }));
 
@@ -181,7 +185,7 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
     }
 
     [Fact]
-    public async Task A_cluster_below_version_three_names_the_command_that_upgrades_it()
+    public async Task A_cluster_version_that_is_too_low_names_the_command_that_upgrades_it()
     {
         var old = new EtcdNode();
         var data = Directory.CreateDirectory(old.Node.Options.DataDirectory).FullName;
@@ -189,6 +193,7 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
         using (var tar = Process.Start("tar", ["--no-same-owner", "-xJf", archive, "-C", data]))
             await tar.WaitForExitAsync();
         await old.InitializeAsync();
+        using var channel = EtcdNode.Dial(old.Node.Endpoint);
         var etcd = old.Etcd;
         using var watch = etcd.Watch();
 
@@ -196,8 +201,21 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
         foreach (var call in calls)
             await FailsAsync(StatusCode.FailedPrecondition,
                 "the cluster version is 1, but the etcd API requires version 3: run kvctl cluster upgrade", call);
-        await using (var client = await old.Node.ConnectAsync()) await client.Cluster.UpgradeAsync();
+        var members = new Protocol.V1.Members.MembersClient(channel);
+        await members.RaiseClusterVersionAsync(new() { ClusterVersion = 3 }, Patient);
         await Patiently.UntilAsync(IsServedAsync, "the upgraded keyspace has its first revision");
+
+        Func<Task> addRole = () => new Auth.AuthClient(channel).RoleAddAsync(new() { Name = "r" }).ResponseAsync,
+            raiseAlarm = () => etcd.Maintenance.AlarmAsync(
+                new() { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace }).ResponseAsync;
+        await FailsAsync(StatusCode.FailedPrecondition, "the cluster version is 3, but the users of etcd keyspaces "
+            + "require version 4: run kvctl cluster upgrade", addRole());
+        await FailsAsync(StatusCode.FailedPrecondition,
+            "the cluster version is 3, but raising an alarm requires version 4: run kvctl cluster upgrade",
+            raiseAlarm());
+        await members.RaiseClusterVersionAsync(new() { ClusterVersion = 4 }, Patient);
+        await addRole();
+        await raiseAlarm();
         await old.DisposeAsync();
 
         async Task<bool> IsServedAsync()
