@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using KvStore.Backup;
 using KvStore.Client;
 using KvStore.Etcd.V3;
 using KvStore.Server.Tests.EndToEnd;
@@ -52,8 +53,10 @@ public sealed class EtcdKeyspaceBackupTests(SingleNode source) : IClassFixture<S
         }
     }
 
-    [Fact]
-    public async Task A_restore_keeps_the_users_of_an_etcd_keyspace()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_restore_keeps_the_users_of_an_etcd_keyspace(bool isContinuous)
     {
         var guarded = new SingleNode();
         guarded.Options = guarded.Options with { EtcdPasswordsWithoutTls = true, EtcdBcryptCost = 4 };
@@ -61,14 +64,8 @@ public sealed class EtcdKeyspaceBackupTests(SingleNode source) : IClassFixture<S
         {
             await guarded.InitializeAsync();
             await RunAsync(guarded, "keyspace", "create", "blue", "--etcd");
-            using var channel = GrpcChannel.ForAddress(guarded.Endpoint);
-            var auth = new Auth.AuthClient(channel);
-            var lease = await new Lease.LeaseClient(channel).LeaseGrantAsync(new() { TTL = 3600 });
-            await new KV.KVClient(channel).PutAsync(new() { Key = ByteString.CopyFromUtf8("k"), Lease = lease.ID });
-            await auth.UserAddAsync(new() { Name = "root", Password = "secret" });
-            await auth.UserGrantRoleAsync(new() { User = "root", Role = "root" });
-            await auth.AuthEnableAsync(new());
-            await RunAsync(guarded, "backup", "create", _backups);
+            await (isContinuous ? ProtectUnderContinuousBackupAsync(guarded) : ProtectAsync(guarded));
+            if (!isContinuous) await RunAsync(guarded, "backup", "create", _backups);
         }
         finally
         {
@@ -83,6 +80,44 @@ public sealed class EtcdKeyspaceBackupTests(SingleNode source) : IClassFixture<S
         var root = await new Auth.AuthClient(restored).AuthenticateAsync(new() { Name = "root", Password = "secret" });
         var found = await keys.RangeAsync(read, new Metadata { { "token", root.Token } });
         Assert.NotEqual(0, Assert.Single(found.Kvs).Lease);
+    }
+
+    /// <summary>Enables Auth, and then writes a key with a lease.</summary>
+    private static async Task ProtectAsync(SingleNode node)
+    {
+        using var channel = GrpcChannel.ForAddress(node.Endpoint);
+        var auth = new Auth.AuthClient(channel);
+        await auth.UserAddAsync(new() { Name = "root", Password = "secret" });
+        await auth.UserGrantRoleAsync(new() { User = "root", Role = "root" });
+        await auth.AuthEnableAsync(new());
+        var root = new Metadata
+        {
+            { "token", (await auth.AuthenticateAsync(new() { Name = "root", Password = "secret" })).Token },
+        };
+        var lease = await new Lease.LeaseClient(channel).LeaseGrantAsync(new() { TTL = 3600 }, root);
+        await new KV.KVClient(channel).PutAsync(new() { Key = ByteString.CopyFromUtf8("k"), Lease = lease.ID }, root);
+    }
+
+    /// <summary>The full backup precedes the changes, so only the log has them.</summary>
+    private async Task ProtectUnderContinuousBackupAsync(SingleNode node)
+    {
+        await using var client = await node.ConnectAsync();
+        using var store = new KvBackupStore(_backups);
+        using var stop = new CancellationTokenSource(Patiently.Limit);
+        var restorable = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var run = store.RunContinuousBackupAsync(client,
+            new() { Interval = TimeSpan.FromSeconds(0.2), OnRestorable = _ => restorable.TrySetResult() }, stop.Token);
+        await restorable.Task.WaitAsync(stop.Token);
+        await ProtectAsync(node);
+        var saved = DateTimeOffset.UtcNow.AddSeconds(1);
+        await Patiently.UntilAsync(async () =>
+        {
+            // An idle backup stores its progress only now and then.
+            await client.PutAsync("busy", "");
+            return (await store.ListRecoveryWindowsAsync())[^1].Until > saved;
+        }, "the log has the changes");
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => run);
     }
 
     private static async Task RunAsync(SingleNode node, params string[] arguments)

@@ -54,6 +54,7 @@ internal sealed class TestClient(TestCluster cluster) : IDisposable
         foreach (var held in Locks) await held.ReleaseAsync();
         foreach (var leadership in Leaderships) await leadership.ResignAsync();
         foreach (var hold in Holds) await Sdk.Cluster.History.HoldSnapshotAsync(hold.Scope, hold.Id, TimeSpan.Zero);
+        await Commands.EtcdOperatorCommands.DisarmAsync(Etcd);
         await Time.SettleAsync();
         Forget();
     }

@@ -50,12 +50,15 @@ internal static class CommandList
         (EtcdCommands.EtcdRangeAsync, 3),
         (EtcdCommands.EtcdDeleteAsync, 1),
         (EtcdCommands.EtcdTxnAsync, 2),
+        (EtcdCommands.EtcdReplaceAsync, 1),
         (EtcdCommands.EtcdWatchAsync, 1),
         (EtcdLeaseCommands.EtcdGrantAsync, 2),
         (EtcdLeaseCommands.EtcdKeepAliveAsync, 1),
         (EtcdLeaseCommands.EtcdRevokeAsync, 1),
         (EtcdLeaseCommands.EtcdDescribeLeasesAsync, 1),
         (EtcdLeaseCommands.EtcdLockOrUnlockAsync, 1),
+        (EtcdOperatorCommands.EtcdChangeUsersAsync, 2),
+        (EtcdOperatorCommands.EtcdToggleAlarmAsync, 2),
     ];
 
     private static readonly Command[] Weighted =

@@ -58,6 +58,18 @@ internal static class EtcdCommands
             : Describe(step, response.Responses[0].ResponseRange);
     }
 
+    /// <summary>Deletes all keys from one on, and puts that key before or after it, at one revision.</summary>
+    public static async Task<string> EtcdReplaceAsync(Step step)
+    {
+        var put = PutOf(step);
+        var delete = new DeleteRangeRequest { Key = put.Key, RangeEnd = Bytes("\0") };
+        List<RequestOp> operations = [new() { RequestDeleteRange = delete }, new() { RequestPut = put }];
+        if (step.OneOf("put last", "put last", "put first") == "put first") operations.Reverse();
+        var response = await Client(step).TxnAsync(new TxnRequest { Success = { operations } });
+        return $"{response.Responses.Sum(each => each.ResponseDeleteRange?.Deleted)} deleted, "
+            + step.Seen.Written(Keys.Etcd, put.Key.ToStringUtf8(), (ulong)response.Header.Revision);
+    }
+
     /// <summary>Replays the events since a mark. The answer to a progress request follows the last of them.</summary>
     public static async Task<string> EtcdWatchAsync(Step step)
     {

@@ -64,6 +64,7 @@ internal static class KeyspaceCommands
             results.Add($"{Describe(keyspace)}: {keys} keys, {bytes} bytes");
             results.Add(step.Seen.Current(keyspace.Name, entries));
         }
+        results.Add(await EtcdOperatorCommands.DescribeAsync(step.Client.Etcd));
         foreach (var hold in step.Client.Holds) results.Add(await HistoryCommands.ReadAsync(step, hold));
         foreach (var mark in step.Client.Compactions.TakeLast(3))
             results.Add(await HistoryCommands.ProbeCompactionAsync(step, mark));

@@ -56,6 +56,7 @@ internal sealed class BackupAndRestore(TestCluster cluster)
         {
             Keyspaces = new KeyspaceRestorer(client, target, cluster.Time, Notices),
         }.RunAsync(source, null, default);
+        await UserRestorer.RunAsync(client.Users, source, KvRestoreUsers.With, default);
         // A restart makes the backup retry, and an early backup may be empty. Any other warning reports a loss.
         if (_warnings.Find(warning => !warning.Contains("trying again") && !warning.Contains("no keys")) is { } loss)
             throw new ViolationException($"the backup warned: {loss}");

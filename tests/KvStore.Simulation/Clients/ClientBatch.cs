@@ -42,8 +42,8 @@ internal sealed class ClientBatch(Action<Reply<CommandResult>> answered, Action<
     }
 
     /// <summary>As the server has the commands of its callers checked.</summary>
-    public static ValidatedCommands Validated(RangeCommands message) =>
-        CommandValidator.Check(message.ToByteArray(), CommandLimits.Default, out var validated) is { } refusal
+    public static ValidatedCommands Validated(RangeCommands message, CommandLimits? limits = null) =>
+        CommandValidator.Check(message.ToByteArray(), limits ?? CommandLimits.Default, out var validated) is { } refusal
         ? throw new InvalidOperationException($"a client of the simulation sent what no node takes: {refusal.Message}")
         : validated;
 

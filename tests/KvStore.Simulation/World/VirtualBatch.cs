@@ -29,7 +29,8 @@ internal sealed class VirtualBatch : WriteBatch
             message.LowestAwaited = commands[0].Sequence;
         }
         message.Commands.AddRange(commands);
-        return new VirtualBatch { Commands = Clients.ClientBatch.Validated(message), Deadline = deadline };
+        var limits = range.IsEtcd ? CommandLimits.ForEtcd(CommandLimits.ValueBytesMaxDefault) : null;
+        return new VirtualBatch { Commands = Clients.ClientBatch.Validated(message, limits), Deadline = deadline };
     }
 
     public static Command Put(string key, string value) =>
