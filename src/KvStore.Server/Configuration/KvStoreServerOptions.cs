@@ -107,9 +107,15 @@ public sealed record KvStoreServerOptions
     /// The comma-separated client URLs of a running cluster for a node with an empty data directory to join.
     /// </summary>
     [Setting("One or more nodes of a running cluster for this node to join, such as `http://10.0.0.1:7101`. "
-        + "`Founders` and `Token` are then ignored. The setting is not needed after the node has joined.",
-        AllowedText = "comma-separated URLs")]
+        + "An empty data directory then never bootstraps a cluster, whatever `Founders` lists. The setting is not "
+        + "needed after the node has joined.", AllowedText = "comma-separated URLs")]
     public string Join { get; init; } = "";
+
+    /// <summary>Whether a joining node with an empty data directory replaces the lost node that has its id.</summary>
+    [Setting("Lets a node with `Join`, `NodeId` and an empty data directory replace the lost node with that id, "
+        + "without `kvctl node replace`. The lost node's data can never be used again, so enable this only where a "
+        + "node cannot start without its volume, as in Kubernetes.")]
+    public bool ReplaceLostNode { get; init; }
 
     /// <summary>The node's failure zone. If it is empty, the node keeps the zone that it has.</summary>
     [Setting("The failure zone of this node, which overrides its entry in `Founders`. The replicas of each group are "

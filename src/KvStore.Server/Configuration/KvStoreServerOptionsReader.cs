@@ -35,19 +35,27 @@ public static class KvStoreServerOptionsReader
         var options = new KvStoreServerOptions { Founders = ReadFounders(reader), Warnings = source.Warnings };
         Fill(options, SettingDefinition.OfNode, reader);
         reader.RefuseUnknown();
+        if (!reader.Has(nameof(options.NodeId))) options = options with { NodeId = 0 };
         if (options.Join.Length > 0)
         {
-            options = options with { Founders = [] };
+            if (!IsInitialMember(options)) options = options with { Founders = [] };
             if (ClusterJoiner.AddressesOf(options.Join, options.Tls) is null)
                 throw reader.Bad(nameof(options.Join), "expected http://host:port, such as http://10.0.0.1:7101");
         }
-        if (!reader.Has(nameof(options.NodeId))) options = options with { NodeId = 0 };
         options = WithAddresses(options, reader);
         Validate(options, reader);
         ValidateAuditAndShares(options, reader);
         ValidateRegions(options, reader);
         return options;
     }
+
+    /// <summary>
+    /// An initial member keeps its list beside <c>Join</c>. If its replica of the meta group is corrupt, only the list
+    /// proves that the data directory belongs to this cluster.
+    /// </summary>
+    private static bool IsInitialMember(KvStoreServerOptions options) =>
+        options.Founders.Any(founder => (founder.NodeId, founder.ClientAddress, founder.PeerAddress)
+            == (options.NodeId, options.ClientAddress, options.PeerAddress));
 
     /// <summary>
     /// A node's addresses may stand only among the founders, so that one file serves all nodes; an own one that nobody

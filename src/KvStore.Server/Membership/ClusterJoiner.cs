@@ -58,17 +58,20 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
     /// <exception cref="NodeStartException">The cluster refused the node.</exception>
     public async Task JoinAsync(CancellationToken cancellationToken)
     {
-        if (AddressesOf(options.Join, options.Tls) is not { } nodes) return;
+        if (NodesToAsk(options.Join) is not { } nodes) return;
         var seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
         using var directory = JoiningDirectory.Open(options.DataDirectory, files, seed);
         if (directory is null) return;
+        // A process that cannot run as this node must not take its identity.
+        if (options.NodeId > 0) tls?.MustBeOf(new NodeId(options.NodeId));
         var request = Request(options.NodeId, directory.Incarnation);
-        for (var attempt = 0; ; attempt++)
+        for (int attempt = 0, refusals = 0; ; attempt++)
         {
             var url = nodes[attempt % nodes.Count];
             var response = await RequestAdmissionAsync(url, request, cancellationToken).ConfigureAwait(false);
             // A node that lost its disk a moment ago still counts as alive, so its replacement retries a few times.
-            var mayRetry = options.NodeId > 0 && attempt < ReplacementAttempts;
+            var mayRetry = options.NodeId > 0 && refusals < ReplacementAttempts;
+            if (response.Outcome == AdmissionOutcome.Refused) refusals++;
             switch (response)
             {
                 case { Outcome: AdmissionOutcome.Admitted, Identity: { } given }:
@@ -76,6 +79,13 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
                         given.ClusterId.Memory, new NodeId(given.NodeId), new ReplicaId(given.LostReplicaId));
                     JoinLog.Joined(logger, given.NodeId, Convert.ToHexStringLower(given.ClusterId.Span));
                     return;
+                case { Outcome: AdmissionOutcome.AwaitingOperator } when options.ReplaceLostNode:
+                    // The next request receives the identity, also if the response to this call is lost.
+                    response = response with
+                    {
+                        Reason = await RequestReplacementAsync(url, cancellationToken).ConfigureAwait(false),
+                    };
+                    break;
                 case { Outcome: AdmissionOutcome.AwaitingOperator }:
                     if (await ClusterAtAsync(url, cancellationToken).ConfigureAwait(false) is not { Length: > 0 } id)
                         break;
@@ -103,7 +113,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         var founders = options.Founders.Where(founder => founder.NodeId != options.NodeId);
         var others = options.Join.Length > 0 ? options.Join
             : string.Join(',', founders.Select(founder => founder.ClientAddress));
-        var nodes = AddressesOf(others, options.Tls) ?? [];
+        var nodes = NodesToAsk(others) ?? [];
         var request = Request(node.Id.Value, node.Identity.Incarnation);
         await Task.Delay(BootstrapDelay, cancellationToken).ConfigureAwait(false);
         for (var attempt = 0; node.Membership.AwaitsAdmission && nodes.Count > 0; attempt++)
@@ -129,6 +139,35 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
         }
     }
 
+    /// <summary>Omits this node from a list that all nodes share, because it cannot answer before it starts.</summary>
+    private IReadOnlyList<string>? NodesToAsk(string list)
+    {
+        var all = AddressesOf(list, options.Tls);
+        var others = all?.Where(url => !url.EndsWith($"://{options.ClientAddress}", StringComparison.Ordinal)).ToList();
+        return others is { Count: > 0 } ? others : all;
+    }
+
+    /// <summary>
+    /// Makes the call of <c>kvctl node replace</c>, and describes its result. The cluster refuses it while the old node
+    /// responds, and gives the new node only new replica ids, so no replica can vote twice.
+    /// </summary>
+    private async Task<string> RequestReplacementAsync(string url, CancellationToken cancellationToken)
+    {
+        using var channel = NodeChannel.Open(url, tls: tls?.ClientToAny());
+        try
+        {
+            await new Members.MembersClient(channel).ReplaceNodeAsync(
+                new ReplaceNodeRequest { NodeId = options.NodeId }, deadline: DateTime.UtcNow + CallTimeout,
+                cancellationToken: cancellationToken).ResponseAsync.ConfigureAwait(false);
+            return $"node {options.NodeId} has lost its data, and this node is replacing it";
+        }
+        catch (RpcException e)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return e.Status.Detail;
+        }
+    }
+
     private AddNodeRequest Request(ulong node, ReadOnlyMemory<byte> incarnation) => new()
     {
         NodeId = node, Incarnation = UnsafeByteOperations.UnsafeWrap(incarnation),
@@ -141,7 +180,7 @@ internal sealed class ClusterJoiner(KvStoreServerOptions options, IFileSystem fi
     /// <exception cref="NodeStartException">The directory belongs to another cluster.</exception>
     public async Task CheckClusterAsync(ReadOnlyMemory<byte> clusterId, CancellationToken cancellationToken)
     {
-        if (AddressesOf(options.Join, options.Tls) is not { } nodes) return;
+        if (NodesToAsk(options.Join) is not { } nodes) return;
         // The endpoint may be down. The node can still start, because nodes of another cluster would refuse it.
         if (await ClusterAtAsync(nodes[0], cancellationToken).ConfigureAwait(false) is not { } there) return;
         if (there != Convert.ToHexStringLower(clusterId.Span))

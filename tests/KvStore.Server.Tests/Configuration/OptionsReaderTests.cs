@@ -30,6 +30,19 @@ public sealed class OptionsReaderTests : IDisposable
         Assert.Equal((2, 3, 4), (options.DataGroups, options.ReplicaLoops, options.ApplyWorkers));
     }
 
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(4, 0)]
+    public void Only_an_initial_member_keeps_its_founders_beside_join(int node, int founders)
+    {
+        string[] arguments =
+        [
+            $"--NodeId={node}", "--Join=127.0.0.1:7102", "--Founders:0:NodeId=1",
+            "--Founders:0:ClientAddress=127.0.0.1:7101", "--Founders:0:PeerAddress=127.0.0.1:7201",
+        ];
+        Assert.Equal(founders, KvStoreServerOptionsReader.Read(arguments, new Hashtable()).Founders.Count);
+    }
+
     [Fact]
     public void The_sample_configurations_are_valid()
     {

@@ -81,6 +81,15 @@ public sealed class JoinTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_node_that_may_replace_itself_is_refused_while_the_old_node_runs()
+    {
+        await using var second = await SingleNode.StartAsync(Joining(_second.Options));
+        Assert.Contains("node 2 is alive",
+            await RefusalAsync(Joining(_third.Options) with { NodeId = 2, ReplaceLostNode = true }),
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_node_that_was_added_beforehand_joins_under_its_id()
     {
         await using var client = await _first.ConnectAsync();
