@@ -23,11 +23,13 @@ spec:
         fsGroup: 1654
         # The default would make every data file accessible to the group again at each start.
         fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule, labelSelector: { matchLabels: { app: kvstore } } }
       containers:
         - name: node
           image: kvstore
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           env:
             - { name: KVSTORE_NodeId, valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } } }
             - { name: KVSTORE_Token, value: change-me }

@@ -102,6 +102,7 @@ internal static class Kvctl
         root.Add(UserCommand.Build(builder));
         root.Add(RoleCommand.Build(builder));
         root.Add(LocalCommand.Build(builder));
+        root.Add(KubernetesCommand.Build(builder));
         root.Add(CompletionCommand.Build(builder));
         return root;
     }

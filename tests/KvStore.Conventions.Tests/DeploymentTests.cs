@@ -37,6 +37,13 @@ public sealed class DeploymentTests
         Assert.StartsWith("    build:", build, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void The_Helm_chart_installs_this_release()
+    {
+        var version = XDocument.Load(Path.Combine(Repository.Root, "Directory.Build.props")).Descendants("Version");
+        Assert.Contains($"appVersion: {version.Single().Value}", Lines("config/helm/kvstore/Chart.yaml"));
+    }
+
     [Theory]
     [InlineData(".gitignore", "certs/")]
     [InlineData(".dockerignore", "**/certs")]

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# config/kubernetes without Kubernetes: three processes with the variables of its pods and the certificates of the manual, each at the address of its service.
-# rollout.sh restarts them under load, starting while one node is down, and no call fails.
+# config/kubernetes without Kubernetes: three processes with the variables of its pods and the certificates of kustomization.yaml, each at the address of its service.
+# rollout.sh restarts them, starting while one node is down. chart.sh applies the files to an API server, and restarts nodes under load.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 if [ -z "${KVSTORE_ALONE:-}" ]; then
@@ -17,7 +17,7 @@ fail() { echo "$1"; tail -n 5 ./*.log; exit 1; }
 manifest=$root/config/kubernetes/nodes.yaml
 
 kvctl() { "$kvctl" "$@"; }
-# What the manual asks of it: a service's address, and a secret of files.
+# What those commands ask of it: a service's address, and a secret of files.
 kubectl() {
   case $* in
     *"get service"*) echo "127.0.1.${5#kvstore-}" ;;
@@ -26,7 +26,7 @@ kubectl() {
       for file in "${@:7}"; do cp "${file#--from-file=}" tls; done ;;
   esac
 }
-eval "$(sed -n '/^kubectl create namespace/,/^```/p' "$root/docs/operating/containers.md" | grep -v '^```')" >certificates.log
+eval "$(sed -n 's/^#   //p' "$root/config/kubernetes/kustomization.yaml")" >certificates.log
 
 start() {
   local variables
@@ -49,7 +49,7 @@ probe() {
 for node in 1 2 3; do start $node; done
 for node in 1 2 3; do probe startup $node; probe readiness $node; probe liveness $node; done
 export KVCTL_ENDPOINTS=https://127.0.1.1:7101,https://127.0.1.2:7101,https://127.0.1.3:7101 KVCTL_CA=certs/ca.crt KVCTL_CERT=certs/client-app.crt
-until [ -e stop ]; do kvctl bench put "${every_range[@]}" --operations 1000 --callers 4 --timeout 60s >>load.log 2>&1; done & load=$!
+kvctl put greeting hello --timeout 60s >put.log
 
 # The rest of the script plays the API server and the StatefulSet controller for rollout.sh.
 grep -q 'updateStrategy: { type: OnDelete }' "$manifest" || fail "Kubernetes would delete pods regardless of the quorum"
@@ -85,5 +85,4 @@ wait "${processes[1]}" || fail "node 1 exited with $?"
 set --
 . "$root/config/kubernetes/rollout.sh" >rollout.log
 [ ${#outdated[@]} -eq 0 ] && [ $refusals -ge 2 ] || fail "the rollout did not wait for each node"
-touch stop
-wait $load || fail "a call failed"
+[ "$(kvctl get greeting --timeout 60s)" = hello ] || fail "the key is missing"

@@ -1,0 +1,147 @@
+{{- /*
+Each node is a StatefulSet of one pod, because the pods of one StatefulSet all mount the same secrets. The job `prepare`
+writes the secrets: the node's own certificate, and the token, node ids and addresses of the cluster.
+*/ -}}
+{{- $name := .Release.Name }}
+{{- $labels := include "kvstore.labels" (list . "node") }}
+{{- $topology := .Values.topology }}
+{{- $readsLabels := or $topology.zoneLabel $topology.regionLabel }}
+{{- range $index := until (int .Values.replicas) }}
+{{- $ordinal := add1 $index }}
+{{- $node := printf "%s-%d" $name $ordinal }}
+{{- $host := printf "%s.%s.svc" $node $.Release.Namespace }}
+{{- $selector := merge (dict "kvstore-node" (toString $ordinal)) (fromJson $labels) | toJson }}
+---
+apiVersion: v1
+kind: Service
+metadata: { name: {{ $node }}, labels: {{ $labels }} }
+spec:
+  selector: { statefulset.kubernetes.io/pod-name: {{ $node }}-0 }
+  # The nodes must reach each other before they can become ready.
+  publishNotReadyAddresses: true
+  ports: [{ name: clients, port: 7101 }, { name: nodes, port: 7201 }, { name: http, port: 7301 }]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: {{ $node }}, labels: {{ $labels }} }
+spec:
+  replicas: 1
+  serviceName: {{ $node }}
+  # The job `roll` restarts the pods, one at a time.
+  updateStrategy: { type: OnDelete }
+  selector: { matchLabels: {{ $selector }} }
+  template:
+    metadata:
+      labels: {{ $selector }}
+      annotations: {{ merge (dict "kubectl.kubernetes.io/default-container" "node") $.Values.podAnnotations | toJson }}
+    spec:
+      {{- include "kvstore.pod" $ | nindent 6 }}
+      serviceAccountName: {{ $name }}-node
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: {{ add $.Values.shutdownDelaySeconds 30 }}
+      {{- with $.Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      {{- with $.Values.tolerations }}
+      tolerations: {{ toJson . }}
+      {{- end }}
+      {{- $machines := deepCopy $.Values.nodeSelector }}
+      {{- if $topology.zones }}
+      {{- $_ := set $machines $topology.zoneLabel (index $topology.zones (mod $index (len $topology.zones))) }}
+      {{- else if $topology.zoneLabel }}
+      # A strict constraint could keep a pod from returning to its volume after a scale-down.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: {{ quote $topology.zoneLabel }}
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: {{ $labels }} }
+      {{- end }}
+      {{- with $machines }}
+      nodeSelector: {{ toJson . }}
+      {{- end }}
+      {{- if $topology.onePerMachine }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: {{ $labels }} } }
+      {{- end }}
+      initContainers:
+        - name: locate
+          {{- include "kvstore.container" $ | nindent 10 }}
+          command:
+            [kvctl, kubernetes, locate, $(POD), $(MACHINE), /config/location.json
+            {{- with $topology.zoneLabel }}, --zone-label, {{ quote . }}{{ end }}
+            {{- with $topology.regionLabel }}, --region-label, {{ quote . }}{{ end }}]
+          env:
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: MACHINE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+          resources: {{ toJson $.Values.jobs.resources }}
+          volumeMounts:
+            - { name: config, mountPath: /config }
+            {{- if $readsLabels }}
+            - { name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true }
+            {{- end }}
+      containers:
+        - name: node
+          {{- include "kvstore.container" $ | nindent 10 }}
+          envFrom: [{ secretRef: { name: {{ $name }}-cluster } }]
+          env:
+            - name: KVSTORE_NodeId
+              valueFrom: { secretKeyRef: { name: {{ $name }}-cluster, key: NODE_ID_{{ $ordinal }} } }
+            - { name: KVSTORE_CONFIG, value: /config/location.json }
+            - { name: KVSTORE_ClientAddress, value: "{{ $host }}:7101" }
+            - { name: KVSTORE_PeerAddress, value: "{{ $host }}:7201" }
+            - { name: KVSTORE_HttpAddress, value: "{{ $host }}:7301" }
+            - { name: KVSTORE_ReplaceLostNode, value: "true" }
+            - { name: KVSTORE_ReplicasPerGroup, value: "{{ $.Values.replicasPerGroup }}" }
+            - { name: KVSTORE_Insecure, value: "false" }
+            - { name: KVSTORE_Tls, value: required }
+            - { name: KVSTORE_TlsAuthorityFile, value: /tls/ca.crt }
+            - { name: KVSTORE_TlsCertificateFile, value: /tls/tls.crt }
+            - { name: KVSTORE_TlsKeyFile, value: /tls/tls.key }
+            {{- range $key, $value := $.Values.settings }}
+            - name: KVSTORE_{{ $key }}
+              value: {{ ternary $value (toJson $value) (kindIs "string" $value) | quote }}
+            {{- end }}
+            - { name: KVCTL_ENDPOINTS, value: "https://localhost:7101" }
+            {{- include "kvstore.credentials" $ | nindent 12 }}
+          ports:
+            - { name: clients, containerPort: 7101 }
+            - { name: nodes, containerPort: 7201 }
+            - { name: http, containerPort: 7301 }
+          # /healthz also answers while the node loads its data, or waits for a quorum or for its admission.
+          startupProbe:
+            { httpGet: { path: /healthz, port: http, scheme: HTTPS }, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 60 }
+          readinessProbe:
+            { httpGet: { path: /readyz, port: http, scheme: HTTPS }, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2 }
+          livenessProbe:
+            { httpGet: { path: /healthz, port: http, scheme: HTTPS }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
+          lifecycle: { preStop: { sleep: { seconds: {{ $.Values.shutdownDelaySeconds }} } } }
+          resources: {{ toJson $.Values.resources }}
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: config, mountPath: /config, readOnly: true }
+            - { name: tls, mountPath: /tls, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - { name: config, emptyDir: {} }
+        - { name: tmp, emptyDir: {} }
+        - { name: tls, secret: { secretName: {{ $node }}-tls, defaultMode: 288 } } # 0440
+        {{- if $readsLabels }}
+        - name: account
+          projected:
+            sources:
+              - serviceAccountToken: { path: token, expirationSeconds: 600 }
+              - configMap: { name: kube-root-ca.crt }
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: { name: data, labels: { kvstore-release: {{ quote $name }} } }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: {{ $.Values.storage.size }} } }
+        {{- with $.Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+{{- end }}

@@ -1,0 +1,103 @@
+# The manual is docs/operating/kubernetes.md. values.schema.json validates these values.
+
+# The number of nodes. Raising it joins nodes. Lowering it drains the last nodes and deletes their volumes.
+replicas: 3
+# The number of nodes that hold each key: 3 or 5. It is fixed at the installation.
+replicasPerGroup: 3
+
+image:
+  # Build the image from the Dockerfile, push it to your registry, and name it here.
+  repository: kvstore
+  # The default is the chart's appVersion. `latest` is refused, because any restart could then change the release.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# Further settings of the nodes (docs/reference/configuration.md), such as `HistorySecondsKept: 2h`.
+settings: {}
+
+# A node sizes its budgets to the memory limit. See docs/operating/sizing.md.
+resources:
+  requests: { cpu: "1", memory: 2Gi }
+  limits: { memory: 2Gi }
+
+# Kubernetes cannot change these values after the installation. To grow a volume, edit its claim.
+storage:
+  size: 20Gi
+  # Choose a class that encrypts its volumes. The default is the default class of the Kubernetes cluster.
+  className: ""
+
+topology:
+  # Each node reads its zone and region from these labels of its machine, which needs a ClusterRole that may get nodes.
+  # If both are empty, the chart creates nothing outside its namespace.
+  zoneLabel: topology.kubernetes.io/zone
+  regionLabel: topology.kubernetes.io/region
+  # Without this list, the scheduler spreads the nodes over zones as far as it can. With it, the nodes are assigned to
+  # these zones in turn. Volumes cannot change their zone, so do not change the zone of an existing node.
+  zones: []
+  # Runs each node on a machine of its own. Turn it off only for experiments.
+  onePerMachine: true
+
+# These apply to the pods of the nodes.
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+# How long a stopping node keeps serving, so that the client service stops sending connections to it first.
+shutdownDelaySeconds: 5
+
+clusterDomain: cluster.local
+
+tls:
+  # Each name gets a client certificate in the secret RELEASE-client-NAME. The chart adds admin, backup and metrics.
+  clients: []
+  # Without cert-manager, a job issues the certificates from the CA in the secret RELEASE-ca, which it creates unless
+  # you provide it with the keys ca.crt and ca.key. This is the schedule on which the job renews them.
+  renewalSchedule: "17 3 * * *"
+  # The choice between the job and cert-manager is fixed at the installation. The issuer must provide ca.crt.
+  # To destroy a cluster, also delete its Certificate objects, which have the label kvstore-release.
+  certManager:
+    enabled: false
+    issuerRef: { group: cert-manager.io, kind: Issuer, name: "" }
+
+networkPolicy:
+  enabled: true
+  # The peers that may reach the client port, in addition to the pods of the release.
+  clients:
+    - podSelector: {}
+    - namespaceSelector: { matchLabels: { kvstore-client: "true" } }
+  # The peers that may reach the metrics and the console.
+  monitoring:
+    - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } }
+
+backup:
+  # Before you turn a running backup off or change its location, run `kvctl backup stop`.
+  enabled: true
+  # A directory in /backups, which is a volume of its own, or s3://BUCKET/PATH. A location belongs to one cluster.
+  location: /backups/cluster
+  every: 5s
+  fullEvery: 24h
+  keepFor: 7d
+  # A secret whose entry `key` encrypts the backups, as printed by `openssl rand -base64 32`. Keep a copy elsewhere.
+  keySecret: ""
+  # A secret with the environment variables for S3 (docs/operating/s3.md).
+  environmentSecret: ""
+  serviceAccountAnnotations: {}
+  storage: { size: 50Gi, className: "" }
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+    limits: { memory: 1Gi }
+
+# With `auto`, these objects are created if the Prometheus Operator is installed.
+monitoring:
+  serviceMonitor: auto
+  alerts: auto
+  interval: 15s
+  # The labels by which your Prometheus selects both objects.
+  labels: {}
+
+# The resources of the jobs, and of the container that reads a node's zone.
+jobs:
+  resources:
+    requests: { cpu: 50m, memory: 64Mi }
+    limits: { memory: 256Mi }

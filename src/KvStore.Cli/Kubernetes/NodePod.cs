@@ -1,0 +1,39 @@
+using System.Text.Json.Nodes;
+
+namespace KvStore.Cli.Kubernetes;
+
+/// <summary>What a rolling restart needs to know about the pod of one node.</summary>
+/// <param name="Name">The pod's name.</param>
+/// <param name="Uid">Distinguishes the pod from its replacement. It is empty unless the state is known.</param>
+/// <param name="State">Whether the pod serves.</param>
+/// <param name="IsOutdated">Whether the pod was created from an earlier template.</param>
+internal sealed record NodePod(string Name, string Uid, NodePodState State, bool IsOutdated)
+{
+    private const int RestartsMax = 3;
+
+    public static async Task<NodePod> ReadAsync(KubernetesApi api, HelmRelease release, int ordinal,
+        CancellationToken cancellationToken)
+    {
+        var set = await api.GetAsync($"{release.StatefulSets}/{release.Node(ordinal)}", cancellationToken);
+        var name = release.Pod(ordinal);
+        var pod = await api.FindAsync($"{release.Pods}/{name}", cancellationToken);
+        // Until the controller has observed the template, the status names the previous revision.
+        if (pod?["metadata"] is not { } metadata || metadata["deletionTimestamp"] is not null
+            || (long?)set["status"]?["observedGeneration"] != (long?)set["metadata"]!["generation"])
+            return new NodePod(name, "", NodePodState.Changing, IsOutdated: false);
+        return new NodePod(name, (string)metadata["uid"]!, StateOf(pod["status"]),
+            (string?)metadata["labels"]!["controller-revision-hash"] != (string?)set["status"]!["updateRevision"]);
+    }
+
+    private static NodePodState StateOf(JsonNode? status)
+    {
+        if (Items("conditions").Any(each => (string?)each!["type"] == "Ready" && (string?)each["status"] == "True"))
+            return NodePodState.Ready;
+        return Items("initContainerStatuses").Concat(Items("containerStatuses")).Any(container =>
+            (int?)container!["restartCount"] >= RestartsMax
+            && (string?)container["state"]?["waiting"]?["reason"] == "CrashLoopBackOff")
+            ? NodePodState.Crashing : NodePodState.NotReady;
+
+        JsonArray Items(string list) => status?[list]?.AsArray() ?? [];
+    }
+}

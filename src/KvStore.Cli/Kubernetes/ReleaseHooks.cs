@@ -1,0 +1,72 @@
+using KvStore.Cli.Commands;
+using KvStore.Client;
+
+namespace KvStore.Cli.Kubernetes;
+
+/// <summary>The work of the chart's jobs. Each method can be interrupted and repeated.</summary>
+internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, CommandContext context)
+{
+    /// <summary>Runs before Helm applies the templates, and provides all that the pods need to start.</summary>
+    public async Task PrepareAsync(int replicas, IReadOnlyList<string> clients, ICertificateIssuer issuer,
+        CancellationToken cancellationToken)
+    {
+        var record = await ReleaseRecord.OpenAsync(api, release, replicas, issuer.Name, cancellationToken);
+        if (record.Issuer != issuer.Name)
+            throw new CommandException(ExitCode.Error, $"the certificates of this cluster come from '{record.Issuer}', "
+                + $"and its nodes would not trust those from '{issuer.Name}'; restore the value tls.certManager");
+        // An upgrade that keeps the number of nodes needs no running cluster, so it can repair one that is down.
+        if (Scaling.IsNeeded(record, replicas))
+        {
+            await issuer.IssueAsync([release.ClientCertificate(ChartUsers.Admin)], cancellationToken);
+            await using var admin =
+                await AdminConnection.OpenAsync(api, release, record, context.Timeout, cancellationToken);
+            await new Scaling(api, release, record, issuer, admin.Client, context)
+                .RunAsync(replicas, cancellationToken);
+        }
+        await issuer.IssueAsync(CertificatesOf(record, clients), cancellationToken);
+    }
+
+    /// <summary>Runs after Helm has applied the templates, and returns when the cluster runs with them.</summary>
+    public async Task RollAsync(CancellationToken cancellationToken)
+    {
+        var record = await ReleaseRecord.ReadAsync(api, release, cancellationToken);
+        await using var admin =
+            await AdminConnection.OpenAsync(api, release, record, context.Timeout, cancellationToken);
+        await new RollingRestart(api, release, record.Ordinals, token => ProblemAsync(admin.Client, token),
+            context.Console.Error).RunAsync(cancellationToken);
+        await record.MarkBootstrappedAsync(cancellationToken);
+        await ChartUsers.CreateAsync(admin.Client, cancellationToken);
+        context.Console.Error.WriteLine($"kvctl: all {record.Ordinals.Count} nodes are current and ready");
+    }
+
+    public async Task RenewAsync(IReadOnlyList<string> clients, ICertificateIssuer issuer,
+        CancellationToken cancellationToken) =>
+        await issuer.IssueAsync(CertificatesOf(await ReleaseRecord.ReadAsync(api, release, cancellationToken), clients),
+            cancellationToken);
+
+    private List<PodCertificate> CertificatesOf(ReleaseRecord record, IReadOnlyList<string> clients) =>
+    [
+        .. record.Ordinals.Select(ordinal => release.NodeCertificate(ordinal, record.IdOf(ordinal))),
+        .. ChartUsers.Names.Union(clients).Select(release.ClientCertificate),
+    ];
+
+    /// <summary>A node that replaces a lost one is ready slightly before its replicas vote.</summary>
+    private static async Task<string?> ProblemAsync(KvClient client, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var map = await client.Cluster.MapAsync(cancellationToken);
+            var healthy = await HealthyReplicas.FindAsync(await NodeStates.AskAsync(client, map, cancellationToken),
+                node => NodeStates.AskAsync(client, node, cancellationToken), cancellationToken);
+            return (from @group in map.Groups
+                    from replica in @group.Replicas
+                    where replica.Kind == KvReplicaKind.Voter && !healthy.Contains((@group.Id, replica.Id))
+                    select $"the replica of group {@group.Id} on node {replica.Node} has not caught up")
+                .FirstOrDefault();
+        }
+        catch (KvException e) when (e is KvUnavailableException or KvTimeoutException)
+        {
+            return e.Message;
+        }
+    }
+}

@@ -1,0 +1,20 @@
+using System.Text;
+using KvStore.Cli.Local;
+
+namespace KvStore.Cli.Kubernetes;
+
+/// <summary>A private directory for keys that must be files for a while. In the jobs, /tmp is in memory.</summary>
+internal sealed class ScratchDirectory : IDisposable
+{
+    public string Path { get; } = Directory.CreateTempSubdirectory("kvctl-").FullName;
+
+    /// <summary>Copies a value of a secret into a file of the same name, and returns the file's path.</summary>
+    public string Copy(Secret secret, string key)
+    {
+        var file = System.IO.Path.Combine(Path, key);
+        PrivateFiles.Write(file, Encoding.UTF8.GetBytes(secret.Require(key)));
+        return file;
+    }
+
+    public void Dispose() => Directory.Delete(Path, recursive: true);
+}

@@ -1,0 +1,83 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace KvStore.Chart;
+
+/// <summary>The administrator's connection to the API server that chart.sh has started.</summary>
+internal sealed class ApiServer : IDisposable
+{
+    public const string Host = "10.88.0.1", Port = "6443", Namespace = "/api/v1/namespaces/kvstore";
+
+    private readonly HttpClient _http;
+
+    public ApiServer(string home)
+    {
+        _http = new HttpClient(Trusting($"{home}/certs/apiserver.crt"))
+        {
+            BaseAddress = new Uri($"https://{Host}:{Port}"),
+        };
+        _http.DefaultRequestHeaders.Authorization = new("Bearer", File.ReadAllText($"{home}/token").Trim());
+    }
+
+    public static SocketsHttpHandler Trusting(string authorityFile)
+    {
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck,
+        };
+        policy.CustomTrustStore.ImportFromPemFile(authorityFile);
+        return new SocketsHttpHandler { UseProxy = false, SslOptions = { CertificateChainPolicy = policy } };
+    }
+
+    public Task<JsonNode?> FindAsync(string path) => SendAsync(HttpMethod.Get, path, null);
+
+    public Task<JsonNode?> PostAsync(string path, object item) => SendAsync(HttpMethod.Post, path, item);
+
+    public Task PatchAsync(string path, object patch) => SendAsync(HttpMethod.Patch, path, patch);
+
+    public Task DeleteAsync(string path, object options) => SendAsync(HttpMethod.Delete, path, options);
+
+    /// <summary>Returns the decoded entries of a secret, or null if it does not exist.</summary>
+    public async Task<Dictionary<string, string>?> SecretAsync(string name) =>
+        (await FindAsync($"{Namespace}/secrets/{name}"))?["data"]!.AsObject().ToDictionary(entry => entry.Key,
+            entry => Encoding.UTF8.GetString(Convert.FromBase64String((string)entry.Value!)));
+
+    /// <summary>Passes each object of a collection and each change to the handler, which learns of deletions.</summary>
+    public async Task WatchAsync(string path, Func<JsonNode, bool, Task> handle)
+    {
+        HttpResponseMessage response = null!;
+        // The API server refuses watches while it fills the cache of a new resource.
+        await Check.UntilAsync(async () =>
+        {
+            response = await _http.GetAsync($"{path}?watch=true", HttpCompletionOption.ResponseHeadersRead);
+            return response.StatusCode != HttpStatusCode.TooManyRequests;
+        }, $"{path} can be watched");
+        using var reader = new StreamReader(await response.EnsureSuccessStatusCode().Content.ReadAsStreamAsync());
+        while (await reader.ReadLineAsync() is { } line)
+        {
+            var change = JsonNode.Parse(line)!;
+            Check.That((string?)change["type"] != "ERROR", $"The watch of {path} failed: {line}");
+            await handle(change["object"]!, (string?)change["type"] == "DELETED");
+        }
+        throw new CheckFailedException($"The API server closed the watch of {path}.");
+    }
+
+    public void Dispose() => _http.Dispose();
+
+    /// <summary>Returns null if the object is gone or was replaced, which controllers can cause at any time.</summary>
+    private async Task<JsonNode?> SendAsync(HttpMethod method, string path, object? body)
+    {
+        using var request = new HttpRequestMessage(method, path);
+        if (body is not null)
+            request.Content = new StringContent(JsonSerializer.Serialize(body), Encoding.UTF8,
+                method == HttpMethod.Patch ? "application/strategic-merge-patch+json" : "application/json");
+        using var response = await _http.SendAsync(request);
+        var text = await response.Content.ReadAsStringAsync();
+        if (response.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Conflict) return null;
+        Check.That(response.IsSuccessStatusCode, $"{method} {path}: {text}");
+        return JsonNode.Parse(text);
+    }
+}

@@ -1,0 +1,42 @@
+using System.Text.Json.Nodes;
+
+namespace KvStore.Chart;
+
+/// <summary>Installs the chart with certificates from a fake cert-manager, and with zones from its values.</summary>
+internal static class CertManagerScenario
+{
+    public static async Task RunAsync(InstalledRelease release, Kubelet kubelet)
+    {
+        await Definitions.InstallAsync(release.Api, "cert-manager.io", "Certificate");
+        kubelet.Run(release.Api.WatchAsync("/apis/cert-manager.io/v1/namespaces/kvstore/certificates", IssueAsync));
+        var commands = InstalledRelease.CommandsOf("Install");
+        foreach (var command in commands.TakeWhile(line => !line.StartsWith("helm "))) await Shell.RunAsync(command);
+        await Shell.RunAsync("helm install kvstore config/helm/kvstore --wait --set backup.enabled=false "
+            + "--set tls.certManager.enabled=true,tls.certManager.issuerRef.name=ca "
+            + "--set 'topology.zones={zone-2,zone-1}'");
+        await release.AwaitNodesAsync(1, 2, 3);
+        var zones = kubelet.ReadyNodes.OrderBy(pod => pod.Name).Select(pod => Kubelet.ZoneOf(pod.Machine));
+        Check.Equal("zone-2 zone-1 zone-2", string.Join(' ', zones), "the zones of the nodes");
+        Check.That(await release.Api.SecretAsync("kvstore-ca") is null, "The chart has created a CA of its own.");
+    }
+
+    /// <summary>Plays cert-manager with a CA issuer: it signs exactly the names and usages that are asked.</summary>
+    private static async Task IssueAsync(JsonNode certificate, bool isDeleted)
+    {
+        if (isDeleted) return;
+        var spec = certificate["spec"];
+        var names = spec.Items("uris").Select(uri => $"URI:{uri}")
+            .Concat(spec.Items("dnsNames").Select(host => $"DNS:{host}"));
+        var usages = spec.Items("usages").Select(usage => $"{usage}").Where(usage => usage.EndsWith(" auth"))
+            .Select(usage => usage.Replace(" auth", "Auth"));
+        await Shell.RunAsync($"""
+            cd "$(dirname "$KUBECONFIG")"
+            new="openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
+            [ -f ca.key ] || $new -days 90 -subj /CN=issuer -keyout ca.key -out ca.crt
+            $new -days 60 -CA ca.crt -CAkey ca.key -subj /CN={spec.Text("commonName")} \
+              -addext basicConstraints=CA:FALSE -addext subjectAltName={string.Join(',', names)} \
+              -addext extendedKeyUsage={string.Join(',', usages)} -keyout tls.key -out tls.crt
+            kubectl create secret generic {spec.Text("secretName")} --from-file=ca.crt,tls.crt,tls.key
+            """);
+    }
+}

@@ -1,0 +1,3 @@
+namespace KvStore.Chart;
+
+internal sealed class CheckFailedException(string message) : Exception(message);

@@ -1,0 +1,65 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+
+namespace KvStore.Chart;
+
+/// <summary>The shell commands that run a container of a pod in the image, with its user and environment.</summary>
+internal sealed class ContainerCommand(JsonNode pod, JsonNode container, string image)
+{
+    private static readonly string Dockerfile =
+        File.ReadAllText("Dockerfile").Replace("\\\n", "", StringComparison.Ordinal).Split("\nFROM ")[^1];
+
+    private readonly Dictionary<string, string> _environment = new()
+    {
+        ["KUBERNETES_SERVICE_HOST"] = ApiServer.Host, ["KUBERNETES_SERVICE_PORT"] = ApiServer.Port,
+        ["HOME"] = "/home/app",
+        // These matter only if the programs are not native.
+        ["DOTNET_ROOT"] = "/opt/dotnet", ["DOTNET_TieredPGO"] = "0",
+        ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
+    };
+
+    /// <summary>Runs the words that follow it inside the container's root directory.</summary>
+    public string Enter
+    {
+        get
+        {
+            var user = pod.At("spec/securityContext");
+            return $"env -i {string.Join(' ', _environment.Select(each => Shell.Quote($"{each.Key}={each.Value}")))} "
+                + $"chroot --userspec={user.Text("runAsUser")}:{user.Text("runAsGroup")} {image}";
+        }
+    }
+
+    /// <summary>A kubelet reads the secrets again at each start of a container.</summary>
+    public async Task ReadEnvironmentAsync(ApiServer api)
+    {
+        foreach (var pair in Instructions("ENV").SelectMany(line => line.Split(' ')).Where(pair => pair != ""))
+            _environment[pair.Split('=')[0]] = pair.Split('=')[1];
+        foreach (var source in container.Items("envFrom"))
+            foreach (var (name, value) in (await api.SecretAsync(source.Text("secretRef/name")))!)
+                _environment[name] = value;
+        foreach (var variable in container.Items("env"))
+            _environment[variable.Text("name")] =
+                variable.At("valueFrom/secretKeyRef") is { } key
+                    ? (await api.SecretAsync(key.Text("name")))![key.Text("key")]
+                : variable.At("valueFrom/fieldRef") is { } field ? pod.Text(field.Text("fieldPath").Replace('.', '/'))
+                : Expand(variable.Text("value"));
+    }
+
+    /// <summary>Each command replaces the previous one, so the shell's process becomes the container's.</summary>
+    public string Script(Dictionary<string, string> volumes, string log)
+    {
+        var mounts = container.Items("volumeMounts").Select(mount =>
+            $"mkdir -p {image}{mount["mountPath"]}; mount --bind -o {(mount.Text("readOnly") == "true" ? "ro" : "rw")} "
+            + $"{volumes[mount.Text("name")]} {image}{mount["mountPath"]}; ");
+        var command = (container["command"] ?? JsonNode.Parse(Instructions("ENTRYPOINT").Single()))!.AsArray()
+            .Select(word => Shell.Quote(Expand((string)word!)));
+        var inside = $"{string.Concat(mounts)}exec {Enter} {string.Join(' ', command)}";
+        return $"exec ip netns exec {pod.Text("metadata/name")} sh -ec {Shell.Quote(inside)} >>{log} 2>&1 </dev/null";
+    }
+
+    private static IEnumerable<string> Instructions(string name) =>
+        Regex.Matches(Dockerfile, $"^{name} (.*)$", RegexOptions.Multiline).Select(match => match.Groups[1].Value);
+
+    private string Expand(string text) =>
+        Regex.Replace(text, @"\$\((\w+)\)", match => _environment[match.Groups[1].Value]);
+}

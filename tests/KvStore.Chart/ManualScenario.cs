@@ -1,0 +1,108 @@
+using System.Diagnostics;
+using KvStore.Client;
+
+namespace KvStore.Chart;
+
+/// <summary>Runs the commands of docs/operating/kubernetes.md as printed, and checks what each section says.</summary>
+internal sealed class ManualScenario(InstalledRelease release, Kubelet kubelet)
+{
+    private readonly List<string> _times = [];
+
+    private int NodeStarts => kubelet.Pods.Count(pod => pod.IsNode);
+
+    public async Task RunAsync()
+    {
+        await TimeAsync("install", InstallAsync);
+        // These checks read the kubeconfig file, which the installation rewrites.
+        var values = ValueChecks.RunAsync();
+        await using var app = await release.ConnectAsync("app");
+        await app.PutAsync("app/greeting", "hello");
+        var load = new CountingLoad(app, "manual", kubelet);
+        await TimeAsync("upgrade", UpgradeAsync);
+        await TimeAsync("lost volume", LoseVolumeAsync);
+        await TimeAsync("scale up", ScaleUpAsync);
+        await TimeAsync("scale down", ScaleDownAsync);
+        var summary = await load.StopAsync();
+        await values;
+        await InstalledRelease.FollowAsync("Restore");
+        Check.Equal("hello", (await app.GetAsync("restored/greeting"))?.Value.ToString(), "the restored key");
+        Check.Equal(0, kubelet.Pods.Where(pod => pod.IsNode).Sum(pod => pod.Restarts), "unexpected exits of nodes");
+        Console.WriteLine($"= {string.Join(", ", _times)}; {summary}");
+    }
+
+    public async Task UninstallAsync()
+    {
+        await InstalledRelease.FollowAsync("Uninstall");
+        Check.Equal("", await release.NamesAsync("secrets"), "the remaining secrets");
+        Check.Equal("kvstore-backup", await release.NamesAsync("persistentvolumeclaims"), "the remaining volumes");
+    }
+
+    private async Task InstallAsync()
+    {
+        await Definitions.InstallAsync(release.Api, "monitoring.coreos.com", "ServiceMonitor", "PrometheusRule");
+        await InstalledRelease.FollowAsync("Install");
+        await release.AwaitNodesAsync(1, 2, 3);
+        Check.Equal(3, kubelet.ReadyNodes.DistinctBy(pod => Kubelet.ZoneOf(pod.Machine)).Count(), "zones");
+        Check.Equal((await release.Api.SecretAsync("kvstore-2-tls"))!["tls.key"].Trim(),
+            await Shell.RunAsync("kubectl exec kvstore-2-0 -- find /tls /config /var/run -type f "
+                + "'(' -name '*.key' -o -name token ')' -exec cat {} +"), "the keys and tokens that node 2 can read");
+        Check.Equal("default kvstore-backup kvstore-node kvstore-renew", await release.NamesAsync("serviceaccounts"),
+            "the service accounts that outlive the jobs");
+        await MonitoringChecks.RunAsync(release);
+    }
+
+    private async Task UpgradeAsync()
+    {
+        var (token, replicas) = (await TokenAsync(), await ReplicasAsync());
+        kubelet.TakeFewestReady();
+        await InstalledRelease.FollowAsync("Upgrade");
+        Check.Equal((6, 2), (NodeStarts, kubelet.TakeFewestReady()), "the started pods and the fewest ready ones");
+        Check.Equal("2h", await Shell.RunAsync("kubectl exec kvstore-1-0 -- printenv KVSTORE_HistorySecondsKept"),
+            "the new setting");
+        Check.Equal(token, await TokenAsync(), "the token");
+        Check.That(replicas.SequenceEqual(await ReplicasAsync()), "A restart has moved replicas.");
+
+        async Task<string> TokenAsync() => (await release.Api.SecretAsync("kvstore-cluster"))!["KVSTORE_Token"];
+    }
+
+    private async Task LoseVolumeAsync()
+    {
+        var lost = (await ReplicasAsync()).Where(replica => replica.Node == 2).ToList();
+        await InstalledRelease.FollowAsync("Replace a lost volume");
+        await Check.UntilAsync(() => NodeStarts == 7 && kubelet.ReadyNodes.Count == 3, "the new pod is ready");
+        await Check.UntilAsync(async () => await ReplicasAsync() is var now && !now.Intersect(lost).Any()
+            && now.Count(replica => replica is { Node: 2, Kind: KvReplicaKind.Voter }) == lost.Count,
+            "node 2 votes with new replicas");
+    }
+
+    private async Task ScaleUpAsync()
+    {
+        await Shell.RunAsync(InstalledRelease.CommandsOf("Scale")[0]);
+        await release.AwaitNodesAsync(1, 2, 3, 4, 5);
+        await Check.UntilAsync(async () => (await ReplicasAsync()).Count(replica => replica.Node > 3) > 3,
+            "the new nodes hold data");
+    }
+
+    private async Task ScaleDownAsync()
+    {
+        await Shell.RunAsync(InstalledRelease.CommandsOf("Scale")[1]);
+        await release.AwaitNodesAsync(1, 2, 3);
+        Check.Equal(9, NodeStarts, "the started pods, of which scaling restarts none");
+        await Check.UntilAsync(async () => await release.NamesAsync("persistentvolumeclaims")
+            == "data-kvstore-1-0 data-kvstore-2-0 data-kvstore-3-0 kvstore-backup", "the surplus volumes are deleted");
+    }
+
+    private async Task<List<KvReplica>> ReplicasAsync()
+    {
+        await using var admin = await release.ConnectAsync("admin");
+        return [.. (await admin.Cluster.MapAsync()).Groups.SelectMany(group => group.Replicas)];
+    }
+
+    private async Task TimeAsync(string step, Func<Task> run)
+    {
+        var begin = Stopwatch.GetTimestamp();
+        Console.WriteLine($"{step} ...");
+        await run();
+        _times.Add($"{step} {Stopwatch.GetElapsedTime(begin).TotalSeconds:0} s");
+    }
+}

@@ -1,0 +1,94 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using KvStore.Cli.Kubernetes;
+
+namespace KvStore.Cli.Tests.Kubernetes;
+
+/// <summary>Which pods are evicted when. Each test starts with three ready pods of an old revision.</summary>
+public sealed class RollingRestartTests : IDisposable
+{
+    private readonly FakeKubernetes _kubernetes = new();
+    private readonly RollingRestart _restart;
+    private string? _clusterProblem;
+
+    public RollingRestartTests()
+    {
+        int[] ordinals = [1, 2, 3];
+        foreach (var ordinal in ordinals) _kubernetes.SetPod(ordinal, "old", isReady: true);
+        _restart = new RollingRestart(_kubernetes.Api, _kubernetes.Release, ordinals,
+            _ => Task.FromResult(_clusterProblem), TextWriter.Null);
+    }
+
+    public void Dispose() => _kubernetes.Dispose();
+
+    [Fact]
+    public async Task Each_pod_waits_until_the_previous_one_is_ready_and_has_caught_up()
+    {
+        foreach (var ordinal in (int[])[3, 2, 1])
+        {
+            Assert.Equal([$"kv-{ordinal}-0"], await EvictedAsync());
+            Assert.Empty(await EvictedAsync());
+            _kubernetes.SetPod(ordinal, "new", isReady: false);
+            Assert.Empty(await EvictedAsync());
+            _kubernetes.SetPod(ordinal, "new", isReady: true);
+            _clusterProblem = "a replica is behind";
+            Assert.Empty(await EvictedAsync());
+            _clusterProblem = null;
+        }
+        Assert.Null(await _restart.StepAsync(CancellationToken.None));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task Pods_that_are_down_from_the_start_are_replaced_first_and_together(int down)
+    {
+        var ordinals = Enumerable.Range(1, down).ToList();
+        foreach (var ordinal in ordinals) _kubernetes.SetPod(ordinal, "old", isReady: false);
+        Assert.Equal(ordinals.Select(_kubernetes.Release.Pod), await EvictedAsync());
+    }
+
+    [Fact]
+    public async Task A_pod_that_becomes_unready_during_the_restart_of_another_keeps_running()
+    {
+        Assert.Equal(["kv-3-0"], await EvictedAsync());
+        _kubernetes.SetPod(1, "old", isReady: false);
+        Assert.Empty(await EvictedAsync());
+        _kubernetes.SetPod(3, "new", isReady: true);
+        Assert.Equal(["kv-1-0"], await EvictedAsync());
+    }
+
+    [Fact]
+    public async Task A_template_that_the_controller_has_not_observed_is_awaited()
+    {
+        foreach (var ordinal in (int[])[1, 2, 3]) _kubernetes.SetPod(ordinal, "new", isReady: true);
+        _kubernetes.Objects[$"{_kubernetes.Release.StatefulSets}/kv-2"]["metadata"]!["generation"] = 3L;
+        Assert.NotNull(await _restart.StepAsync(CancellationToken.None));
+    }
+
+    [Fact]
+    public async Task The_disruption_budget_is_awaited()
+    {
+        _kubernetes.Failure = request =>
+            request.EndsWith("/eviction", StringComparison.Ordinal) ? HttpStatusCode.TooManyRequests : null;
+        Assert.Contains("disruption budget", await _restart.StepAsync(CancellationToken.None),
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_new_pod_that_keeps_exiting_stops_the_restart()
+    {
+        _kubernetes.SetPod(3, "new", isReady: false)["status"]!["containerStatuses"] =
+            JsonNode.Parse("""[{ "restartCount": 3, "state": { "waiting": { "reason": "CrashLoopBackOff" } } }]""");
+        var error = await Assert.ThrowsAsync<CommandException>(EvictedAsync);
+        Assert.Contains("kubectl logs kv-3-0", error.Message, StringComparison.Ordinal);
+        Assert.Empty(_kubernetes.Changes);
+    }
+
+    private async Task<List<string>> EvictedAsync()
+    {
+        _kubernetes.Changes.Clear();
+        Assert.NotNull(await _restart.StepAsync(CancellationToken.None));
+        return [.. _kubernetes.Changes.Select(change => change.Split('/')[^2])];
+    }
+}
