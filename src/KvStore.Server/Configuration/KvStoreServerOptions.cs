@@ -298,7 +298,7 @@ public sealed record KvStoreServerOptions
 
     /// <summary>The memory in MiB for the key indexes of all groups, or 0 to derive it from the node's limit.</summary>
     [Setting("The memory for the key indexes of all groups. Index pages that do not fit are read from disk, and "
-        + "history that needs more than a third of it is compacted early.", Min = 0, Max = 1 << 20,
+        + "history that needs more than a quarter of it is compacted early.", Min = 0, Max = 1 << 20,
         DefaultText = "half of the memory limit, after the record memory")]
     public int IndexMemoryMebibytes { get; init; }
 

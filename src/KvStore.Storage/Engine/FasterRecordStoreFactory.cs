@@ -16,6 +16,7 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
     private readonly Lock _lock = new();
     /// <summary>The references are weak, so that the memory of a disposed store can be collected.</summary>
     private readonly List<WeakReference<FasterRecordStore>> _opened = [];
+    private readonly long _hashBucketsMin;
     private volatile FasterOptions _options;
     private bool _isCompactionDue;
 
@@ -25,7 +26,7 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
 
     private FasterRecordStoreFactory(IFileSystem fileSystem, FasterOptions options, PageWrites pages)
     {
-        (_fileSystem, _options, _pages) = (fileSystem, options, pages);
+        (_fileSystem, _options, _pages, _hashBucketsMin) = (fileSystem, options, pages, options.HashBuckets);
         ForFewRecords = this;
     }
 
@@ -98,8 +99,9 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
         if (MemoryBytes is not { } bytes) return;
         var forFewRecords = FasterLogMemory.PagesMin * (long)_options.PageBytes;
         var share = (bytes - forFewRecords) / stores;
-        if (share == _options.MemoryBytes) return;
-        _options = _options with { MemoryBytes = share };
+        var buckets = Math.Max(_hashBucketsMin, FasterSizes.FirstBucketsFor(Index?.LimitBytes ?? 0, stores));
+        if ((share, buckets) == (_options.MemoryBytes, _options.HashBuckets)) return;
+        _options = _options with { MemoryBytes = share, HashBuckets = buckets };
         DiskThreads.Queue(ResizeOpened);
     }
 

@@ -29,6 +29,14 @@ internal static class FasterSizes
         return (long)BitOperations.RoundUpToPowerOf2((ulong)Math.Max(options.HashBuckets, wanted));
     }
 
+    /// <summary>
+    /// A table cannot grow while its store is open, so a node with a large index budget gives a sixteenth of it to the
+    /// tables in advance. That shortens their chains during a large load, and their memory is touched only as it fills.
+    /// </summary>
+    public static long FirstBucketsFor(long indexBytes, int stores) =>
+        Math.Min(1L << BitOperations.Log2((ulong)(indexBytes / 16 / stores / FasterHashImage.BucketBytes)),
+            RoomyBucketsMax);
+
     /// <summary>Pages that may wait for the disk at once.</summary>
     public static int HeldPagesMax(FasterOptions options) =>
         (int)Math.Clamp(FasterLogMemory.PagesOf(options) - PagesLeft, 0, HeldBytesMax / options.PageBytes);

@@ -5,14 +5,14 @@ namespace KvStore.Storage.Engine;
 
 /// <summary>
 /// The memory for the indexes of all stores of a node (docs/internals/decisions/paged-index.md). History may take a
-/// third of it. Cached pages get what the parts that cannot be evicted leave, but at least a sixteenth. Thread-safe.
+/// quarter. Cached pages get what the parts that cannot be evicted leave, but at least a sixteenth. Thread-safe.
 /// </summary>
 public sealed class IndexBudget(long limitBytes)
 {
     /// <summary>Longer keys stay in memory.</summary>
     internal const int PagedKeyBytesMax = 1024;
 
-    private const int HistoryShare = 3, CacheShareMin = 16, SettledShare = 16;
+    private const int HistoryShare = 4, CacheShareMin = 16, SettledShare = 16;
     private const long SettledBytesPerRangeMax = 8 << 20;
 
     /// <summary>Its own lock.</summary>

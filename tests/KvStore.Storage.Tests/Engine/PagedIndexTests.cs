@@ -205,7 +205,7 @@ public sealed class PagedIndexTests
     [Fact]
     public void Only_a_range_with_more_than_its_share_of_history_asks_for_a_compaction()
     {
-        using var twins = new StoreTwins("memory", index: new IndexBudget(3 << 20));
+        using var twins = new StoreTwins("memory", index: new IndexBudget(4 << 20));
         using var store = twins.Open();
         var (busy, quiet) = (store.CreateRange(new Stay(1)), store.CreateRange(new Stay(2)));
         for (var key = 0; key < 100; key++) Put(quiet, key);
@@ -254,6 +254,11 @@ public sealed class PagedIndexTests
     [Theory, InlineData(100_000, 32 << 10), InlineData(3_000_000, 256 << 10), InlineData(25_000_000, 1 << 20)]
     public void A_large_hash_table_is_filled_more_densely(long records, long buckets) => Assert.Equal(buckets,
         FasterSizes.BucketsFor(new FasterOptions { HashBuckets = 1 }, new FasterManifest(Guid.Empty, 1, records, 0)));
+
+    [Theory, InlineData(256, 4, 64), InlineData(1840, 4, 256), InlineData(1840, 12, 128), InlineData(1 << 20, 4, 256)]
+    public void A_larger_budget_gives_new_stores_larger_hash_tables(long mebibytes, int stores, long kibibuckets) =>
+        Assert.Equal(kibibuckets << 10,
+            Math.Max(new FasterOptions().HashBuckets, FasterSizes.FirstBucketsFor(mebibytes << 20, stores)));
 
     [Fact]
     public void Reclaimed_records_do_not_enlarge_the_next_hash_table()

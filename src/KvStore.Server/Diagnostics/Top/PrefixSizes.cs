@@ -75,9 +75,11 @@ internal sealed class PrefixSizes(KvNode node, ITimeSource time)
                     size.Bytes += weight * bytes;
                 });
             }
-            catch (Exception e) when (e is SnapshotEndedException or ObjectDisposedException)
+            catch (Exception e) when (e is SnapshotEndedException or ObjectDisposedException
+                or RecordDamagedException)
             {
-                // The range has just been split or has left, so a later estimate counts its successors.
+                // The range has just been split or has left, so a later estimate counts its successors. A corrupt
+                // index page is reported by the scrubber.
             }
         }
         return [.. sizes.Values.OrderByDescending(size => size.Bytes).Take(PrefixesMax)];
