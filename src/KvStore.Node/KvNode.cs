@@ -221,6 +221,8 @@ public sealed class KvNode : IDisposable
     /// <summary>Returns null if the host does not measure memory.</summary>
     internal MemoryReport? ReportMemory() => _runtime.MemoryMonitor?.Report();
 
+    internal long UncachedIndexBytes => _services.RecordStores.Index?.UncachedBytes ?? 0;
+
     internal Admission.BackgroundAdmission Admission => _runtime.Admission;
 
     internal GroupCalls Calls => _runtime.Calls;

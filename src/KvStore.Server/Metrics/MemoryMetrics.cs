@@ -14,6 +14,9 @@ internal static class MemoryMetrics
             () => (node.ReportMemory()?.Uses ?? []).Select(
                 use => new Measurement<long>(use.Bytes, new KeyValuePair<string, object?>("use", use.Name))),
             description: "Estimated memory, by use. Investigate if the sum approaches 70% of the limit.");
+        meter.CreateObservableGauge("kvstore_index_uncached_bytes", () => node.UncachedIndexBytes,
+            description: "Index pages that are only on disk, because they have not been read since the start or do not "
+                + "fit `IndexMemoryMebibytes`. Investigate if it stays high while requests are slow.");
         meter.CreateObservableGauge("kvstore_memory_level", () => (long)node.Memory.Level,
             description: "0 with enough memory, 1 while history is compacted early, 2 while writes are refused, and 3 "
                 + "while concurrent calls are limited. Investigate if it stays above 0 for minutes.");

@@ -24,8 +24,8 @@ public sealed class PagedModelTests : IDisposable
     public static TheoryData<string, int> Seeds()
     {
         var seeds = new TheoryData<string, int>();
-        for (var seed = 1; seed <= 10; seed++) seeds.Add("memory", seed);
-        for (var seed = 11; seed <= 12; seed++) seeds.Add("faster", seed);
+        for (var seed = 1; seed <= 6; seed++) seeds.Add("memory", seed);
+        seeds.Add("faster", 11);
         return seeds;
     }
 

@@ -73,7 +73,7 @@ internal sealed class Journal
         public Chunk? Next { get => Volatile.Read(ref _next); set => Volatile.Write(ref _next, value); }
         /// <summary>
         /// In some chunks, a much later chunk that is not empty, so that a reader reaches a recent revision in few
-        /// steps. If that chunk's first slot was reused, it shows a greater revision, which only prevents the jump.
+        /// steps. If that chunk's first slot was reused, all earlier writes were dropped, so any revision is harmless.
         /// </summary>
         public Chunk? Far { get => Volatile.Read(ref _far); set => Volatile.Write(ref _far, value); }
     }
