@@ -1,5 +1,4 @@
 using Grpc.Core;
-using KvStore.Client.Internal.Transport;
 using KvStore.Protocol.V1;
 using KvEntryMessage = KvStore.Protocol.V1.KeyValue;
 
