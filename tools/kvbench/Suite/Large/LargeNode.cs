@@ -107,7 +107,7 @@ internal sealed class LargeNode(Workspace workspace, LocalCluster cluster, KvCli
     {
         try
         {
-            cluster.Local("up");
+            cluster.Local("up", "--nodes", 1, "--base-port", cluster.BasePort);
             return true;
         }
         catch (BenchException e) when (e.Message.Contains("is not ready after", StringComparison.Ordinal)
