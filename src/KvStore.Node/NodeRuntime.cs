@@ -79,7 +79,8 @@ internal sealed class NodeRuntime
         Watches = new WatchHub(options, Memory, time, () => View, failure);
         var uses = new MemoryUses(() => View, services.RecordStores, Watches);
         MemoryMonitor = services.MemoryGauge is { } gauge
-            ? new MemoryMonitor(gauge, options.Memory, Memory, uses.Estimate, time, failure, logger) : null;
+            ? new MemoryMonitor(gauge, options.Memory, Memory, uses.Estimate, uses.SpareBytes, time, failure, logger)
+            : null;
         LeaseAdmissions = new LeaseAdmissions(Calls, () => View.Map);
         HandOffWaits = new HandOffWaits(services.Workers, time, options.QueueBytesMax, failure);
         var handOffs = new HandOffServices(options, () => View, new HandOffWorker(services.Workers, time, failure),

@@ -11,10 +11,12 @@ namespace KvStore.Node.Memory;
 /// allocate that margin between two collections however close its live data is to the threshold.
 /// </summary>
 internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryPressure pressure,
-    Func<List<MemoryUse>> estimate, ITimeSource time, NodeFailure failure, ILogger logger)
+    Func<List<MemoryUse>> estimate, Func<long> spareBytes, ITimeSource time, NodeFailure failure, ILogger logger)
     : NodeWorker("memory", failure)
 {
     private const double Tight = 0.70, NearlyFull = 0.80, Full = 0.88, Margin = 0.04;
+    /// <summary>Spare memory counts as free up to the distance between the fill and this fraction.</summary>
+    private const double SpareUsableBelow = 0.92;
     /// <summary>The growth that the interval between two samples allows for.</summary>
     private const double BytesPerSecondMax = 2e9;
     /// <summary>Collections that only look for an improvement take at most one part in this many of the time.</summary>
@@ -40,12 +42,13 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
 
     protected override MonotonicTime? Turn()
     {
-        var fill = gauge.Fill;
+        var fill = Measure();
         if (LevelOf(fill) < _level) SetLevel(fill);
         else if (fill >= _reclaimAtFill || (_level > MemoryLevel.Normal && time.Now >= _reclaimAtTime))
             fill = Reclaim();
         var own = plan.IsPartOfProcess
-            ? LevelOf((double)estimate().Sum(use => use.Bytes) / plan.LimitBytes) : MemoryLevel.Normal;
+            ? LevelOf((double)(estimate().Sum(use => use.Bytes) - spareBytes()) / plan.LimitBytes)
+            : MemoryLevel.Normal;
         Publish(own > _level ? own : _level);
         var seconds = (_reclaimAtFill - fill) * plan.LimitBytes / BytesPerSecondMax;
         return time.Now + TimeSpan.FromSeconds(Math.Clamp(seconds, IntervalSecondsMin, IntervalSecondsMax));
@@ -56,12 +59,23 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
     {
     }
 
+    /// <summary>
+    /// An index keeps its freed memory, so a node that ignored it would refuse writes even after all keys were deleted.
+    /// Only the same range can reuse that memory, so it counts for less the closer the process is to its limit.
+    /// </summary>
+    private double Measure()
+    {
+        var fill = gauge.Fill;
+        return fill is < Tight or >= SpareUsableBelow
+            ? fill : fill - Math.Min((double)spareBytes() / gauge.LimitBytes, SpareUsableBelow - fill);
+    }
+
     /// <summary>Returns the fill without garbage.</summary>
     private double Reclaim()
     {
         var (began, before) = (time.Now, _level);
         gauge.Reclaim();
-        var (now, fill) = (time.Now, gauge.Fill);
+        var (now, fill) = (time.Now, Measure());
         SetLevel(fill);
         _retrySeconds = _level != before ? 1
             : Math.Clamp(2 * _retrySeconds, 1,

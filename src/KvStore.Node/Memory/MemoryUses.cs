@@ -8,6 +8,10 @@ namespace KvStore.Node.Memory;
 /// <summary>Estimates a node's memory by use from the counters of its parts. Thread-safe.</summary>
 internal sealed class MemoryUses(Func<NodeView> view, IRecordStoreFactory stores, WatchHub watches)
 {
+    /// <summary>The memory that the indexes have freed, but keep for later writes.</summary>
+    public long SpareBytes() => stores.SpareIndexBytes
+        + view().Replicas.Sum(replica => replica.Machine?.Owned.All.Sum(range => range.Store.SpareIndexBytes) ?? 0);
+
     public List<MemoryUse> Estimate()
     {
         var replicas = view().Replicas.ToList();

@@ -118,6 +118,10 @@ internal sealed class FasterRecordStore : IRecordStore
 
     public long IndexBytes => _disposed ? 0 : (HashBuckets + _store.OverflowBucketCount) * FasterHashImage.BucketBytes;
 
+    /// <summary>The part of the hash table's growth that later records can reuse.</summary>
+    internal long SpareIndexBytes => Math.Max(0, IndexBytes - _options.HashBuckets * FasterHashImage.BucketBytes
+        - FasterSizes.HashBytesPerRecord * (_recordCount - Volatile.Read(ref _reclaimedCount)));
+
     public bool HasRebuiltIndex => _index.HasRebuiltBlocks;
 
     /// <summary>The log is durable up to this address.</summary>

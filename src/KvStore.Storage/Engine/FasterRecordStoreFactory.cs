@@ -47,17 +47,10 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
 
     public IRecordStoreFactory ForFewRecords { get; }
 
-    public long RecordBytes
-    {
-        get
-        {
-            var bytes = ForFewRecords == this ? 0 : ForFewRecords.RecordBytes;
-            lock (_lock)
-                foreach (var opened in _opened)
-                    if (opened.TryGetTarget(out var store) && !store.IsDisposed) bytes += store.ResidentBytes;
-            return bytes;
-        }
-    }
+    public long RecordBytes =>
+        Sum(static store => store.ResidentBytes) + (ForFewRecords == this ? 0 : ForFewRecords.RecordBytes);
+
+    public long SpareIndexBytes => Sum(static store => store.SpareIndexBytes);
 
     public IndexBudget? Index => _options.Index;
 
@@ -103,6 +96,12 @@ public sealed class FasterRecordStoreFactory : IRecordStoreFactory
         if ((share, buckets) == (_options.MemoryBytes, _options.HashBuckets)) return;
         _options = _options with { MemoryBytes = share, HashBuckets = buckets };
         DiskThreads.Queue(ResizeOpened);
+    }
+
+    private long Sum(Func<FasterRecordStore, long> bytesOf)
+    {
+        lock (_lock)
+            return _opened.Sum(opened => opened.TryGetTarget(out var store) && !store.IsDisposed ? bytesOf(store) : 0);
     }
 
     /// <summary>Gives each open store the current share. Evicting pages can take tens of milliseconds.</summary>

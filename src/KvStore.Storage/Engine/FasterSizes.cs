@@ -5,6 +5,9 @@ namespace KvStore.Storage.Engine;
 /// <summary>What a store takes of memory besides its records.</summary>
 internal static class FasterSizes
 {
+    /// <summary>The memory of a record in a hash table with <see cref="RecordsPerBucket"/>.</summary>
+    public const int HashBytesPerRecord = FasterHashImage.BucketBytes / RecordsPerBucket;
+
     /// <summary>
     /// Entries of the hash table that share a bucket (a cache line) at best; more chain buckets, and reads slow down.
     /// </summary>

@@ -168,6 +168,9 @@ public interface IRecordStoreFactory
     /// <summary>The records that all open stores hold in their record memory, in bytes. Thread-safe.</summary>
     long RecordBytes => 0;
 
+    /// <summary>The memory of the open stores' own indexes that reclaimed records have left. Thread-safe.</summary>
+    long SpareIndexBytes => 0;
+
     /// <summary>Another store has taken the place of one that held much, to which nobody refers any more.</summary>
     void Replaced()
     {

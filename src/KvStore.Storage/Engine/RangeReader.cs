@@ -379,6 +379,9 @@ public abstract class RangeReader
         if (_wasSplit) throw new SnapshotEndedException(at);
     }
 
+    /// <summary>The memory that the index has freed and keeps for later writes.</summary>
+    public long SpareIndexBytes => Index.Tables.SpareBytes;
+
     internal RecordId IdOf(in VersionSlot version) => _description.IdOf(version);
 
     internal static KeyValue Read(byte[] bytes, in RecordId id, ReadOnlySpan<byte> key)

@@ -11,7 +11,7 @@ public sealed class MemoryMonitorTests : ITimeSource
     private readonly DrivenGauge _gauge = new();
     private readonly MemoryPressure _pressure = new(new NodeId(1));
     private MemoryMonitor _monitor;
-    private long _indexBytes = 100 << 20;
+    private long _indexBytes = 100 << 20, _spareBytes;
 
     public MemoryMonitorTests() => _monitor = MonitorOf(MemoryPlan.For(_gauge.LimitBytes));
 
@@ -58,6 +58,16 @@ public sealed class MemoryMonitorTests : ITimeSource
         Assert.Equal(MemoryLevel.Normal, _pressure.Level);
     }
 
+    [Theory, InlineData(0.80, 0), InlineData(0.85, 1), InlineData(0.87, 2), InlineData(0.93, 3)]
+    public void Memory_that_the_index_has_freed_admits_writes_unless_the_limit_is_close(double live, int level)
+    {
+        _gauge.Live = live;
+        RunFor(1);
+        _spareBytes = _gauge.LimitBytes / 2;
+        RunFor(1);
+        Assert.Equal((MemoryLevel)level, _pressure.Level);
+    }
+
     [Fact]
     public void An_embedded_node_holds_its_own_data_to_its_limit()
     {
@@ -78,7 +88,7 @@ public sealed class MemoryMonitorTests : ITimeSource
     }
 
     private MemoryMonitor MonitorOf(MemoryPlan plan) => new(_gauge, plan, _pressure, () => [new("index", _indexBytes)],
-        this, new NodeFailure(NullLogger.Instance), NullLogger.Instance);
+        () => _spareBytes, this, new NodeFailure(NullLogger.Instance), NullLogger.Instance);
 
     private void RunFor(int seconds)
     {

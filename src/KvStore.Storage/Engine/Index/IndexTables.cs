@@ -85,6 +85,9 @@ internal sealed class IndexTables : IKeySource, IIndexMemory
         return entry;
     }
 
+    /// <summary>The memory that was freed and is kept for later writes. Other threads read it as an estimate.</summary>
+    public long SpareBytes => Entries.SpareBytes + Versions.SpareBytes + Keys.SpareBytes;
+
     /// <summary>Makes a filled entry findable.</summary>
     public void Publish(ReadOnlySpan<byte> key, ulong hash, int entry)
     {

@@ -45,6 +45,9 @@ internal sealed class KeyBytes
         if ((reference & LengthMask) != 0) CacheLine.Fetch(ref MemoryMarshal.GetReference(this[reference]));
     }
 
+    /// <summary>The size of the freed cells.</summary>
+    public long SpareBytes { get; private set; }
+
     public ulong Add(ReadOnlySpan<byte> key)
     {
         Invariant.That(key.Length <= StoredRecord.KeyBytesMax);
@@ -69,6 +72,7 @@ internal sealed class KeyBytes
             return;
         }
         int cell = CellOf((int)(reference & LengthMask));
+        SpareBytes += cell;
         (_free[cell / CellBytes] ??= []).Add(reference >> LengthBits);
     }
 
@@ -80,6 +84,7 @@ internal sealed class KeyBytes
     {
         if (_free[cell / CellBytes] is { Count: > 0 } free)
         {
+            SpareBytes -= cell;
             ulong reused = free[^1];
             free.RemoveAt(free.Count - 1);
             return reused;

@@ -40,6 +40,9 @@ internal sealed unsafe class SlotArena<T> where T : unmanaged
     public ref T this[int slot] =>
         ref Unsafe.AsRef<T>((T*)Volatile.Read(ref _chunks)[slot >> ChunkBits] + (slot & ChunkMask));
 
+    /// <summary>The size of the freed slots.</summary>
+    public long SpareBytes => (long)_free.Count * sizeof(T);
+
     public int Allocate()
     {
         if (_free.Count > 0)

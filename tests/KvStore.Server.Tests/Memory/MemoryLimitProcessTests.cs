@@ -1,0 +1,107 @@
+using System.Diagnostics;
+using System.Globalization;
+using KvStore.Client;
+using KvStore.Server.Tests.EndToEnd;
+using KvStore.Server.Tests.Etcd.Data;
+using Xunit.Abstractions;
+
+namespace KvStore.Server.Tests.Memory;
+
+/// <summary>The server program with a small limit, under a load that needs several times as much.</summary>
+public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLifetime
+{
+    private const int LimitMebibytes = 320;
+    /// <summary>A key with a TTL stays in memory, so long keys fill it with few writes.</summary>
+    private static readonly string Padding = new('k', 4000);
+
+    private readonly SingleNode _home = new();
+    private Process _server = null!;
+    private KvClient _client = null!;
+
+    public async Task InitializeAsync()
+    {
+        var options = _home.Options;
+        _server = Process.Start(new ProcessStartInfo("dotnet",
+        [
+            typeof(KvStoreServer).Assembly.Location, $"--MemoryMebibytesMax={LimitMebibytes}",
+            $"--DataDirectory={options.DataDirectory}", $"--ClientAddress={options.ClientAddress}",
+            $"--PeerAddress={options.PeerAddress}", $"--HttpAddress={options.HttpAddress}", "--WalSegmentMebibytes=4",
+            "--DiskReserveMebibytes=1", "--LogLevels=fail",
+        ]))!;
+        await Patiently.UntilAsync(
+            async () => await Record.ExceptionAsync(async () => _client = await _home.ConnectAsync()) is null,
+            "the server has started");
+    }
+
+    public async Task DisposeAsync()
+    {
+        _server.Kill();
+        await _server.WaitForExitAsync();
+        _server.Dispose();
+        if (_client is not null) await _client.DisposeAsync();
+        await _home.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Watchers_that_do_not_read_and_growing_keys_never_exceed_the_limit()
+    {
+        await StallWatchersAsync();
+        var refusal = await FillAsync();
+        Assert.Equal(KvErrorReason.MemoryFull, refusal.Reason);
+        Assert.NotNull(await _client.GetAsync($"fill/0/{Padding}"));
+        await _client.DeleteAsync(KvRange.Prefix("fill/"));
+        await _client.PutAsync("after", "1");
+        await ReportAsync("after the deletion");
+    }
+
+    /// <summary>Each watcher reads its own copy of the history, which would take 1 GiB for all of them.</summary>
+    private async Task StallWatchersAsync()
+    {
+        using var channel = EtcdNode.Dial(_home.Endpoint);
+        var etcd = new EtcdCaller(channel.CreateCallInvoker());
+        var first = await etcd.PutAsync("watched", new string('x', 1 << 20));
+        var streams = Enumerable.Range(0, 20).Select(_ => etcd.Watch()).ToList();
+        foreach (var stream in streams)
+            for (var i = 0; i < 50; i++) await stream.SendAsync(EtcdWatchCall.Of(EtcdCaller.Key("watched"), first));
+        await Patiently.UntilAsync(async () => (await MemoryAsync()).Level > KvMemoryLevel.Normal, "memory is short");
+        await ReportAsync("with stalled watchers");
+        foreach (var stream in streams) stream.Dispose();
+    }
+
+    private async Task<KvException> FillAsync()
+    {
+        var options = new KvWriteOptions { TimeToLive = TimeSpan.FromHours(1), Timeout = TimeSpan.FromSeconds(3) };
+        for (var next = 0; next < 100_000; next += 100)
+        {
+            try
+            {
+                await Task.WhenAll(Enumerable.Range(next, 100)
+                    .Select(i => _client.PutAsync($"fill/{i}/{Padding}", "", options).AsTask()));
+            }
+            catch (KvException refusal) when (refusal.Reason != KvErrorReason.None)
+            {
+                await ReportAsync($"after {next} keys");
+                return refusal;
+            }
+            catch (KvTimeoutException)
+            {
+                // A busy machine must not end the load before the node refuses it.
+                continue;
+            }
+        }
+        throw new InvalidOperationException("The node has stored more than its limit without refusing a write.");
+    }
+
+    private async Task<KvMemoryStatus> MemoryAsync() =>
+        (await _client.Cluster.StatusAsync(_home.Options.ClientAddress)).Memory!;
+
+    private async Task ReportAsync(string moment)
+    {
+        var memory = await MemoryAsync();
+        _server.Refresh();
+        var peak = _server.PeakWorkingSet64 >> 20;
+        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{moment}: peak {peak} MiB, {memory.Level}, ")
+            + string.Join(' ', memory.BytesByUse.Select(use => $"{use.Key}={use.Value >> 20}")));
+        Assert.InRange(peak, 0, LimitMebibytes - 1);
+    }
+}
