@@ -26,7 +26,7 @@ internal sealed class RaftMessageSender(GroupReplica replica, RaftNode raft, Gro
             var message = FrameCodec.Encode(group, messages[i]);
             times.Tell(message, kind, turn.Now);
             (message.DiskNearlyFull, message.DiskFull) = (disk != DiskLevel.Roomy, disk == DiskLevel.Full);
-            message.MemoryLevel = (uint)services.Memory.Level;
+            (message.MemoryLevel, message.DeletableKeys) = ((uint)services.Memory.Level, services.Memory.DeletableKeys);
             if (kind == MessageKind.Heartbeat)
             {
                 (message.LeaderCommit, message.FullNode) = (raft.Commit.Value, replica.FullNode.Value);

@@ -15,6 +15,10 @@ internal sealed class SpaceAlarms(KvNode node)
     public bool RefusesGrowth(GroupId group) =>
         IsAnyDiskFull(group) || Find(group) is { GroupMemoryLevel: >= MemoryLevel.NearlyFull };
 
+    /// <inheritdoc cref="LargeDeletions.AreLimited"/>
+    public bool LimitsDeletions(RangeDescriptor range) => Find(range.Group) is { } replica
+        && replica.Machine?.Owned.Find(range.Id) is { } owned && LargeDeletions.AreLimited(replica, owned);
+
     /// <summary>Whether the quota refuses a recent write, or the group's leases use 99 % of their limit.</summary>
     public bool IsAtLimit(RangeDescriptor range) => Find(range.Group)?.Machine is { } machine
         && (!machine.Leases.HasRoom((long)(machine.Leases.BytesMax / 100))

@@ -19,11 +19,12 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, DriverSer
     private const ulong LagEntriesMax = 64;
 
     /// <summary>The members that are short of memory, with the time of their last report.</summary>
-    private readonly SortedDictionary<ReplicaId, (MemoryLevel Level, MonotonicTime At)> _short = [];
+    private readonly Dictionary<ReplicaId, (MemoryLevel Level, int DeletableKeys, MonotonicTime At)> _short = [];
 
     public void Observe(RaftMessage decoded, GroupMessage message, MonotonicTime now)
     {
-        if (message.MemoryLevel != 0) _short[decoded.From] = (LevelOf(message.MemoryLevel), now);
+        if (message.MemoryLevel != 0 || message.DeletableKeys > 0)
+            _short[decoded.From] = (LevelOf(message.MemoryLevel), Math.Max(0, message.DeletableKeys), now);
         else if (_short.Count > 0) _short.Remove(decoded.From);
         if (decoded.Kind == MessageKind.Heartbeat && decoded.Term >= raft.Term)
             replica.GroupMemoryLevel = LevelOf(message.GroupMemoryLevel);
@@ -43,15 +44,15 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, DriverSer
     public void RefuseGrowth(ProposalQueue proposals, MonotonicTime now)
     {
         if (raft.Role != RaftRole.Leader || replica.Group == GroupId.Meta) return;
-        var (node, level) = (services.Options.Id, services.Memory.Level);
-        if (_short.Count > 0)
-            foreach (var (member, report) in _short)
-            {
-                // New writes do not reach a voter that is unresponsive.
-                if (report.Level > level && now - report.At < services.Options.ElectionTimeoutMax
-                    && raft.Configuration.IsVoter(member))
-                    (node, level) = (services.Addresses.NodeOf(replica.Group, member), report.Level);
-            }
+        var (node, level, deletable) = (services.Options.Id, services.Memory.Level, services.Memory.DeletableKeys);
+        foreach (var (member, report) in _short)
+        {
+            // New writes do not reach a voter that is unresponsive.
+            if (now - report.At >= services.Options.ElectionTimeoutMax || !raft.Configuration.IsVoter(member)) continue;
+            deletable = LargeDeletions.Lower(deletable, report.DeletableKeys);
+            if (report.Level > level) (node, level) = (services.Addresses.NodeOf(replica.Group, member), report.Level);
+        }
+        if (replica.DeletableKeys != deletable) replica.DeletableKeys = deletable;
         if (replica.GroupMemoryLevel != level) replica.GroupMemoryLevel = level;
         if (level < MemoryLevel.NearlyFull || proposals.IsEmpty) return;
         proposals.Refuse(

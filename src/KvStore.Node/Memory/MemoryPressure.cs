@@ -6,8 +6,12 @@ namespace KvStore.Node.Memory;
 internal sealed class MemoryPressure(NodeId node)
 {
     private volatile MemoryLevel _level;
+    private volatile int _deletableKeys;
 
     public MemoryLevel Level { get => _level; set => _level = value; }
+
+    /// <inheritdoc cref="LargeDeletions.KeysFor"/>
+    public int DeletableKeys { get => _deletableKeys; set => _deletableKeys = value; }
 
     /// <param name="node">The node that is short of memory.</param>
     /// <param name="consequence">What is refused, and what the caller can do.</param>

@@ -46,6 +46,7 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
     public ApplyWorker ApplyWorker { get; } = applyWorker;
     public RecoveryPointTracker RecoveryPoint { get; } = new();
     public RangeLoads Load { get; } = new();
+    public LargeDeletions Deletions { get; } = new();
 
     public ReplicaView View { get => Volatile.Read(ref _view); set => Volatile.Write(ref _view, value); }
 
@@ -85,6 +86,9 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
 
     /// <summary>The memory level that the group's leader follows, as last reported.</summary>
     public MemoryLevel GroupMemoryLevel { get => _groupMemoryLevel; set => _groupMemoryLevel = value; }
+
+    /// <summary>On a leader, the lowest limit of <see cref="LargeDeletions"/> among the voters.</summary>
+    public int DeletableKeys { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>The size of the batches that wait to be proposed.</summary>
     public long QueuedBytes => Volatile.Read(ref _queuedBytes);

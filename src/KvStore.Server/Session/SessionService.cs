@@ -120,7 +120,8 @@ internal sealed class SessionService(KvNode node, RangeResolver ranges, KvServic
     /// <summary>Returns the batches that replace a batch of writes, or null if it can be proposed as it is.</summary>
     private List<ReadOnlyMemory<byte>>? Split(ReadOnlySpan<byte> batch, in BatchHeader header) =>
         header is { Count: > 1, MayDelete: true } && node.Map?.Find(new RangeId(header.Range)) is { } range
-        && _space.RefusesGrowth(range.Group) ? BatchSplit.Singly(batch) : BatchSplit.Of(batch, header);
+        && (_space.RefusesGrowth(range.Group) || (header.HasTransactions && _space.LimitsDeletions(range)))
+            ? BatchSplit.Singly(batch) : BatchSplit.Of(batch, header);
 
     /// <summary>Leaves of the batch what is to be carried out; false: nothing.</summary>
     private bool Admit(ref ReadOnlyMemory<byte> batch, ref BatchHeader header, SessionTraces? traces,

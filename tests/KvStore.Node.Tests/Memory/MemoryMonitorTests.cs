@@ -28,6 +28,14 @@ public sealed class MemoryMonitorTests : ITimeSource
         Assert.Equal(MemoryLevel.Normal, _pressure.Level);
     }
 
+    [Theory, InlineData(0.5, LargeDeletions.NoLimit), InlineData(0.82, 251_658), InlineData(0.95, 1000)]
+    public void The_free_memory_limits_the_keys_of_one_deletion(double live, int keys)
+    {
+        _gauge.Live = live;
+        RunFor(1);
+        Assert.Equal(keys, _pressure.DeletableKeys);
+    }
+
     [Fact]
     public void Garbage_is_collected_and_raises_no_level()
     {

@@ -35,6 +35,30 @@ public sealed class ShortOfMemoryTests
     }
 
     [Fact]
+    public void An_interval_is_deleted_only_as_fast_as_a_follower_has_memory()
+    {
+        using var world = VirtualCluster.Started(7);
+        for (var i = 0; i < 6; i++) world.Put($"a/{i}", "1");
+        FollowerOf(world, "a/").Node.Memory.DeletableKeys = 4;
+        world.RunFor(Moment);
+
+        AssertRefused(() => Send(Interval("a/0", "a/5")));
+        AssertRefused(() => Send(Interval("a/0", "a/3"), Interval("a/3", "a/6")));
+        Set(world, MemoryLevel.NearlyFull, [0, 1, 2]);
+        Send(Interval("a/0", "a/4"));
+        AssertRefused(() => Send(Delete("a/4")));
+        world.RunFor(TimeSpan.FromSeconds(1));
+        Send(Delete("a/4"));
+        Assert.Equal((null, null, "1"), (world.Get("a/3"), world.Get("a/4"), world.Get("a/5")));
+
+        static Command Interval(string start, string end) =>
+            Txn.Command(Txn.Of(Txn.Nested(Txn.Of(Txn.DeleteInterval(start, end)))));
+
+        void Send(params Command[] commands) =>
+            world.Run(world.Propose(world.WaitForLeaderOf(world.RangeOf("a/").Group), world.RangeOf("a/"), commands));
+    }
+
+    [Fact]
     public void Leases_are_renewed_and_the_cluster_is_administered()
     {
         using var cluster = new KeyspaceCluster(2);
