@@ -53,7 +53,10 @@ internal sealed class NodeRuntime
         _background = new BackgroundWorker(time, failure);
         var maintenance = new MaintenanceQueue(_background,
             () => View.Replicas.Select(replica => View.FindApplier(replica.Group)).OfType<ReplicaApplier>(),
-            () => services.FileSystem.AvailableBytes(options.DataDirectory) / 2 < options.DiskReserveBytes);
+            () => services.FileSystem.AvailableBytes(options.DataDirectory) / 2 < options.DiskReserveBytes)
+        {
+            Memory = Memory,
+        };
         var checkpoints = new ReplicaCheckpoints(Registry, maintenance, _background, directory, logger);
         WalWriter = new WalWriter(wal, time, failure, services.Measures, () => View, checkpoints.TryRequest);
 

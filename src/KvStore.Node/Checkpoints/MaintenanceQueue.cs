@@ -1,4 +1,5 @@
 using KvStore.Node.Apply;
+using KvStore.Node.Memory;
 using KvStore.Node.Replicas;
 using KvStore.Node.Workers;
 using KvStore.Raft;
@@ -37,6 +38,8 @@ internal sealed class MaintenanceQueue
         (_background, _appliers, _isDiskScarce) = (background, appliers, isDiskScarce);
         background.AddTimer(Look);
     }
+
+    public required MemoryPressure Memory { get; init; }
 
     private sealed record Job(ReplicaApplier Applier, JobKind Kind, Action Start);
 
@@ -100,7 +103,7 @@ internal sealed class MaintenanceQueue
     {
         try
         {
-            if (store.NeedsReclaim && store.Reclaim()) return;
+            if (store.NeedsReclaim && store.Reclaim(Memory.FreeBytes)) return;
             // The checkpoint deletes the swept file, which makes room for the next step.
             if (NeedsSweep(store) && store.Sweep()) WantCheckpoint(applier);
         }

@@ -50,7 +50,7 @@ internal sealed class MemoryMonitor(IMemoryGauge gauge, MemoryPlan plan, MemoryP
             ? LevelOf((double)(estimate().Sum(use => use.Bytes) - spareBytes()) / plan.LimitBytes)
             : MemoryLevel.Normal;
         Publish(own > _level ? own : _level);
-        pressure.DeletableKeys = LargeDeletions.KeysFor((long)((Full - gauge.Fill) * gauge.LimitBytes));
+        pressure.FreeBytes = (long)((Full - gauge.Fill) * gauge.LimitBytes);
         var seconds = (_reclaimAtFill - fill) * plan.LimitBytes / BytesPerSecondMax;
         return time.Now + TimeSpan.FromSeconds(Math.Clamp(seconds, IntervalSecondsMin, IntervalSecondsMax));
     }

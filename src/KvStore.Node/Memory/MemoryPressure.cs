@@ -6,12 +6,15 @@ namespace KvStore.Node.Memory;
 internal sealed class MemoryPressure(NodeId node)
 {
     private volatile MemoryLevel _level;
-    private volatile int _deletableKeys;
+    private long _freeBytes = long.MaxValue;
 
     public MemoryLevel Level { get => _level; set => _level = value; }
 
+    /// <summary>How much more the process may allocate before it is <see cref="MemoryLevel.Full"/>.</summary>
+    public long FreeBytes { get => Volatile.Read(ref _freeBytes); set => Volatile.Write(ref _freeBytes, value); }
+
     /// <inheritdoc cref="LargeDeletions.KeysFor"/>
-    public int DeletableKeys { get => _deletableKeys; set => _deletableKeys = value; }
+    public int DeletableKeys => LargeDeletions.KeysFor(FreeBytes);
 
     /// <param name="node">The node that is short of memory.</param>
     /// <param name="consequence">What is refused, and what the caller can do.</param>

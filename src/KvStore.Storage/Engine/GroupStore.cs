@@ -163,7 +163,11 @@ public sealed class GroupStore : IDisposable
     /// One pass, on a background worker. False: nothing was given back; the next checkpoint brings another chance
     /// (<see cref="IRecordStore.Reclaim"/>).
     /// </summary>
-    public bool Reclaim() => RunPass(Tombstones.Drop, (owners, isLive) =>
+    public bool Reclaim() => Reclaim(memoryBytes: long.MaxValue);
+
+    /// <inheritdoc cref="Reclaim()"/>
+    /// <param name="memoryBytes">The memory that the pass may take. With too little, it reads more index pages.</param>
+    public bool Reclaim(long memoryBytes) => RunPass(Tombstones.Drop, memoryBytes, (owners, isLive) =>
     {
         if (_marks.Nearest(owners) is not { } until || !_records.Reclaim(until, LiveLogBytes, isLive)) return null;
         _sweep.Reset();
@@ -184,7 +188,7 @@ public sealed class GroupStore : IDisposable
     public bool Sweep()
     {
         if (!IsSweeping) _sweep.Begin(_records.LogEnd, SlackBytes);
-        return RunPass(Tombstones.Keep, (_, isLive) =>
+        return RunPass(Tombstones.Keep, memoryBytes: 0, (_, isLive) =>
         {
             var until = _records.OldestFileEnd;
             if (_records.ReclaimOldestFile(isLive) is not { } dropped) return null;
@@ -201,14 +205,17 @@ public sealed class GroupStore : IDisposable
 
     /// <param name="tombstones">What happens to tombstones that no reader can reach.</param>
     /// <param name="pass">Returns the address at which the log now begins, or null if it has done nothing.</param>
-    private bool RunPass(Tombstones tombstones, Func<(RangeStore Range, Revision Dropped)[], IsLive, long?> pass)
+    private bool RunPass(Tombstones tombstones, long memoryBytes,
+        Func<(RangeStore Range, Revision Dropped)[], IsLive, long?> pass)
     {
         // Each stay's compaction revision is read once, before the pass: what a later compaction drops stays live for
         // this pass, and no copy of a dead record outlives its tombstone.
         var ranges = _ranges;
         var owners = ranges.Values.Select(range => (Range: range, Dropped: range.DroppedThrough)).ToArray();
         // A single file of the log has too few records to be worth a pass over the index.
-        var collected = Array.ConvertAll(owners, owner => tombstones == Tombstones.Drop && owner.Range.Index.MayReadDisk
+        var collects = tombstones == Tombstones.Drop
+            && owners.Sum(owner => owner.Range.Keys) * RecordIdSet.BytesPerIdMax <= memoryBytes;
+        var collected = Array.ConvertAll(owners, owner => collects && owner.Range.Index.MayReadDisk
             ? new Lazy<RecordIdSet>(() => owner.Range.Index.CollectRecords(owner.Dropped)) : null);
         var before = _records.LogBytes;
         var hasCopied = false;

@@ -38,18 +38,18 @@ public sealed class ShortOfMemoryTests
     public void An_interval_is_deleted_only_as_fast_as_a_follower_has_memory()
     {
         using var world = VirtualCluster.Started(7);
-        for (var i = 0; i < 6; i++) world.Put($"a/{i}", "1");
-        FollowerOf(world, "a/").Node.Memory.DeletableKeys = 4;
+        Send([.. Enumerable.Range(0, 1500).Select(i => TestBatch.Put($"a/{i:0000}", "1"))]);
+        FollowerOf(world, "a/").Node.Memory.FreeBytes = 0;
         world.RunFor(Moment);
 
-        AssertRefused(() => Send(Interval("a/0", "a/5")));
-        AssertRefused(() => Send(Interval("a/0", "a/3"), Interval("a/3", "a/6")));
+        AssertRefused(() => Send(Interval("a/0000", "a/1001")));
+        AssertRefused(() => Send(Interval("a/0000", "a/0700"), Interval("a/0700", "a/1400")));
         Set(world, MemoryLevel.NearlyFull, [0, 1, 2]);
-        Send(Interval("a/0", "a/4"));
-        AssertRefused(() => Send(Delete("a/4")));
+        Send(Interval("a/0000", "a/1000"));
+        AssertRefused(() => Send(Delete("a/1000")));
         world.RunFor(TimeSpan.FromSeconds(1));
-        Send(Delete("a/4"));
-        Assert.Equal((null, null, "1"), (world.Get("a/3"), world.Get("a/4"), world.Get("a/5")));
+        Send(Delete("a/1000"));
+        Assert.Equal((null, null, "1"), (world.Get("a/0999"), world.Get("a/1000"), world.Get("a/1001")));
 
         static Command Interval(string start, string end) =>
             Txn.Command(Txn.Of(Txn.Nested(Txn.Of(Txn.DeleteInterval(start, end)))));

@@ -102,6 +102,10 @@ public sealed class MemoryLimitProcessTests(ITestOutputHelper output) : IAsyncLi
         var peak = _server.PeakWorkingSet64 >> 20;
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{moment}: peak {peak} MiB, {memory.Level}, ")
             + string.Join(' ', memory.BytesByUse.Select(use => $"{use.Key}={use.Value >> 20}")));
-        Assert.InRange(peak, 0, LimitMebibytes - 1);
+        // The kernel drops the pages of the program's files before it kills a process.
+        var files = File.ReadLines($"/proc/{_server.Id}/status")
+            .Single(line => line.StartsWith("RssFile:", StringComparison.Ordinal));
+        var fileMebibytes = long.Parse(files["RssFile:".Length..^"kB".Length], CultureInfo.InvariantCulture) >> 10;
+        Assert.InRange(peak - fileMebibytes, 0, LimitMebibytes - 1);
     }
 }

@@ -5,6 +5,9 @@ namespace KvStore.Storage.Engine.Index;
 /// <summary>The ids of many records of one range, at 8 bytes each. It is filled, sorted, and then only read.</summary>
 internal sealed class RecordIdSet
 {
+    /// <summary>The memory of an id while the set is filled, because its lists double.</summary>
+    public const int BytesPerIdMax = 16;
+
     private const int RevisionBits = 12, RevisionShift = 64 - RevisionBits, SubShift = RevisionShift - 32;
 
     /// <summary>By the revision's upper bits: its lower bits, the sub-revision and the lineage.</summary>
