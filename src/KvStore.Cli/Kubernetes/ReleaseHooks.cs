@@ -6,6 +6,8 @@ namespace KvStore.Cli.Kubernetes;
 /// <summary>The work of the chart's jobs. Each method can be interrupted and repeated.</summary>
 internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, CommandContext context)
 {
+    private const int VotersToSpareOne = 3;
+
     /// <summary>Runs before Helm applies the templates, and provides all that the pods need to start.</summary>
     public async Task PrepareAsync(int replicas, IReadOnlyList<string> clients, ICertificateIssuer issuer,
         CancellationToken cancellationToken)
@@ -50,7 +52,19 @@ internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, Comma
         .. ChartUsers.Names.Union(clients).Select(release.ClientCertificate),
     ];
 
-    /// <summary>A node that replaces a lost one is ready slightly before its replicas vote.</summary>
+    /// <summary>
+    /// Returns why a group cannot spare a node, or null if it can. A lost or corrupt replica is removed before its
+    /// successor is added, so its node can be ready while the group has only two voters.
+    /// </summary>
+    public static string? ProblemOf(KvGroup group, IReadOnlySet<(ulong Group, ulong Id)> healthy)
+    {
+        List<KvReplica> voters = [.. group.Replicas.Where(replica => replica.Kind == KvReplicaKind.Voter)];
+        if (voters.Find(voter => !healthy.Contains((group.Id, voter.Id))) is { } behind)
+            return $"the replica of group {group.Id} on node {behind.Node} has not caught up";
+        var needed = Math.Min(VotersToSpareOne, group.DesiredVoters ?? VotersToSpareOne);
+        return voters.Count < needed ? $"group {group.Id} has only {voters.Count} of {needed} voting replicas" : null;
+    }
+
     private static async Task<string?> ProblemAsync(KvClient client, CancellationToken cancellationToken)
     {
         try
@@ -58,11 +72,7 @@ internal sealed class ReleaseHooks(KubernetesApi api, HelmRelease release, Comma
             var map = await client.Cluster.MapAsync(cancellationToken);
             var healthy = await HealthyReplicas.FindAsync(await NodeStates.AskAsync(client, map, cancellationToken),
                 node => NodeStates.AskAsync(client, node, cancellationToken), cancellationToken);
-            return (from @group in map.Groups
-                    from replica in @group.Replicas
-                    where replica.Kind == KvReplicaKind.Voter && !healthy.Contains((@group.Id, replica.Id))
-                    select $"the replica of group {@group.Id} on node {replica.Node} has not caught up")
-                .FirstOrDefault();
+            return map.Groups.Select(group => ProblemOf(group, healthy)).FirstOrDefault(problem => problem != null);
         }
         catch (KvException e) when (e is KvUnavailableException or KvTimeoutException)
         {

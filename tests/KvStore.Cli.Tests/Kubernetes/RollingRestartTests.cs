@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using KvStore.Cli.Kubernetes;
+using KvStore.Client;
 
 namespace KvStore.Cli.Tests.Kubernetes;
 
@@ -83,6 +84,18 @@ public sealed class RollingRestartTests : IDisposable
         var error = await Assert.ThrowsAsync<CommandException>(EvictedAsync);
         Assert.Contains("kubectl logs kv-3-0", error.Message, StringComparison.Ordinal);
         Assert.Empty(_kubernetes.Changes);
+    }
+
+    [Theory]
+    [InlineData(3, null, null)]
+    [InlineData(2, null, "group 7 has only 2 of 3 voting replicas")]
+    [InlineData(4, 5, "the replica of group 7 on node 4 has not caught up")]
+    [InlineData(1, 1, null)]
+    public void A_group_that_is_rebuilding_a_voter_cannot_spare_a_node(int voters, int? desired, string? problem)
+    {
+        var replicas = Enumerable.Range(1, voters).Select(n => new KvReplica((ulong)n, (ulong)n, KvReplicaKind.Voter));
+        var group = new KvGroup(7, 1, 1, [.. replicas, new(9, 9, KvReplicaKind.Learner)]) { DesiredVoters = desired };
+        Assert.Equal(problem, ReleaseHooks.ProblemOf(group, new HashSet<(ulong, ulong)> { (7, 1), (7, 2), (7, 3) }));
     }
 
     private async Task<List<string>> EvictedAsync()
