@@ -15,6 +15,8 @@ internal static class MonitoringChecks
         var rules = spec.Items("groups").SelectMany(group => group.Items("rules"));
         Check.Equal(File.ReadLines("config/prometheus/alerts.yml").Count(line => line.Contains("- alert:")),
             rules.Count(rule => rule.Text("expr").Contains("{kvstore=\"kvstore/kvstore\"")), "the release's alerts");
+        Check.Equal(1 + 3, rules.Sum(rule => rule.Text("expr").Split("absent(up{").Length - 1),
+            "the conditions for missing pods, which are one for the cluster and one for each node");
         if (await Shell.RunAsync("command -v promtool || true") == "")
             Console.WriteLine("skipped chart: promtool is missing, so the syntax of the alerts was not checked");
         else await Shell.RunAsync($"promtool check rules <(echo {Shell.Quote(spec.ToJsonString())})");

@@ -13,6 +13,7 @@ internal static class ValueChecks
         ("tls.certManager.enabled=true", "/issuerRef/name"), ("backup.location=/tmp/x", "/backup/location"),
         ("backup.location=s3://bucket", "/backup/environmentSecret"), ("backup.every=2h", "/backup/every"),
         ("topology.zones={a},topology.zoneLabel=", "/topology/zoneLabel"),
+        ("settings.Datadirectory=/tmp", "Datadirectory"), ("resources.limits.memory=128Mi", "/resources/limits/memory"),
     ];
 
     private static readonly string[] Accepted =
@@ -35,6 +36,9 @@ internal static class ValueChecks
             """);
         const string Apply = "kubectl create --namespace values --dry-run=server --warnings-as-errors -f -";
         foreach (var values in Accepted) await Shell.RunAsync($"{Template} --set '{values}' | {Apply}");
+        // A rule with one of these verbs and no names would end with its list of verbs.
+        Check.Equal("", await Shell.RunAsync($"{Template} -s templates/hooks.yaml | sed -En '/(get|delete)] }}$/p'"),
+            "the permissions of the jobs that reach beyond the release");
         await Shell.RunAsync($"kubectl kustomize config/kubernetes | sed '/^  namespace: kvstore$/d' | {Apply}");
     }
 }

@@ -16,7 +16,7 @@ image:
 # Further settings of the nodes (docs/reference/configuration.md), such as `HistorySecondsKept: 2h`.
 settings: {}
 
-# A node sizes its budgets to the memory limit. See docs/operating/sizing.md.
+# A node sizes its budgets to the memory limit, which must be at least 256Mi. See docs/operating/sizing.md.
 resources:
   requests: { cpu: "1", memory: 2Gi }
   limits: { memory: 2Gi }
@@ -50,11 +50,13 @@ clusterDomain: cluster.local
 
 tls:
   # Each name gets a client certificate in the secret RELEASE-client-NAME. The chart adds admin, backup and metrics.
+  # Removing a name does not revoke its certificate, so also remove its user.
   clients: []
   # Without cert-manager, a job issues the certificates from the CA in the secret RELEASE-ca, which it creates unless
   # you provide it with the keys ca.crt and ca.key. This is the schedule on which the job renews them.
   renewalSchedule: "17 3 * * *"
   # The choice between the job and cert-manager is fixed at the installation. The issuer must provide ca.crt.
+  # Use a CA that serves only KvStore, because any of its certificates with the common name `admin` is an administrator.
   # To destroy a cluster, also delete its Certificate objects, which have the label kvstore-release.
   certManager:
     enabled: false

@@ -10,8 +10,21 @@
 {{- with .Values.tls.certManager.issuerRef }}
 {{- $prepare = printf "%s, --issuer, %s/%s/%s" $prepare .group .kind .name }}
 {{- end }}
-{{- end -}}
-# These permissions exist only while Helm runs one of the two jobs.
+{{- end }}
+{{- /* A scale-down removes nodes that these values no longer count, so the role names all 99 possible nodes. */}}
+{{- $sets := list }}{{ $pods := list }}{{ $claims := list }}{{ $nodeSecrets := list }}
+{{- range untilStep 1 100 1 }}
+{{- $sets = append $sets (printf "%s-%d" $name .) }}
+{{- $pods = append $pods (printf "%s-%d-0" $name .) }}
+{{- $claims = append $claims (printf "data-%s-%d-0" $name .) }}
+{{- $nodeSecrets = append $nodeSecrets (printf "%s-%d-tls" $name .) }}
+{{- end }}
+{{- $clientSecrets := list }}
+{{- range concat (list "admin" "backup" "metrics") .Values.tls.clients }}
+{{- $clientSecrets = append $clientSecrets (printf "%s-client-%s" $name .) }}
+{{- end }}
+{{- $otherSecrets := concat (list (print $name "-cluster") (print $name "-ca")) $clientSecrets -}}
+# These permissions exist only while Helm runs one of the two jobs. Kubernetes cannot limit `create` or `list` by name.
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: {{ $account }}, labels: {{ $labels }}, annotations: {{ $around }} }
@@ -20,13 +33,20 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata: { name: {{ $account }}, labels: {{ $labels }}, annotations: {{ $around }} }
 rules:
-  - { apiGroups: [""], resources: [secrets], verbs: [get, create, update, delete] }
-  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list, delete] }
-  - { apiGroups: [""], resources: [pods], verbs: [get] }
-  - { apiGroups: [""], resources: [pods/eviction], verbs: [create] }
-  - { apiGroups: [apps], resources: [statefulsets], verbs: [get, delete] }
+  - { apiGroups: [""], resources: [secrets], verbs: [create] }
+  - { apiGroups: [""], resources: [secrets], verbs: [get, update], resourceNames: {{ toJson $otherSecrets }} }
+  - { apiGroups: [""], resources: [secrets], verbs: [get, update, delete], resourceNames: {{ toJson $nodeSecrets }} }
+  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list] }
+  - { apiGroups: [""], resources: [persistentvolumeclaims], verbs: [delete], resourceNames: {{ toJson $claims }} }
+  - { apiGroups: [""], resources: [pods], verbs: [get], resourceNames: {{ toJson $pods }} }
+  - { apiGroups: [""], resources: [pods/eviction], verbs: [create], resourceNames: {{ toJson $pods }} }
+  - { apiGroups: [apps], resources: [statefulsets], verbs: [get, delete], resourceNames: {{ toJson $sets }} }
   {{- if .Values.tls.certManager.enabled }}
-  - { apiGroups: [cert-manager.io], resources: [certificates], verbs: [get, create, update, delete] }
+  - { apiGroups: [cert-manager.io], resources: [certificates], verbs: [create] }
+  - apiGroups: [cert-manager.io]
+    resources: [certificates]
+    verbs: [get, update, delete]
+    resourceNames: {{ concat $clientSecrets $nodeSecrets | toJson }}
   {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -2,7 +2,8 @@
 {{- $nodes := include "kvstore.labels" (list . "node") }}
 {{- $labels := merge (fromJson (include "kvstore.labels" (list . "monitoring"))) .Values.monitoring.labels | toJson }}
 {{- $cluster := printf "%s/%s" .Release.Namespace $name }}
-{{- if include "kvstore.monitors" (list .Values.monitoring.serviceMonitor . "ServiceMonitor") }}
+{{- $isScraped := include "kvstore.monitors" (list .Values.monitoring.serviceMonitor . "ServiceMonitor") }}
+{{- if $isScraped }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
@@ -32,6 +33,14 @@ spec:
 {{- range $alerts.groups }}
 {{- range .rules }}
 {{- $scoped := regexReplaceAll `\b(kvstore_\w+|up|process_\w+)\b` .expr (printf "${1}{%s}" $own) | replace "}{" "," }}
+{{- /* A pod that is absent or not scheduled has no address, so its series `up` disappears instead of becoming 0. */}}
+{{- if and $isScraped (eq .alert "KvStoreMajorityDown") }}
+{{- $scoped = printf `%s or 0 * absent(up{%s,job="kvstore"})` $scoped $own }}
+{{- else if and $isScraped (eq .alert "KvStoreNodeDown") }}
+{{- range until (int $.Values.replicas) }}
+{{- $scoped = printf `%s or absent(up{%s,job="kvstore",instance="%s-%d"})` $scoped $own $name (add1 .) }}
+{{- end }}
+{{- end }}
 {{- $_ := set . "expr" $scoped }}
 {{- $_ = merge .labels (dict "kvstore" $cluster "namespace" $.Release.Namespace) }}
 {{- end }}

@@ -33,7 +33,8 @@ kind: CronJob
 metadata: { name: {{ $account }}, labels: {{ $labels }} }
 spec:
   schedule: {{ quote .Values.tls.renewalSchedule }}
-  concurrencyPolicy: Forbid
+  # With Forbid, one job whose pod cannot start would prevent all later renewals.
+  concurrencyPolicy: Replace
   successfulJobsHistoryLimit: 1
   jobTemplate:
     spec:
