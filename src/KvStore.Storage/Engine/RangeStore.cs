@@ -84,6 +84,7 @@ public sealed class RangeStore : RangeReader
             next = _index.ReadAscending(next, keys.End.Span, RangeIndex.Newest, page);
             for (int i = 0; i < page.Count; i++) bytes += page.Key(i).Length + page[i].ValueLength;
         }
+        page.Clear();
         Scratch<IndexPage>.Return(page);
         return bytes;
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using KvStore.Storage.Engine;
+using KvStore.Storage.Engine.Index;
 using KvStore.Storage.Engine.Pieces;
 using static KvStore.Storage.Tests.Engine.GroupStoreTests;
 
@@ -131,6 +132,15 @@ public sealed class LargeRecordTests
             StoredRecord.Write(record, default, default, RecordKind.Value, new byte[keyBytes], new byte[valueBytes], 0);
             return record;
         }
+    }
+
+    [Fact]
+    public void A_reused_index_page_does_not_keep_the_memory_of_long_keys()
+    {
+        var page = new IndexPage();
+        page.Add(default, new byte[2 << 20]);
+        page.Clear();
+        Assert.Equal(new IndexPage().BufferBytes, page.BufferBytes);
     }
 
     [Fact]

@@ -3,15 +3,19 @@ namespace KvStore.Storage.Engine.Index;
 /// <summary>Up to one leaf's worth of what a reader found, copied out of the index: versions and keys.</summary>
 internal sealed class IndexPage
 {
+    /// <summary>Only the long keys of etcd keyspaces make the buffer grow beyond <see cref="KeptBytesMax"/>.</summary>
+    private const int FirstBytes = Leaf.Capacity * 16, KeptBytesMax = 1 << 20;
+
     private readonly VersionSlot[] _versions = new VersionSlot[Leaf.Capacity];
     private readonly int[] _ends = new int[Leaf.Capacity];
-    private byte[] _keys = new byte[Leaf.Capacity * 16];
+    private byte[] _keys = new byte[FirstBytes];
 
     /// <summary>A read in key order also returns the tombstones after this revision. By default, none.</summary>
     public ulong TombstonesAfter { get; set; } = ulong.MaxValue;
 
     public int Count { get; private set; }
     public bool IsFull => Count == Leaf.Capacity;
+    public int BufferBytes => _keys.Length;
 
     public ref readonly VersionSlot this[int i] => ref _versions[i];
     public ReadOnlySpan<byte> Key(int i) => _keys.AsSpan(StartOf(i).._ends[i]);
@@ -19,7 +23,12 @@ internal sealed class IndexPage
     /// <summary>Whether a read in key order returns this version.</summary>
     public bool Takes(in VersionSlot version) => !version.IsTombstone || version.Modified > TombstonesAfter;
 
-    public void Clear() => Count = 0;
+    /// <summary>Also releases a large buffer, because threads and watches keep their pages indefinitely.</summary>
+    public void Clear()
+    {
+        Count = 0;
+        if (_keys.Length > KeptBytesMax) _keys = new byte[FirstBytes];
+    }
 
     public void Add(in VersionSlot version, ReadOnlySpan<byte> key)
     {

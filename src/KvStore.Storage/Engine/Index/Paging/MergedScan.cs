@@ -41,6 +41,7 @@ internal sealed class MergedScan
             if (next is not null && !KeyBounds.IsBefore(next, end)) next = null;
             next = resident.ReadAscending(from, next is null ? end : next, at, _resident) ?? next;
             next = Combine(resident, next, ScanOrder.Ascending, at, page);
+            _resident.Clear();
             if (view.IsCurrent) return next;
         }
     }
@@ -75,6 +76,7 @@ internal sealed class MergedScan
             }
             next = resident.ReadDescending(next is null ? start : next, before, at, _resident) ?? next;
             next = Combine(resident, next, ScanOrder.Descending, at, page);
+            _resident.Clear();
             if (view.IsCurrent) return next;
         }
     }
