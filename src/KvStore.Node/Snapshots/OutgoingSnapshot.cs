@@ -149,7 +149,8 @@ internal sealed class OutgoingSnapshot : IDisposable
         };
         if (_state is not null)
             (chunk.State, chunk.RecordBytes, _state) = (_state, _parts == 1 ? (ulong)_bytes : 0, null);
-        var bytes = 0;
+        // A large state travels alone, because a large record beside it could exceed the size limit of a frame.
+        var bytes = chunk.State?.CalculateSize() is >= ChunkBytes and var stateBytes ? stateBytes : 0;
         while (bytes < bytesMax)
         {
             if (!_records.MoveNext())
