@@ -13,7 +13,7 @@ namespace KvStore.Node.Consensus;
 /// proposals accumulate into a larger batch.
 /// </summary>
 internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter writer, int entryBytesMax,
-    ProposalWindow window, Func<DateTimeOffset> wallClock, Func<ClusterMap?> map)
+    long uncommittedBytesMax, ProposalWindow window, Func<DateTimeOffset> wallClock, Func<ClusterMap?> map)
 {
     private readonly Queue<WriteBatch> _batches = new();
     private readonly Queue<GroupProposal> _groupCommands = new();
@@ -52,7 +52,8 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
                 RefuseWaiting(replica.NotLeaderError());
                 break;
             }
-            if (!FoldOne(raft, clock, now)) break;
+            // One entry may exceed the limit, because a large one would otherwise starve beside small ones.
+            if (raft.UncommittedBytes >= uncommittedBytesMax || !FoldOne(raft, clock, now)) break;
         }
         return null;
     }

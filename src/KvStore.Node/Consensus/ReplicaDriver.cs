@@ -52,13 +52,14 @@ internal sealed class ReplicaDriver
         _clock = clock;
         _times = new GroupTimes(raft, clock);
         _services = services;
-        _proposals = new(replica, services.PayloadWriter, services.Options.EntryBytesMax,
-            new ProposalWindow(services.RoundTrips, services.Options.EntryBytesMax), services.WallClock, services.Map);
+        var options = services.Options;
+        _proposals = new(replica, services.PayloadWriter, options.EntryBytesMax, options.Memory.GroupBytes,
+            new ProposalWindow(services.RoundTrips, options.EntryBytesMax), services.WallClock, services.Map);
         _reads = new ReadRounds(replica, services.Random.Next(), services.Options, services.RoundTrips);
         _leaderTasks = new LeaderTasks(replica, raft, clock, _proposals, _followers, services);
         _messages = new RaftMessageSender(replica, raft, _times, services);
         _tail = new LogTail(services.Options, services.Budgets, raft.FirstIndex.Previous);
-        _memory = new GroupMemory(replica, raft, services);
+        _memory = new GroupMemory(replica, raft, _followers, services);
     }
 
     public GroupReplica Replica { get; }

@@ -13,7 +13,8 @@ namespace KvStore.Node.Memory;
 /// each message carries its sender's level, and the leader follows the highest level among the voters. The meta group
 /// is exempt, because it is small and administration needs it. Owned by the group's loop.
 /// </summary>
-internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, DriverServices services)
+internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerProgress followers,
+    DriverServices services)
 {
     /// <summary>A follower that lacks more committed entries than this is catching up.</summary>
     private const ulong LagEntriesMax = 64;
@@ -49,6 +50,7 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, DriverSer
         {
             // New writes do not reach a voter that is unresponsive.
             if (now - report.At >= services.Options.ElectionTimeoutMax || !raft.Configuration.IsVoter(member)) continue;
+            if (CannotCatchUp(member, report.Level)) continue;
             deletable = LargeDeletions.Lower(deletable, report.DeletableKeys);
             if (report.Level > level) (node, level) = (services.Addresses.NodeOf(replica.Group, member), report.Level);
         }
@@ -60,6 +62,14 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, DriverSer
                 + "try again later, delete data, or raise the node's memory limit"),
             static batch => !batch.Commands.StoresValues, StoresNoData);
     }
+
+    /// <summary>
+    /// Whether a follower refuses the entries or the snapshot that it needs. Neither writes nor deletions reach it, so
+    /// a refusal for its sake would protect nothing and might never end.
+    /// </summary>
+    private bool CannotCatchUp(ReplicaId follower, MemoryLevel level) =>
+        (level == MemoryLevel.Full && raft.Commit.Value > followers.Of(follower).Value + LagEntriesMax)
+        || (level >= MemoryLevel.NearlyFull && followers.Of(follower) < raft.FirstIndex.Previous);
 
     /// <summary>The commands that a nearly full disk permits, and those of backups and administration.</summary>
     private static bool StoresNoData(GroupCommand command) => command.CommandCase switch

@@ -8,6 +8,7 @@ using KvStore.Node.Time;
 using KvStore.Node.Workers;
 using KvStore.Raft;
 using KvStore.StateMachine;
+using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Placement;
 using KvStore.StateMachine.Protos.State;
 using KvStore.Storage.Engine;
@@ -162,7 +163,9 @@ internal sealed class ReplicaFactory(
         Group = group, Self = id, Seed = random.Next(), HeartbeatInterval = options.HeartbeatInterval,
         CommitWaitsForTick = true, ElectionTimeoutMin = options.ElectionTimeoutMin,
         ElectionTimeoutMax = options.ElectionTimeoutMax, ClockDriftMax = options.ClockDriftMax,
-        UncommittedBytesMax = options.Memory.GroupBytes, UnappliedBytesMax = options.Memory.GroupBytes,
+        // The proposal queue waits at GroupBytes. Its last entry may hold a large batch and a large group command.
+        UncommittedBytesMax = options.Memory.GroupBytes + 2L * CommandLimits.Highest.LargestBatch,
+        UnappliedBytesMax = options.Memory.GroupBytes,
         ApplyingBytesMax = options.Memory.GroupBytes / 2, InFlightBytesMax = options.Memory.GroupBytes / 4,
         CachedBytesMax = options.Memory.GroupBytes / 8,
     };
