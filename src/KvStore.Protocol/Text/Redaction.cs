@@ -7,6 +7,9 @@ internal static partial class Redaction
 {
     public const string Mask = "[redacted]";
 
+    private static readonly string[] HiddenSettings =
+        ["Token", "Password", "Secret", "Credentials", "Key", "Headers", "Prefix", "Prefixes"];
+
     /// <summary>
     /// Messages show keys and other input in single quotes or as hexadecimal digits after <c>0x</c>. A key may itself
     /// contain quotes, so everything between the first opening quote and the last quote is removed.
@@ -16,6 +19,10 @@ internal static partial class Redaction
 
     /// <summary>Keeps only the scheme, the host and the port, because any other part can hold a credential.</summary>
     public static string OfUrls(string text) => UrlPath().Replace(UrlUser().Replace(text, $"{Mask}@"), $"$1/{Mask}");
+
+    /// <summary>A setting is hidden by the end of its name, which also covers future settings.</summary>
+    public static bool HidesSetting(string name) =>
+        HiddenSettings.Any(end => name.EndsWith(end, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Whether the values of a metric's label contain key names.</summary>
     public static bool NamesKeys(string label) => label is "key" or "prefix" or "command";

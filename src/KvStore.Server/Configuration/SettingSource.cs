@@ -150,9 +150,13 @@ public sealed class SettingSource
         }
     }
 
-    private void WarnOfTwo(string where, string key, string first, string second) =>
-        _warnings.Add(
-            $"{where}: {key} is given twice, '{first}' and '{second}': the second one is used".ReplaceLineEndings(" "));
+    private void WarnOfTwo(string where, string key, string first, string second)
+    {
+        _warnings.Add($"{where}: {key} is given twice, {Show(first)} and {Show(second)}: the second one is used"
+            .ReplaceLineEndings(" "));
+
+        string Show(string value) => Redaction.HidesSetting(key) ? Redaction.Mask : $"'{Redaction.OfUrls(value)}'";
+    }
 
     private void Flatten(JsonElement element, string key, string path)
     {

@@ -8,10 +8,6 @@ namespace KvStore.Server.Diagnostics;
 /// <param name="started">The settings with which the node started.</param>
 internal sealed class ShownSettings(KvStoreServerOptions started)
 {
-    /// <summary>Text settings are hidden by the end of their name, which also covers future settings.</summary>
-    private static readonly string[] Hidden =
-        ["Token", "Password", "Secret", "Credentials", "Key", "Headers", "Prefix", "Prefixes"];
-
     private volatile KvStoreServerOptions? _reloaded;
 
     public void Change(KvStoreServerOptions options) => _reloaded = options;
@@ -28,8 +24,7 @@ internal sealed class ShownSettings(KvStoreServerOptions started)
     private static (string, string) Show(SettingDefinition setting, object options) =>
         (setting.Key, setting.Get(options) switch
         {
-            string { Length: > 0 } when Hidden.Any(end => setting.Key.EndsWith(end, StringComparison.Ordinal)) =>
-                Redaction.Mask,
+            string { Length: > 0 } when Redaction.HidesSetting(setting.Key) => Redaction.Mask,
             string text => Redaction.OfUrls(text),
             var value => Convert.ToString(value, CultureInfo.InvariantCulture)!.ToLowerInvariant(),
         });

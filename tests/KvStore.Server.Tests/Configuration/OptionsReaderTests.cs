@@ -196,6 +196,20 @@ public sealed class OptionsReaderTests : IDisposable
     }
 
     [Fact]
+    public void A_secret_that_is_given_twice_is_not_shown()
+    {
+        File.WriteAllText(_file, """{ "Token": "secret-1", "token": "secret-2" }""");
+        var environment = new Hashtable { ["KVSTORE_OtlpHeaders"] = "a=secret", ["KVSTORE_OTLPHEADERS"] = "b=secret" };
+        var options = KvStoreServerOptionsReader.Read(
+            [
+                "--config", _file, "--TOKEN=secret-3", "--TOKEN=secret-4",
+                "--OtlpEndpoint=http://ann:secret@localhost:4317", "--OtlpEndpoint=http://localhost:4317",
+            ], environment);
+        Assert.Equal(4, options.Warnings.Count);
+        Assert.All(options.Warnings, warning => Assert.DoesNotContain("secret", warning, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void The_tables_of_sessions_and_leases_have_limits()
     {
         var options =
