@@ -1,5 +1,7 @@
 // A local cluster of real processes, and a browser for its console.
+import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,18 +11,22 @@ import { chromium } from "playwright-core";
 const program = process.env.KVCTL ?? "kvctl";
 
 export class Cluster {
-  /** @param {string} directory @param {import("playwright-core").Browser} browser @param {boolean} isSecure */
-  constructor(directory, browser, isSecure) {
+  /**
+   * @param {string} directory @param {import("playwright-core").Browser} browser @param {boolean} isSecure
+   * @param {Record<string, string>} environment
+   */
+  constructor(directory, browser, isSecure, environment) {
     this.directory = directory;
     this.browser = browser;
     this.origin = `${isSecure ? "https" : "http"}://127.0.0.1:7301`;
-    this.options = { cwd: directory, env: { ...process.env, KVSTORE_ConsoleWrites: `${!isSecure}` } };
+    this.options = { cwd: directory, env: { ...process.env, KVSTORE_ConsoleWrites: `${!isSecure}`, ...environment } };
   }
 
-  /** @param {string[]} options Options of kvctl local up. */
-  static async start(...options) {
+  /** @param {string[]} options Options of kvctl local up. @param {Record<string, string>} environment */
+  static async start(options = [], environment = {}) {
     const browser = await chromium.launch({ executablePath: process.env.CHROMIUM });
-    const cluster = new Cluster(await mkdtemp(join(tmpdir(), "console-")), browser, options.includes("--secure"));
+    const directory = await mkdtemp(join(tmpdir(), "console-"));
+    const cluster = new Cluster(directory, browser, options.includes("--secure"), environment);
     await cluster.kvctl("local", "up", ...options).catch(async error => {
       await cluster.stop();
       throw error;
@@ -33,9 +39,14 @@ export class Cluster {
     return (await this.run(words, "")).trim();
   }
 
-  /** @param {string[]} words @param {string} input */
-  async run(words, input) {
-    const running = promisify(execFile)(program, ["--timeout", "60s", ...words], this.options);
+  /** @param {string[]} words */
+  async json(...words) {
+    return JSON.parse(await this.kvctl(...words, "-o", "json"));
+  }
+
+  /** @param {string[]} words @param {string} input @param {string} timeout */
+  async run(words, input, timeout = "60s") {
+    const running = promisify(execFile)(program, ["--timeout", timeout, ...words], this.options);
     // Even an empty write fails if the command has already exited.
     if (input === "") running.child.stdin?.destroy();
     else running.child.stdin?.end(input);
@@ -45,6 +56,17 @@ export class Cluster {
   /** Starts a command that runs until it is killed. @param {string[]} words */
   background(...words) {
     return spawn(program, words, { ...this.options, stdio: ["ignore", "pipe", "ignore"] });
+  }
+
+  /** Delays every sync of a node until the returned process is killed. @param {number} node */
+  async stallDisk(node) {
+    /** @type {{ node: number, process: number }[]} */
+    const nodes = await this.json("local", "status");
+    const tracer = spawn("strace", ["-f", "-o", "/dev/null", "-e", "trace=fdatasync", "-e",
+      "inject=fdatasync:delay_enter=600000000", "-p", `${nodes.find(each => each.node === node)?.process}`]);
+    const [message] = await once(tracer.stderr, "data");
+    assert.match(`${message}`, /attached/);
+    return tracer;
   }
 
   /** @param {[string, string][]} entries */

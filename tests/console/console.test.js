@@ -30,6 +30,107 @@ describe("a cluster without users", () => {
     await page.close();
   });
 
+  test("a node that is slow to respond is not reported as down", async () => {
+    const page = await cluster.open("node?id=1");
+    await page.getByRole("definition").getByRole("link", { name: "Node 2" }).waitFor();
+    await cluster.kvctl("local", "pause", "2");
+    try {
+      await page.goto(`${cluster.origin}/#/overview`);
+      assert.equal(await page.getByRole("status").getByText(/^Node 2 /).textContent(), "Node 2 is slow to respond.");
+    } finally {
+      await cluster.kvctl("local", "resume", "2");
+    }
+    await page.getByText("All is well.").waitFor();
+    await page.close();
+  });
+
+  test("a script error and a lost connection have different messages", async () => {
+    const page = await cluster.open("keys");
+    await page.route("**/api/locks", route => route.fulfill({ json: {} }));
+    await page.getByRole("link", { name: "Locks" }).click();
+    assert.match(await page.locator(".banner").innerText(), /^The console has a script error.* TypeError/);
+    await page.route("**/api/ranges", route => route.abort());
+    await page.getByRole("link", { name: "Ranges" }).click();
+    await page.getByText("This node does not respond.").waitFor();
+    assert.equal(await page.locator(".banner").count(), 1);
+    await page.close();
+  });
+
+  test("a node's page shows its memory by use, its events and its settings", async () => {
+    const page = await cluster.open("overview");
+    await page.getByRole("link", { name: "Node 2" }).click();
+    await page.getByRole("row", { name: /^index [\d.]+ (B|KiB|MiB)$/ }).waitFor();
+    await click(page, "Show settings and log");
+    await page.getByRole("row", { name: "NodeId 2", exact: true }).waitFor();
+    await page.getByRole("row", { name: "Token [redacted]" }).waitFor();
+    await page.goto(`${cluster.origin}/#/events?node=2`);
+    await page.getByRole("link", { name: "Nodes", exact: true }).click();
+    await page.locator("[aria-current]", { hasText: "Nodes" }).waitFor();
+    await page.getByText("The node started with release").waitFor();
+    assert.deepEqual(new Set(await page.locator("td .chip, td .dot").allTextContents()), new Set(["node", "2"]));
+    await page.goto(`${cluster.origin}/#/node?id=9`);
+    await page.getByText("The cluster has no node 9.").waitFor();
+    await page.close();
+  });
+
+  test("a typed address finds keys with any characters", async () => {
+    const prefixes = ["日本/", "café/", "a+b?c=100%/", "two words/"];
+    await cluster.import(prefixes.map((prefix, index) => [`${prefix}é${index}`, `value ${index}`]));
+    const page = await cluster.open("keys");
+    for (const [index, prefix] of prefixes.entries()) {
+      await page.goto(`${cluster.origin}/#/keys?prefix=${prefix}`);
+      await page.getByRole("link", { name: `é${index}` }).click();
+      await page.reload();
+      await page.getByLabel("Value").getByText(`value ${index}`).waitFor();
+      await page.locator("[data-selected]").waitFor();
+    }
+    await page.close();
+  });
+
+  test("the box goes to a key or to a prefix", async () => {
+    await cluster.import(Array.from({ length: 200 }, (_, n) => [`größe/${n}`, `value ${n}`]));
+    await cluster.kvctl("put", "größe/\t", "tab");
+    const page = await cluster.open("keys");
+    /** @param {string} text */
+    const goTo = async text => {
+      await page.getByRole("searchbox").fill(text);
+      await page.keyboard.press("Enter");
+    };
+    await goTo("größe/99");
+    await page.getByLabel("Value").getByText("value 99").waitFor();
+    await page.locator("[data-selected]").waitFor();
+    await goTo("größe/\\x09");
+    await page.getByLabel("Value").getByText("tab").waitFor();
+    await goTo("grö");
+    await page.getByText("Select a key.").waitFor();
+    assert.equal(await listed(page).textContent(), "größe/");
+    await page.close();
+  });
+
+  test("the editor sets, replaces and removes a TTL", async () => {
+    const page = await cluster.open("keys?prefix=ttl/");
+    await click(page, "New key");
+    await page.getByRole("textbox", { name: "Key" }).fill("ttl/a");
+    await page.getByLabel("Expiry").selectOption("Expires after");
+    await page.getByLabel("Time to live").fill("0");
+    await click(page, "Save");
+    await page.getByText("Enter a time to live from 1 ms").waitFor();
+    await page.getByLabel("Time to live").fill("5");
+    await click(page, "Save");
+    await page.getByText("expires in 5 h").waitFor();
+    await click(page, "Edit");
+    await page.getByLabel("Expiry").selectOption("Expires after");
+    await page.getByLabel("Time to live").fill("2");
+    await page.getByLabel("Unit").selectOption("days");
+    await click(page, "Save");
+    await page.getByText("expires in 2 days").waitFor();
+    await click(page, "Edit");
+    await page.getByLabel("Expiry").selectOption("Never expires");
+    await click(page, "Save");
+    await page.getByText("0 B", { exact: true }).waitFor();
+    await page.close();
+  });
+
   test("the overview shows the age of the last full backup", async () => {
     const page = await cluster.open("overview");
     await page.getByText("None recorded").waitFor();
@@ -176,7 +277,7 @@ describe("a cluster without users", () => {
 });
 
 describe("a cluster with TLS", () => {
-  before(async () => { cluster = await Cluster.start("--secure", "--nodes", "1"); });
+  before(async () => { cluster = await Cluster.start(["--secure", "--nodes", "1"]); });
   after(() => cluster.stop());
 
   test("without users, a browser needs a certificate", async () => {
@@ -201,7 +302,7 @@ describe("a cluster with TLS", () => {
       await listed(page).waitFor();
       assert.deepEqual(await listed(page).allTextContents(), ["app/"]);
       assert.deepEqual(await page.getByRole("navigation", { name: "Pages" }).getByRole("link").allTextContents(),
-        ["Keys", "Locks and leases"]);
+        ["Keys", "Locks"]);
 
       await page.goto(`${cluster.origin}/#/keys?prefix=app/&key=app/colour`);
       await click(page, "Edit");
@@ -213,8 +314,8 @@ describe("a cluster with TLS", () => {
       await page.getByText("No lock is held.").waitFor();
       const statuses = await page.evaluate(names => Promise.all(names.map(async name =>
         (await fetch(`/console/api/${name}`, { method: "POST", headers: { "Content-Type": "application/json" }, body: "{}" })).status)),
-      ["overview", "charts", "ranges", "users", "count"]);
-      assert.deepEqual(statuses, [403, 403, 403, 403, 403]);
+      ["overview", "charts", "ranges", "users", "count", "top", "slow", "events", "inspect"]);
+      assert.deepEqual(new Set(statuses), new Set([403]));
       assert.equal(await page.evaluate(() => document.cookie), "");
 
       await click(page, "Sign out");

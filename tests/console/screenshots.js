@@ -6,9 +6,9 @@ import { Cluster, signIn } from "./cluster.js";
 const [directory, warmUp] = process.argv.slice(2);
 const views = {
   overview: "overview", ranges: "ranges", keys: "keys?prefix=config/&key=config/shop&live=1", locks: "locks",
-  users: "users",
+  users: "users", top: "top", slow: "slow", events: "events", node: "node?id=3",
 };
-const cluster = await Cluster.start("--secure");
+const cluster = await Cluster.start(["--secure"]);
 /** @type {import("node:child_process").ChildProcess[]} */
 const commands = [];
 try {

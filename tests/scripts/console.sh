@@ -2,11 +2,12 @@
 # Checks the types of the web console's scripts, lints them, and tests the console in headless Chromium.
 set -euo pipefail
 cd "$(dirname "$0")/../console"
-for program in node npm chromium; do
+for program in node npm chromium strace; do
   command -v $program >/dev/null || { echo "skipped console: $program is missing (tests/console/install-tools.sh)"; exit 0; }
 done
 unshare --map-root-user --net true 2>/dev/null || { echo "skipped console: no network namespace can be made here"; exit 0; }
 ./run --test-reporter=spec console.test.js
+./run --test-reporter=spec diagnosis.test.js
 node_modules/.bin/tsc
 cd ../..
 tests/console/node_modules/.bin/oxlint --deny-warnings tests/console src/KvStore.Server/WebConsole/Assets

@@ -2,7 +2,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Server.WebConsole;
 
-/// <param name="Health">"ready", "not ready" or "down".</param>
+/// <param name="Health">As in <see cref="NodeReport.Health"/>.</param>
 internal sealed record NodeView(ulong Id, string Zone, string Address, string Health, string State, string? Version,
     ulong? UptimeMs, int Leaders, int Replicas, double? DiskFreeBytes, string Region, RoundTripView[] RoundTrips,
     MemoryView? Memory);
@@ -15,7 +15,7 @@ internal sealed record MemoryUseView(string Name, ulong Bytes);
 
 internal sealed record RoundTripView(ulong Node, double Ms);
 
-/// <param name="Role">The Raft role, or "learner", "stopped" or "down".</param>
+/// <param name="Role">The Raft role, or "learner", "stopped", "slow" or "down".</param>
 /// <param name="Lag">How many committed entries the replica has yet to apply, if that is known.</param>
 internal sealed record ReplicaView(ulong Node, string Role, ulong? Lag);
 
@@ -37,12 +37,17 @@ internal static class ClusterOverview
         var ranges = ConsoleCalls.TryAsync(options => calls.Ranges.ListAsync(new(), options));
         var reading = Task.WhenAll(map.Nodes.Select(node => NodeReport.ReadAsync(calls, node)));
         await Task.WhenAll(ranges, reading).ConfigureAwait(false);
-        var reports = reading.Result;
+        return Combine(map, ranges.Result.Response, reading.Result);
+    }
+
+    public static OverviewView Combine(ClusterMap map, ListRangesResponse? ranges, NodeReport[] received)
+    {
+        var reports = NodeReport.MarkSlow(received);
         var byId = reports.ToDictionary(report => report.Id);
         GroupView[] groups = [.. map.Groups.Select(group => ViewOf(group, byId))];
         NodeView[] nodes = [.. reports.Select(report => ViewOf(report, groups))];
         return new OverviewView([.. ClusterProblems.Find(reports, groups).OrderByDescending(each => each.IsCritical)],
-            nodes, groups, [.. HandOffs(ranges.Result), .. Activities(map, byId, nodes)], map.ClusterVersion,
+            nodes, groups, [.. HandOffs(ranges), .. Activities(map, byId, nodes)], map.ClusterVersion,
             NodeReport.BackupAgeSeconds(reports), reports.Min(report => report.Max("backup_full_age_seconds")),
             reports.Min(report => report.CertificateSeconds));
     }
@@ -52,20 +57,22 @@ internal static class ClusterOverview
         var leader = reports.Values.Where(report => report.Replica(group.GroupId)?.Role == "leader")
             .MaxBy(report => report.Replica(group.GroupId)!.Term);
         var leading = leader?.Replica(group.GroupId);
+        if (leader is null && reports.GetValueOrDefault(group.LeaderNode) is { IsSlow: true } slow) leader = slow;
         return new GroupView(group.GroupId, leader?.Id, leading?.Keys,
         [
             .. from replica in @group.Replicas
             let report = reports.GetValueOrDefault(replica.NodeId)
             let status = report?.Replica(@group.GroupId)
             select new ReplicaView(replica.NodeId,
-                report?.Status is null ? "down" : replica.Learner ? "learner" : status?.Role ?? "stopped",
+                report is null or { Status: null, IsSlow: false } ? "down" : replica.Learner ? "learner"
+                    : report.IsSlow ? "slow" : status?.Role ?? "stopped",
                 leading is null || status is null
                     ? null : leading.CommitIndex - Math.Min(leading.CommitIndex, status.AppliedIndex)),
         ]);
     }
 
     private static NodeView ViewOf(NodeReport report, GroupView[] groups) => new(report.Id, report.Node.Zone,
-        report.Node.ClientAddress, report.Status is null ? "down" : report.Status.Ready ? "ready" : "not ready",
+        report.Node.ClientAddress, report.Health,
         report.Node.State.ToString().ToLowerInvariant(), report.Status?.Version, report.Status?.UptimeMs,
         groups.Count(group => group.Leader == report.Id),
         groups.Count(group => group.Replicas.Any(replica => replica.Node == report.Id)),

@@ -5,7 +5,11 @@ namespace KvStore.Server.WebConsole;
 
 /// <param name="Remedy">The next step. Commands are enclosed in backticks.</param>
 /// <param name="Runbook">The heading in docs/operating/monitoring.md.</param>
-internal sealed record ProblemView(bool IsCritical, string Text, string Remedy, string Runbook);
+internal sealed record ProblemView(bool IsCritical, string Text, string Remedy, string Runbook)
+{
+    /// <summary>The node that has the problem, or null if it concerns the cluster.</summary>
+    public ulong? Node { get; init; }
+}
 
 /// <summary>Finds what needs an operator's attention. The rules follow the Prometheus alerts.</summary>
 internal static class ClusterProblems
@@ -27,7 +31,8 @@ internal static class ClusterProblems
             yield return new(true, $"{Subject(leaderless)} no leader.",
                 "An election takes a few seconds. If this lasts, check the network between the nodes.",
                 "KvStoreNoLeader");
-        foreach (var problem in reports.SelectMany(Find).OrderBy(problem => problem.Runbook != "KvStoreNodeDown"))
+        var ofNodes = reports.SelectMany(Find, (report, problem) => problem with { Node = report.Id });
+        foreach (var problem in ofNodes.OrderBy(problem => problem.Runbook != "KvStoreNodeDown"))
             yield return problem;
         if (NodeReport.BackupAgeSeconds(reports) > BackupWarning.TotalSeconds)
             yield return new(false, "The continuous backup is behind.", "Make sure that `kvctl backup run` is running.",
@@ -46,6 +51,12 @@ internal static class ClusterProblems
     private static IEnumerable<ProblemView> Find(NodeReport report)
     {
         var (id, status) = (report.Id, report.Status);
+        if (report.IsSlow)
+        {
+            yield return new(false, $"Node {id} is slow to respond.",
+                "Check its CPU load and memory, and the slow calls.", "KvStoreOperationsSlow");
+            yield break;
+        }
         if (status is null)
         {
             yield return report.Node.State == NodeState.Expected

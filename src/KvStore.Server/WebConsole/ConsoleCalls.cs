@@ -18,26 +18,34 @@ internal sealed class ConsoleCalls(CallInvoker invoker)
     public Cluster.ClusterClient Cluster => new(invoker);
     public Protocol.V1.Ranges.RangesClient Ranges => new(invoker);
     public Monitoring.MonitoringClient Monitoring => new(invoker);
+    public Protocol.V1.Diagnostics.DiagnosticsClient Diagnostics => new(invoker);
     public AllNodes AllNodes => new ConsoleNodes(invoker);
 
     public static CallOptions Options => new(deadline: DateTime.UtcNow + Timeout);
 
+    /// <summary>The time that each node has for a report. It exceeds a node's wait for the sizes of prefixes.</summary>
+    public static TimeSpan SurveyTimeout { get; } = TimeSpan.FromSeconds(4);
+
     public Task<ClusterMap> MapAsync() => Cluster.GetMapAsync(new(), Options).ResponseAsync;
 
-    /// <summary>Makes a call on one node. Returns null if that node does not respond.</summary>
-    public static Task<T?> AskNodeAsync<T>(ulong node, Func<CallOptions, AsyncUnaryCall<T>> call) where T : class =>
-        TryAsync(options => call(options.WithHeaders(new() { { CallHeaders.Node, $"{node}" } })));
+    public static Metadata HeadersFor(ulong node) => new() { { CallHeaders.Node, $"{node}" } };
 
-    /// <summary>Makes a call that a page can do without. Returns null if it fails or takes too long.</summary>
-    public static async Task<T?> TryAsync<T>(Func<CallOptions, AsyncUnaryCall<T>> call) where T : class
+    /// <summary>Makes a call on one node, like <see cref="TryAsync"/>.</summary>
+    public static Task<(T? Response, StatusCode Code)> AskNodeAsync<T>(ulong node,
+        Func<CallOptions, AsyncUnaryCall<T>> call) where T : class =>
+        TryAsync(options => call(options.WithHeaders(HeadersFor(node))));
+
+    /// <summary>Makes a call that a page can do without. The response is null if it fails or takes too long.</summary>
+    public static async Task<(T? Response, StatusCode Code)> TryAsync<T>(Func<CallOptions, AsyncUnaryCall<T>> call)
+        where T : class
     {
         try
         {
-            return await call(new CallOptions(deadline: DateTime.UtcNow + NodeTimeout));
+            return (await call(new CallOptions(deadline: DateTime.UtcNow + NodeTimeout)), StatusCode.OK);
         }
         catch (RpcException e) when (e.StatusCode is not (StatusCode.Unauthenticated or StatusCode.PermissionDenied))
         {
-            return null;
+            return (null, e.StatusCode);
         }
     }
 }

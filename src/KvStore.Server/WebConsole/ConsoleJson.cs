@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using KvStore.Protocol.V1;
 
 namespace KvStore.Server.WebConsole;
 
@@ -8,13 +9,19 @@ namespace KvStore.Server.WebConsole;
 /// <param name="From">Where a page of keys starts.</param>
 /// <param name="Value">The value to write, or null to delete the key.</param>
 /// <param name="Revision">The revision that the key must have, or 0 if it must not exist.</param>
+/// <param name="TtlMs">The TTL of the value, 0 for none, or null to keep the key's TTL or lease.</param>
+/// <param name="Node">Limits a report to one node.</param>
+/// <param name="Order">The order of the rows of a top report.</param>
+/// <param name="Kind">Limits a list of events to one kind.</param>
+/// <param name="Minutes">The period of a list of slow calls.</param>
 internal sealed record ConsoleQuery(string Keyspace = "default", ReadOnlyMemory<byte> Key = default,
     ReadOnlyMemory<byte> From = default, byte[]? Value = null, ulong Revision = 0, string Name = "",
-    string Password = "");
+    string Password = "", ulong? TtlMs = null, ulong? Node = null, TopOrder Order = TopOrder.Operations,
+    ClusterEventKind? Kind = null, ushort Minutes = 15);
 
 /// <summary>The JSON of the console's API, which Assets/types.d.ts mirrors. Bytes are base64.</summary>
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, RespectNullableAnnotations = true,
-    GenerationMode = JsonSourceGenerationMode.Metadata)]
+    UseStringEnumConverter = true, GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(ConsoleQuery))]
 [JsonSerializable(typeof(SessionView))]
 [JsonSerializable(typeof(OverviewView))]
@@ -25,6 +32,10 @@ internal sealed record ConsoleQuery(string Keyspace = "default", ReadOnlyMemory<
 [JsonSerializable(typeof(ChangeView[]))]
 [JsonSerializable(typeof(LocksView))]
 [JsonSerializable(typeof(UsersView))]
+[JsonSerializable(typeof(TopView))]
+[JsonSerializable(typeof(SlowView))]
+[JsonSerializable(typeof(EventsView))]
+[JsonSerializable(typeof(InspectionView))]
 [JsonSerializable(typeof(long))]
 [JsonSerializable(typeof(bool))]
 internal sealed partial class ConsoleJson : JsonSerializerContext;

@@ -1,5 +1,4 @@
 using Grpc.Core;
-using KvStore.Protocol;
 using KvStore.Protocol.Surveys;
 using KvStore.Protocol.V1;
 
@@ -10,7 +9,7 @@ internal sealed class ConsoleNodes(CallInvoker invoker) : AllNodes
 {
     public override Task<T> CallAsync<T>(AskedNode node, Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> send,
         CallOptions options) =>
-        send(invoker, options.WithHeaders(new() { { CallHeaders.Node, $"{node.Id}" } })).ResponseAsync;
+        send(invoker, options.WithHeaders(ConsoleCalls.HeadersFor(node.Id))).ResponseAsync;
 
     protected override async Task<IEnumerable<(ulong Id, string Address)>> ListAsync(TimeSpan timeout,
         CancellationToken cancellationToken)

@@ -88,9 +88,10 @@ internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
         return count;
     }
 
-    /// <summary>Writes or deletes a key if it still has the given revision. It keeps the key's lease or TTL.</summary>
+    /// <summary>Writes or deletes a key if it still has the given revision.</summary>
+    /// <param name="ttlMs">Null keeps the key's lease or TTL. Any other value replaces them, and 0 sets none.</param>
     /// <returns>False if the key has changed, in which case nothing was written.</returns>
-    public async Task<bool> WriteAsync(ReadOnlyMemory<byte> key, byte[]? value, ulong revision)
+    public async Task<bool> WriteAsync(ReadOnlyMemory<byte> key, byte[]? value, ulong revision, ulong? ttlMs)
     {
         var current = await GetAsync(key, revision: 0).ConfigureAwait(false);
         if ((current?.ModRevision ?? 0) != revision) return false;
@@ -100,8 +101,8 @@ internal sealed class KeyBrowser(ConsoleCalls calls, string keyspace)
             {
                 Put = new()
                 {
-                    Key = Bytes(key), Value = Bytes(value),
-                    KeepLease = current?.Lease > 0, KeepTtl = current?.TtlMs > 0,
+                    Key = Bytes(key), Value = Bytes(value), TtlMs = ttlMs ?? 0,
+                    KeepLease = ttlMs is null && current?.Lease > 0, KeepTtl = ttlMs is null && current?.TtlMs > 0,
                 },
             };
         var request = new TransactionRequest

@@ -13,17 +13,19 @@ internal sealed record ChartView(string Title, string Summary, string Svg);
 /// <summary>Draws the load of the last 15 minutes, with one line per node.</summary>
 internal static class LoadCharts
 {
-    // These colours are legible in both themes. The classes node-0 to node-5 in console.css repeat them.
+    // These colours are legible in both themes. The classes colour-0 to colour-5 in console.css repeat them.
     private static readonly string[] NodeColours = ["#8c6bd9", "#3b82f6", "#14a38b", "#e08a1e", "#d9558c", "#7a9a2e"];
     private static readonly OxyColor Text = OxyColor.Parse("#7d8694"), Grid = OxyColor.FromAColor(50, Text);
 
-    public static async Task<ChartView[]> DrawAsync(ConsoleCalls calls)
+    /// <param name="only">The node to draw, or null for all nodes.</param>
+    public static async Task<ChartView[]> DrawAsync(ConsoleCalls calls, ulong? only)
     {
         var map = await calls.MapAsync().ConfigureAwait(false);
-        var nodes = await Task.WhenAll(map.Nodes.Select(async node => (node.NodeId,
+        var drawn = map.Nodes.Where(node => only is null || node.NodeId == only);
+        var nodes = await Task.WhenAll(drawn.Select(async node => (node.NodeId,
             Samples: (await ConsoleCalls.AskNodeAsync(node.NodeId,
                 options => calls.Monitoring.MetricsAsync(new() { History = true }, options)).ConfigureAwait(false))
-                ?.Samples.ToArray() ?? []))).ConfigureAwait(false);
+                .Response?.Samples.ToArray() ?? []))).ConfigureAwait(false);
         // A young cluster gets a shorter axis, so that its lines are not squeezed against the right edge.
         var oldest = nodes.SelectMany(node => node.Samples).Select(sample => sample.AgeMs).DefaultIfEmpty().Max();
         var minutes = Math.Clamp(Math.Ceiling(oldest / 180_000.0) * 3, 3, LoadHistory.Length.TotalMinutes);

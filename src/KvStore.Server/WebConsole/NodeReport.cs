@@ -1,3 +1,4 @@
+using Grpc.Core;
 using KvStore.Protocol.V1;
 
 namespace KvStore.Server.WebConsole;
@@ -8,12 +9,41 @@ internal sealed record NodeReport(NodeDescriptor Node, StatusResponse? Status, I
 {
     public ulong Id => Node.NodeId;
 
+    /// <summary>How the call for the status ended.</summary>
+    public StatusCode Code { get; init; }
+
+    /// <summary>Whether the node is known to run although it has not reported its status.</summary>
+    public bool IsSlow { get; init; }
+
+    /// <summary>"ready", "not ready", "slow" or "down".</summary>
+    public string Health => Status is null ? IsSlow ? "slow" : "down" : Status.Ready ? "ready" : "not ready";
+
+    /// <summary>
+    /// A call also times out if the node's machine is switched off. The difference is that a slow node still answers
+    /// pings, which other nodes report as round trips for ten seconds. Without any report, this node is the slow one.
+    /// </summary>
+    public static NodeReport[] MarkSlow(NodeReport[] reports)
+    {
+        var statuses = reports.Select(report => report.Status).OfType<StatusResponse>().ToList();
+        return
+        [
+            .. reports.Select(report => report with
+            {
+                IsSlow = report is { Status: null, Code: not StatusCode.Unavailable } && (statuses.Count == 0
+                    || statuses.Exists(status => status.RoundTripMicroseconds.ContainsKey(report.Id))),
+            }),
+        ];
+    }
+
     public static async Task<NodeReport> ReadAsync(ConsoleCalls calls, NodeDescriptor node)
     {
         var status = ConsoleCalls.AskNodeAsync(node.NodeId, options => calls.Cluster.StatusAsync(new(), options));
         var metrics = ConsoleCalls.AskNodeAsync(node.NodeId, options => calls.Monitoring.MetricsAsync(new(), options));
         await Task.WhenAll(status, metrics).ConfigureAwait(false);
-        return new NodeReport(node, status.Result, [.. metrics.Result?.Gauges ?? []]);
+        return new NodeReport(node, status.Result.Response, [.. metrics.Result.Response?.Gauges ?? []])
+        {
+            Code = status.Result.Code,
+        };
     }
 
     /// <summary>A replica that lags overstates the age, so each range counts with its most recent report.</summary>

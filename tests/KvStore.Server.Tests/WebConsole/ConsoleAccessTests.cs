@@ -1,5 +1,7 @@
 using System.Net;
 using System.Text;
+using System.Text.Json.Nodes;
+using KvStore.Client.Users;
 using KvStore.Server.Configuration;
 using KvStore.Server.Tests.Access;
 using KvStore.Server.Tests.EndToEnd;
@@ -22,6 +24,10 @@ public sealed class ConsoleAccessTests(ConsoleAccessTests.ConsoleNode fixture)
     [InlineData("keys", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
     [InlineData("ranges", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
     [InlineData("locks", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
+    [InlineData("top", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
+    [InlineData("slow", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
+    [InlineData("inspect", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.Forbidden)]
+    [InlineData("events", "X-Forwarded-For", "192.0.2.1", HttpStatusCode.OK)]
     [InlineData("write", null, null, HttpStatusCode.Forbidden)]
     [InlineData("delete-prefix", null, null, HttpStatusCode.Forbidden)]
     [InlineData("unknown", null, null, HttpStatusCode.NotFound)]
@@ -88,6 +94,48 @@ public sealed class ConsoleAccessTests(ConsoleAccessTests.ConsoleNode fixture)
         finally
         {
             await cluster.DisposeAsync();
+        }
+    }
+
+    [Fact]
+    public async Task The_reports_of_other_nodes_follow_the_permissions_of_the_user()
+    {
+        var cluster = new UserCluster();
+        var home = cluster.Homes[0];
+        home.Options = home.Options with { ConsoleEnabled = true };
+        try
+        {
+            await cluster.InitializeAsync();
+            var ops = cluster.Http(await cluster.AddAsync("ops", UserCluster.On("open/")));
+            foreach (var call in (string[])["top", "slow", "events", "inspect"])
+            {
+                Assert.Equal(HttpStatusCode.Unauthorized, (await PostAsync(cluster.Http(null), call)).Status);
+                Assert.Equal(HttpStatusCode.Forbidden, (await PostAsync(ops, call)).Status);
+            }
+
+            await cluster.Root.Roles.GrantAsync("ops", KvAdmin.Metrics);
+            string[] keys = ["a/1", "h/1", "open/1", "u/1"];
+            foreach (var key in keys) await cluster.Root.PutAsync(key, "1");
+            var top = JsonNode.Parse((await PostAsync(ops, "top")).Text)!;
+            Assert.Empty(top["missing"]!.AsArray());
+            Assert.Equal([null, null, null, Convert.ToBase64String("open/"u8)],
+                top["largestPrefixes"]!.AsArray().Select(row => (string?)row!["prefix"]!["key"]).Order());
+            Assert.Equal(HttpStatusCode.Forbidden, (await PostAsync(ops, "inspect")).Status);
+            Assert.Contains("""{"name":"NodeId","value":"2"}""",
+                (await PostAsync(cluster.Http(cluster.Authority.MakeClient("root")), "inspect")).Text,
+                StringComparison.Ordinal);
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+
+        async Task<(HttpStatusCode Status, string Text)> PostAsync(HttpClient browser, string call)
+        {
+            using var json = new StringContent("""{"node":2}""", Encoding.UTF8, "application/json");
+            using var response =
+                await browser.PostAsync(new Uri($"https://{home.Options.HttpAddress}/console/api/{call}"), json);
+            return (response.StatusCode, await response.Content.ReadAsStringAsync());
         }
     }
 

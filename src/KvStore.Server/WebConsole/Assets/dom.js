@@ -35,6 +35,20 @@ export const note = text => h("p", "muted", text);
 export const button = (label, action, className = "") =>
   h("button", { type: "button", onclick: action, className }, label);
 
+/**
+ * Links that choose between views.
+ * @param {string} label @param {[string, string, boolean][]} choices The text, the address, and whether it is chosen.
+ */
+export const tabs = (label, choices) => h("nav", { className: "tabs", ariaLabel: label },
+  ...choices.map(([text, href, isChosen]) => h("a", { href, ariaCurrent: isChosen ? "true" : null }, text)));
+
+/** A bar of coloured parts. @param {[string, number][]} parts The class and the fraction of each part. */
+export const bar = parts => h("div", { className: "bar", ariaHidden: "true" }, ...parts.map(([className, fraction]) => {
+  const part = h("span", className);
+  part.style.width = `${(100 * fraction || 0).toFixed(1)}%`;
+  return part;
+}));
+
 /** @param {string[]} headings A leading ">" aligns the column to the right. @param {Child[][]} rows */
 export function table(headings, rows) {
   const align = (/** @type {number} */ column) => headings[column]?.startsWith(">") ? "number" : "";

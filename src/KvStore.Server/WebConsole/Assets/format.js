@@ -66,6 +66,12 @@ export const size = bytes =>
 export const duration = milliseconds =>
   scaled(milliseconds, [[86_400_000, "days"], [3_600_000, "h"], [60_000, "min"], [1000, "s"]]);
 
+/** Also shows durations below a second. @param {number} milliseconds */
+export const latency = milliseconds => milliseconds < 999.5 ? `${Math.round(milliseconds)} ms` : duration(milliseconds);
+
+/** A small rate keeps its fraction. @param {number} value */
+export const rate = value => value < 10 ? `${+value.toFixed(value < 1 ? 2 : 1)}` : count(value);
+
 /** @param {number | null} value @param {[number, string][]} units From the largest to the smallest. */
 function scaled(value, units) {
   const [factor, unit] = units.find(([least]) => (value ?? 0) >= least) ?? units.at(-1) ?? [1, ""];

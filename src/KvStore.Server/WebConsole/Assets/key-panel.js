@@ -1,6 +1,7 @@
 import { ApiError, call, messageOf } from "./api.js";
 import { button, confirmAction, h, note } from "./dom.js";
 import { diff } from "./diff.js";
+import { ExpiryField } from "./expiry-field.js";
 import { duration, fromHex, indentJson, readable, size, toBinary, toHex, toText, visible } from "./format.js";
 
 /** Shows one key with its history, and edits it. */
@@ -40,7 +41,7 @@ export class KeyPanel {
   /** @param {string} prefix */
   create(prefix) {
     const name = h("input", { ariaLabel: "Key", value: toText(prefix) ?? "", spellcheck: false });
-    this.#edit(name, () => toBinary(name.value), "", "0");
+    this.#edit(name, () => toBinary(name.value), undefined);
     name.focus();
   }
 
@@ -68,7 +69,7 @@ export class KeyPanel {
       h("div", "toolbar", versions, h("span", "muted grow", [size(value.length),
         version.ttlMs && `expires in ${duration(version.ttlMs)}`, version.lease && `lease ${version.lease}`,
       ].filter(Boolean).join(" · ")),
-      mayWrite && button("Edit", () => this.#edit(title(), () => key, value, version.revision)),
+      mayWrite && button("Edit", () => this.#edit(title(), () => key, version)),
       mayWrite && button("Delete", () => this.#delete(key, version.revision), "danger")),
       h("div", "tabs", ...formats.map(name => h("button", {
         type: "button", ariaPressed: `${name === format}`, onclick: () => change(name, "[aria-pressed=true]"),
@@ -78,9 +79,11 @@ export class KeyPanel {
         : [format === "Hex" ? toHex(value) : format === "JSON" ? visible(json ?? "", "\n") : readable(value, "\n\t")]));
   }
 
-  /** @param {HTMLElement} heading @param {() => string} key @param {string} value @param {string} revision */
-  #edit(heading, key, value, revision) {
+  /** @param {HTMLElement} heading @param {() => string} key @param {KeyVersion | undefined} version */
+  #edit(heading, key, version) {
     this.#isEditing = true;
+    const value = atob(version?.value ?? ""), expiry = new ExpiryField(version);
+    let revision = version?.revision ?? "0";
     // A text area changes line endings and hides control characters, so such values are edited as bytes.
     const text = toText(value), isText = text !== null && visible(text, "\n\t") === text;
     const editor = h("textarea", { ariaLabel: "Value", rows: 12, spellcheck: false, value: isText ? text : toHex(value) });
@@ -90,8 +93,10 @@ export class KeyPanel {
     const save = async () => {
       const binary = isText ? toBinary(editor.value) : fromHex(editor.value);
       if (binary === null) return warn("Enter pairs of hexadecimal digits.");
+      const { ttlMs } = expiry;
+      if (Number.isNaN(ttlMs)) return warn("Enter a time to live from 1 ms to 9,000,000,000 s.");
       const target = { keyspace: this.keyspace, key: btoa(key()) };
-      if (await call("write", { ...target, value: btoa(binary), revision })) {
+      if (await call("write", { ...target, value: btoa(binary), revision, ttlMs })) {
         this.#key = null;
         return this.select(key());
       }
@@ -107,7 +112,8 @@ export class KeyPanel {
       // The frame asks the user to sign in again, and the text stays in the editor.
       if (error instanceof ApiError && error.status === 401) this.view.load(() => Promise.reject(error));
     });
-    this.element.replaceChildren(heading, editor, problem, h("div", "toolbar", button("Save", trySave, "primary"),
+    this.element.replaceChildren(heading, editor, expiry.element, problem, h("div", "toolbar",
+      button("Save", trySave, "primary"),
       button("Cancel", () => (this.#showVersion(0, ""), this.view.load(() => this.open(this.#key ?? "")))),
       !isText && h("span", "muted", "The value is edited as hexadecimal bytes.")));
     editor.focus();

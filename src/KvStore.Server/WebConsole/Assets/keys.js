@@ -1,7 +1,9 @@
 // The key browser: one level of the tree on the left, and the selected key on the right.
+import { addressOf, addressOfKey, folderOf } from "./address.js";
 import { call, follow, pause } from "./api.js";
+import { prefixPath } from "./cells.js";
 import { button, card, confirmAction, h, note, show } from "./dom.js";
-import { count, readable, visible } from "./format.js";
+import { count, readable, toBinary, visible } from "./format.js";
 import { KeyPanel } from "./key-panel.js";
 
 const changesShown = 12;
@@ -15,8 +17,7 @@ export function keysPage(view) {
   const query = { keyspace, key: btoa(prefix) };
 
   /** @param {Record<string, string>} changes An empty value removes the parameter. */
-  const link = changes => `#/keys?${new URLSearchParams(
-    Object.entries({ ...Object.fromEntries(parameters), ...changes }).filter(([, value]) => value))}`;
+  const link = changes => addressOf("keys", { ...Object.fromEntries(parameters), ...changes });
   /** @param {string} folder */
   const folderLink = folder => link({ prefix: folder, from: "", key: "" });
 
@@ -46,10 +47,18 @@ export function keysPage(view) {
 
   /** @param {string} key @param {boolean} isFolder */
   function itemLink(key, isFolder) {
-    const name = readable(key.slice(prefix.length)) || "(the prefix itself)";
+    const name = readable(key.slice(folderOf(prefix).length)) || "(the prefix itself)";
     if (isFolder) return h("a", { href: folderLink(key), className: "folder" }, name);
     return h("a", { href: link({ key }), onclick: event => (event.preventDefault(), select(key)) }, name);
   }
+
+  /** Opens the key with this name, or else the keys that start with it. Bytes are typed as they are shown: \xff. */
+  const goTo = (/** @type {string} */ typed) => view.load(async () => {
+    const name = toBinary(typed).replace(/\\x([0-9a-f]{2})/gi, (_, digits) => String.fromCharCode(parseInt(digits, 16)));
+    const [first] = name === folderOf(name) ? [] : (await call("keys", { keyspace, key: btoa(name) })).items;
+    if (!view.signal.aborted)
+      location.hash = first && atob(first.key) === name ? addressOfKey(keyspace, name) : folderLink(name);
+  });
 
   const deletePrefix = () => view.load(async () => {
     const keys = await call("count", query);
@@ -97,15 +106,16 @@ export function keysPage(view) {
 
   const chooser = h("select", { ariaLabel: "Keyspace" },
     ...session.keyspaces.map(name => h("option", { value: name, selected: name === keyspace }, visible(name))));
-  chooser.onchange = () => location.hash = `#/keys?${new URLSearchParams({ keyspace: chooser.value })}`;
-  const folders = prefix.match(/[^/]*\/|[^/]+$/g) ?? [];
-  const path = h("nav", { className: "path", ariaLabel: "Prefix" }, h("a", { href: folderLink("") }, "All keys"),
-    ...folders.map((name, index) => h("a", { href: folderLink(folders.slice(0, index + 1).join("")) }, readable(name))));
+  chooser.onchange = () => location.hash = addressOf("keys", { keyspace: chooser.value });
+  const box = h("input", {
+    type: "search", placeholder: "Go to a key or prefix", ariaLabel: "Go to a key or prefix", spellcheck: false,
+  });
+  const search = h("form", { role: "search", onsubmit: event => (event.preventDefault(), goTo(box.value)) }, box);
 
   refresh();
   if (isLive) Promise.all([followPrefix(), refreshWhileStale()]);
   return h("div", "stack",
-    h("div", "toolbar", chooser, path,
+    h("div", "toolbar", chooser, prefixPath(prefix, folderLink), search,
       h("label", {}, h("input", {
         type: "checkbox", checked: isLive, onchange: () => location.hash = link({ live: isLive ? "" : "1" }),
       }), " Follow live"),

@@ -1,24 +1,35 @@
 // The frame of the console: sign-in, navigation, the theme, and the age of the data.
+import { parseAddress } from "./address.js";
 import { ApiError, call, messageOf, pause } from "./api.js";
 import { button, h, note, show } from "./dom.js";
+import { eventsPage } from "./events.js";
 import { duration } from "./format.js";
 import { keysPage } from "./keys.js";
 import { locksPage } from "./locks.js";
+import { nodePage } from "./node.js";
 import { overviewPage } from "./overview.js";
 import { rangesPage } from "./ranges.js";
+import { slowPage } from "./slow.js";
+import { topPage } from "./top.js";
 import { usersPage } from "./users.js";
 
-/** @type {{ path: string, title: string, open: (view: View) => Node, allowed: (session: Session) => boolean }[]} */
+/** @type {Page[]} */
 const pages = [
   { path: "overview", title: "Overview", open: overviewPage, allowed: session => session.maySeeCluster },
+  { path: "node", title: "Node", parent: "overview", open: nodePage, allowed: session => session.maySeeCluster },
+  { path: "top", title: "Top", open: topPage, allowed: session => session.maySeeCluster },
+  { path: "slow", title: "Slow calls", open: slowPage, allowed: session => session.maySeeCluster },
+  { path: "events", title: "Events", open: eventsPage, allowed: session => session.maySeeCluster },
   { path: "ranges", title: "Ranges", open: rangesPage, allowed: session => session.maySeeCluster },
   { path: "keys", title: "Keys", open: keysPage, allowed: () => true },
-  { path: "locks", title: "Locks and leases", open: locksPage, allowed: () => true },
-  { path: "users", title: "Users and roles", open: usersPage, allowed: session => session.maySeeUsers },
+  { path: "locks", title: "Locks", open: locksPage, allowed: () => true },
+  { path: "users", title: "Users", open: usersPage, allowed: session => session.maySeeUsers },
 ];
 
 const navigation = h("nav", { ariaLabel: "Pages" }), account = h("span", "toolbar"), age = h("span", "muted");
-const failure = h("div", { role: "alert" }), content = h("main");
+/** A failed call is shown until a call succeeds, and a script error until the next page is opened. */
+const failure = h("div", { role: "alert" }), scriptFailure = h("div", { role: "alert" });
+const content = h("main");
 let leaving = new AbortController();
 /** @type {number | null} */
 let loadedAt = null;
@@ -29,6 +40,7 @@ let signingIn = null;
 
 async function openPage() {
   leaving.abort();
+  show(scriptFailure);
   const { signal } = leaving = new AbortController();
   const open = async () => {
     const session = await call("session");
@@ -44,17 +56,19 @@ async function signOut() {
 
 /** @param {Session} session @param {AbortSignal} signal */
 function render(session, signal) {
-  const [path, query] = location.hash.slice(2).split("?");
+  const { path, parameters } = parseAddress(location.hash);
   const allowed = pages.filter(each => each.allowed(session));
   const page = allowed.find(each => each.path === path) ?? allowed[0];
   user = session.user;
   document.title = `${page?.title} · KvStore`;
-  show(navigation, ...allowed.map(each =>
-    h("a", { href: `#/${each.path}`, ariaCurrent: each === page ? "page" : null }, each.title)));
+  show(navigation, ...allowed.filter(each => !each.parent).map(each => h("a", {
+    href: `#/${each.path}`, ariaCurrent: each.path === (page?.parent ?? page?.path) ? "page" : null,
+  }, each.title)));
   show(account, h("span", "muted", `${session.user ? `${session.user} on node` : "Node"} ${session.node}`),
     session.maySignOut && button("Sign out", signOut));
-  content.replaceChildren(page?.open({
-    session, signal, parameters: new URLSearchParams(query), load: task => load(signal, task),
+  content.replaceChildren();
+  content.append(page?.open({
+    session, signal, parameters, load: task => load(signal, task),
     async poll(milliseconds, task) {
       for (let first = true; !signal.aborted; first = false) {
         if (first || !document.hidden) await load(signal, task);
@@ -72,7 +86,7 @@ async function load(signal, task) {
   } catch (error) {
     if (signal.aborted) return false;
     if (error instanceof ApiError && error.status === 401) signingIn ??= askToSignIn(error.message);
-    else show(failure, h("p", "banner critical", messageOf(error)));
+    else showError(error);
     return false;
   }
   if (signal.aborted) return true;
@@ -80,6 +94,12 @@ async function load(signal, task) {
   show(failure);
   showAge();
   return true;
+}
+
+/** @param {unknown} error */
+function showError(error) {
+  if (!(error instanceof ApiError)) console.error(error);
+  show(error instanceof ApiError ? failure : scriptFailure, h("p", "banner critical", messageOf(error)));
 }
 
 /** The form is a dialog, so that an expired session does not discard an open edit. @param {string} reason */
@@ -117,7 +137,10 @@ document.documentElement.dataset.theme =
   localStorage.getItem("theme") ?? (matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light");
 content.append(note("Loading…"));
 document.body.append(
-  h("header", {}, h("h1", {}, "KvStore"), navigation, age, account, button("Theme", switchTheme)), failure, content);
+  h("header", {}, h("h1", {}, "KvStore"), navigation, age, account, button("Theme", switchTheme)),
+  scriptFailure, failure, content);
+addEventListener("error", event => showError(event.error ?? event.message));
+addEventListener("unhandledrejection", event => showError(event.reason));
 addEventListener("hashchange", openPage);
 setInterval(showAge, 1000);
 await openPage();

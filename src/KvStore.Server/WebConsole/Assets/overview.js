@@ -1,4 +1,5 @@
 import { call } from "./api.js";
+import { chartCard, healthChip, nodeLink, problemsBanner, roleChip } from "./cells.js";
 import { card, h, note, show, table } from "./dom.js";
 import { count, duration, size, visible } from "./format.js";
 
@@ -17,21 +18,12 @@ export function overviewPage(view) {
 }
 
 /** @param {Overview} overview */
-function verdictOf({ problems: [first, ...others], nodes, groups }) {
-  if (!first)
+function verdictOf({ problems, nodes, groups }) {
+  if (problems.length === 0)
     return h("p", "banner good", h("strong", {}, "All is well."),
       ` ${nodes.length === 1 ? "The node is" : `All ${nodes.length} nodes are`} ready,`
       + ` and all ${groups.length} groups have a leader.`);
-  return h("div", `banner ${first.isCritical ? "critical" : "warning"}`, ...[first, ...others].map(problem =>
-    h("p", {}, h("strong", {}, visible(problem.text)), " ",
-      ...problem.remedy.split("`").map((part, index) => index % 2 ? h("code", {}, part) : part),
-      h("span", "muted", ` Runbook: ${problem.runbook}`))));
-}
-
-/** @param {Chart} chart */
-function chartCard({ title, summary, svg }) {
-  return card(title, h("p", "figure", summary),
-    h("img", { src: `data:image/svg+xml,${encodeURIComponent(svg)}`, alt: `${title} during the last 15 minutes` }));
+  return problemsBanner(problems);
 }
 
 /** @param {NodeInfo[]} nodes */
@@ -41,9 +33,7 @@ function nodesCard(nodes) {
     ["Location", "Node", "Status", "Address", "Release", ">Uptime", ">Leads", ">Memory", ">Free disk", ">Round trip"],
     sorted.map((node, index) => [
       index > 0 && locationOf(node) === locationOf(sorted[index - 1] ?? node) ? "" : visible(locationOf(node)) || "–",
-      h("span", `node node-${node.id % 6}`, `${node.id}`),
-      h("span", `chip ${{ ready: "good", down: "critical" }[node.health] ?? "warning"}`,
-        node.state === "active" ? node.health : `${node.health}, ${node.state}`),
+      nodeLink(node.id), healthChip(node),
       visible(node.address), node.version ?? "–", duration(node.uptimeMs), `${node.leaders} of ${node.replicas}`,
       memoryOf(node), size(node.diskFreeBytes), roundTripOf(node),
     ])));
@@ -79,8 +69,7 @@ function groupsCard(groups) {
   return card("Groups", table(["Group", "Replicas by node", ">Lag in entries", ">Keys"], groups.map(group => [
     `${group.id}`,
     h("span", "toolbar", ...group.replicas.map(({ node, role }) =>
-      h("span", `chip ${{ leader: "accent", follower: "", down: "critical" }[role] ?? "warning"}`,
-        role === "follower" ? `${node}` : `${node} ${role}`))),
+      roleChip(role, role === "follower" ? `${node}` : `${node} ${role}`))),
     count(group.leader === null ? null : Math.max(...group.replicas.map(replica => replica.lag ?? 0))),
     count(group.keys),
   ])));

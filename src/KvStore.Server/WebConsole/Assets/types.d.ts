@@ -3,12 +3,13 @@ type Base64 = string;
 
 interface Query {
   keyspace?: string; key?: Base64; from?: Base64; value?: Base64; revision?: string; name?: string; password?: string;
+  ttlMs?: number | null; node?: string; order?: TopOrder; kind?: string; minutes?: number;
 }
 interface Session {
   node: number; user: string | null; maySignOut: boolean; maySeeCluster: boolean; maySeeUsers: boolean;
   whyKeysAreHidden: string | null; whyReadOnly: string | null; keyspaces: string[];
 }
-interface Problem { isCritical: boolean; text: string; remedy: string; runbook: string }
+interface Problem { isCritical: boolean; text: string; remedy: string; runbook: string; node: number | null }
 interface NodeInfo {
   id: number; zone: string; address: string; health: string; state: string; version: string | null;
   uptimeMs: number | null; leaders: number; replicas: number; diskFreeBytes: number | null;
@@ -36,6 +37,27 @@ interface ListedLock {
 interface Role {
   name: string; admin: string[]; permissions: { keyspace: string; start: Base64; end: Base64; access: string }[];
 }
+interface MissingNode { node: number; detail: string }
+interface ReportedKey { keyspace: string; key: Base64 | null; isTruncated: boolean }
+type TopOrder = "Operations" | "Bytes" | "LockWait";
+interface Rates { operations: number; bytes: number; lockWaits: number; lockWaitMs: number }
+interface KeyRates { key: ReportedKey; rates: Rates }
+interface CallerRates { name: string; rates: Rates }
+interface Top {
+  total: Rates; keys: KeyRates[]; prefixes: KeyRates[]; users: CallerRates[]; clients: CallerRates[];
+  contendedKeys: KeyRates[]; largestPrefixes: { prefix: ReportedKey; keys: number; bytes: number }[];
+  sizesMissing: boolean; missing: MissingNode[];
+}
+interface SlowCall {
+  time: string; node: number; operation: string; batchSize: number; key: ReportedKey; user: string; client: string;
+  stagesMs: number[]; cause: string; error: string;
+}
+interface Slow {
+  calls: SlowCall[]; omitted: number; thresholdMs: number | null; missing: MissingNode[];
+  disks: { node: number; syncs: number; longestMs: number; last: string; isStalled: boolean }[];
+  heldLocks: { kind: string; id: string; key: ReportedKey; user: string | null; client: string | null; heldMs: number }[];
+}
+interface ClusterEvent { time: string; kind: string; node: number | null; group: number | null; message: string }
 
 interface Responses {
   "session": Session;
@@ -43,6 +65,10 @@ interface Responses {
   "sign-out": undefined;
   "overview": Overview;
   "charts": Chart[];
+  "top": Top;
+  "slow": Slow;
+  "events": { events: ClusterEvent[]; omitted: number; missing: MissingNode[] };
+  "inspect": { settings: { name: string; value: string }[]; log: { time: string; text: string }[] };
   "ranges": RangeInfo[];
   "keys": { items: { key: Base64; isFolder: boolean }[]; next: Base64 | null };
   "key": { versions: KeyVersion[] };
@@ -55,9 +81,19 @@ interface Responses {
 
 type Child = Node | string | null | undefined | false;
 
+interface Page {
+  path: string;
+  title: string;
+  /** A page with a parent has no entry of its own in the navigation. */
+  parent?: string;
+  open(view: View): Node;
+  allowed(session: Session): boolean;
+}
+
 /** What a page receives when it is opened. */
 interface View {
   session: Session;
+  /** The values are binary strings. */
   parameters: URLSearchParams;
   /** Aborted when the user leaves the page. */
   signal: AbortSignal;
