@@ -22,6 +22,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     ApplierServices services)
 {
     private const int CutStepGrowth = 8;
+    /// <summary>With fewer voters, a group has no quorum to replace one that has stopped.</summary>
+    private const int VotersToReplaceOne = 3;
 
     private readonly List<CommandResult> _results = [];
     /// <summary>The results of an entry that is not brief. They are sent before the next entry is applied.</summary>
@@ -89,7 +91,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         {
             Run(job);
         }
-        catch (RecordDamagedException damage)
+        catch (RecordDamagedException damage) when (!NeedsRestart(damage))
         {
             Stop(damage.Message);
         }
@@ -122,11 +124,18 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         {
             Apply(entries, _entryResponses);
         }
-        catch (RecordDamagedException damage)
+        catch (RecordDamagedException damage) when (!NeedsRestart(damage))
         {
             Stop(damage.Message);
         }
     }
+
+    /// <summary>
+    /// Whether the whole node must fail instead of this replica. The WAL discards the entries of a stopped replica, so
+    /// a later restart could no longer repair a replica that its group depends on.
+    /// </summary>
+    private bool NeedsRestart(RecordDamagedException damage) => damage.IsRepairedByReopening
+        && _machine.Configuration is { Voters.Count: < VotersToReplaceOne } group && group.IsVoter(Replica.Id);
 
     private void Return()
     {

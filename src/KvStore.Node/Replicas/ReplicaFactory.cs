@@ -35,9 +35,21 @@ internal sealed class ReplicaFactory(
             AddCorrupt(recovered.Group, recovered.Id, corruption);
             return;
         }
-        var machine = new GroupStateMachine(recovered.Group, recovered.Store!, recovered.State!);
-        Run(recovered.Group, new ReplicaId(recovered.State!.ReplicaId), recovered.Store!, machine,
-            Recovery.Start(recovered, machine.Configuration));
+        var (group, store, state) = (recovered.Group, recovered.Store!, recovered.State!);
+        GroupStateMachine machine;
+        try
+        {
+            machine = new GroupStateMachine(group, store, state);
+        }
+        catch (RecordDamagedException damage) when (damage.IsRepairedByReopening)
+        {
+            // The search for keys with a lease or a TTL is the first to read the index pages.
+            store.Dispose();
+            store = GroupStore.Open(
+                services.FileSystem, directory.Group(group), services.RecordStoresOf(group), logger);
+            machine = new GroupStateMachine(group, store, state);
+        }
+        Run(group, new ReplicaId(state.ReplicaId), store, machine, Recovery.Start(recovered, machine.Configuration));
         if (machine.Map is { } map) registry.Publish(map);
     }
 

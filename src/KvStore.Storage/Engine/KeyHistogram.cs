@@ -9,6 +9,9 @@ public static class KeyHistogram
     /// <summary>The most index leaves that one histogram reads, and about the number of its buckets.</summary>
     private const int Samples = 256;
 
+    /// <summary>With more partitions, their sizes are exact enough, and samples would wait for the disk.</summary>
+    private const int SampledPartitionsMax = 16;
+
     /// <summary>The most keys in memory that one histogram reads. It also reads as many pages as leaves.</summary>
     public const int KeysReadMax = Samples * Leaf.Capacity;
 
@@ -43,12 +46,9 @@ public static class KeyHistogram
     private static List<KeyBucket> WithPagedKeys(RangeIndex index, List<KeyBucket> resident, long bucketBytes)
     {
         var (points, gathered) = (resident.ConvertAll(bucket => bucket with { Last = bucket.First }), 0.0);
-        PageSampler.Visit(index, default, Samples, (key, bytes, weight) =>
-        {
-            if ((gathered += weight * bytes) < bucketBytes) return;
-            points.Add(new KeyBucket(key.ToArray(), key.ToArray(), (long)gathered));
-            gathered = 0;
-        });
+        if (index.MayReadDisk && index.Paged is { Partitions.Length: > SampledPartitionsMax } paged)
+            PageSampler.VisitBounds(paged, Gather);
+        else PageSampler.Visit(index, default, Samples, (key, bytes, weight) => Gather(key, weight * bytes));
         points.Sort((one, other) => one.First.AsSpan().SequenceCompareTo(other.First));
         var buckets = new List<KeyBucket>();
         foreach (var point in points)
@@ -57,5 +57,12 @@ public static class KeyHistogram
             else buckets[^1] = point with { Bytes = buckets[^1].Bytes + point.Bytes };
         }
         return buckets;
+
+        void Gather(ReadOnlySpan<byte> key, double bytes)
+        {
+            if ((gathered += bytes) < bucketBytes || key.IsEmpty) return;
+            points.Add(new KeyBucket(key.ToArray(), key.ToArray(), (long)gathered));
+            gathered = 0;
+        }
     }
 }

@@ -279,7 +279,11 @@ public sealed class RangeStore : RangeReader
     }
 
     /// <summary>Frees the memory of some keys that a split has given away. No reader notices it.</summary>
-    public void FreeHiddenKeys(int keysMax) => _index.Resident.FreeHiddenKeys(keysMax);
+    public void FreeHiddenKeys(int keysMax)
+    {
+        _index.Resident.FreeHiddenKeys(keysMax);
+        QueueSweep();
+    }
 
     /// <summary>
     /// Whether a stored record is newer than what was dropped (<see cref="RangeReader.DroppedThrough"/>, read before

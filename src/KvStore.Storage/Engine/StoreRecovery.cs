@@ -6,8 +6,8 @@ namespace KvStore.Storage.Engine;
 
 /// <summary>
 /// Builds the indexes of a checkpoint's ranges at a start. It loads their saved pages and adds the later records. If
-/// that fails in any way, it rebuilds the pages from all records, and if they cannot be written, it keeps every key in
-/// memory.
+/// that fails in any way, it rebuilds the pages from all records. Keys whose pages can be neither loaded nor written
+/// stay in memory.
 /// </summary>
 internal sealed class StoreRecovery(string directory, IRecordStore records, IndexSpace space,
     IReadOnlyList<StoredRange> stored, ILogger logger)
@@ -25,34 +25,54 @@ internal sealed class StoreRecovery(string directory, IRecordStore records, Inde
         var saved = PageCatalog.Decode(space.Budget.PageBytes, catalog);
         space.Open(saved ?? []);
         if (saved is null) StoreLog.RebuildingPages(logger, directory, "their catalog has an unknown format");
-        else if (saved.Count > 0 && TryLoad(saved) is { } loaded) return loaded;
-        try
+        else if (saved.Count > 0 && TryLoadOrReplace(saved) is { } indexes) return indexes;
+        return TryBuildPaged([], kept: []) ?? Build([], Overflow.InMemory);
+    }
+
+    /// <summary>Returns null, and has deleted the saved pages, if they cannot be used.</summary>
+    private List<RangeIndex>? TryLoadOrReplace(List<SavedPages> saved)
+    {
+        if (!records.HasRebuiltIndex)
         {
-            return Build([], Overflow.ToPages);
+            var loaded = TryLoad(saved);
+            if (loaded is null || !records.HasRebuiltIndex) return loaded;
+            space.Clear(saved);
         }
-        catch (PagesNotWrittenException)
-        {
-            space.Clear();
-            return Build([], Overflow.InMemory);
-        }
+        // Only a complete rebuild proves that a log page which was indexed again has lost no record. But a full disk
+        // also leaves pages unindexed, and then the saved pages are all that keeps the keys out of memory.
+        StoreLog.RebuildingPages(logger, directory, "a part of the stored index had to be rebuilt");
+        if (TryBuildPaged([], kept: saved) is not { } rebuilt) return TryLoad(saved);
+        space.Delete(saved);
+        return rebuilt;
     }
 
     private List<RangeIndex>? TryLoad(List<SavedPages> saved)
     {
-        // Only a complete rebuild proves that a log page which was indexed again has lost no record.
-        string reason = "a part of the stored index had to be rebuilt";
         try
         {
-            var indexes = records.HasRebuiltIndex ? null : Build(saved, Overflow.ToPages);
-            if (!records.HasRebuiltIndex) return indexes;
+            return TryBuildPaged(saved, kept: saved) ?? Build(saved, Overflow.InMemory);
         }
         catch (IOException failure)
         {
-            reason = failure is StoreDamagedException ? "they do not match the records" : failure.Message;
+            StoreLog.RebuildingPages(logger, directory,
+                failure is StoreDamagedException ? "they do not match the records" : failure.Message);
+            space.Clear([]);
+            return null;
         }
-        StoreLog.RebuildingPages(logger, directory, reason);
-        space.Clear();
-        return null;
+    }
+
+    /// <summary>Returns null if new pages cannot be written. Only the kept files then remain.</summary>
+    private List<RangeIndex>? TryBuildPaged(List<SavedPages> saved, List<SavedPages> kept)
+    {
+        try
+        {
+            return Build(saved, Overflow.ToPages);
+        }
+        catch (PagesNotWrittenException)
+        {
+            space.Clear(kept);
+            return null;
+        }
     }
 
     private List<RangeIndex> Build(List<SavedPages> saved, Overflow overflow)

@@ -179,6 +179,72 @@ public sealed class PagedIndexTests
         AssertAllThere(range, Keys);
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public void A_start_that_indexes_the_log_again_replaces_the_pages_only_if_the_disk_has_room(bool isFull)
+    {
+        using var twins = new StoreTwins("faster", 128 << 10, TinyIndexBudget.Create(partitionPages: 16));
+        Prepare(twins);
+        var saved = PagesOf(twins);
+        twins.FileSystem.DeleteFile($"{twins.Directory}/store-1/index.0");
+        if (isFull) twins.FillDisk(freeBytes: 2000);
+
+        using var store = twins.Open();
+
+        Assert.Equal((isFull, 0), (PagesOf(twins) == saved, store.Ranges.Single().Index.Tables.Entries.Count));
+        AssertAllThere(store.Ranges.Single(), Keys);
+    }
+
+    [Fact]
+    public void Ranges_that_are_busy_in_turn_give_their_memory_back()
+    {
+        var budget = new IndexBudget(2 << 20);
+        using var twins = new StoreTwins("memory", index: budget);
+        using var store = twins.Open();
+        for (var stay = 1UL; stay <= 8; stay++)
+        {
+            var range = store.CreateRange(new Stay(stay));
+            // Every other range has too few keys for an ordinary sweep.
+            for (var write = 0; write < 2 * Keys; write++) Put(range, stay % 2 == 0 ? write % 10 : write);
+            Settle(store, range);
+        }
+
+        Assert.InRange(budget.UsedBytes, 0, budget.LimitBytes / 2);
+        AssertAllThere(store.Ranges.First(), 2 * Keys);
+        Assert.Equal(4 * (2 * Keys + 10), store.Ranges.Sum(range => range.Keys));
+    }
+
+    [Fact]
+    public void A_cursor_continues_after_its_range_has_given_its_memory_back()
+    {
+        using var twins = Tiny("memory");
+        using var store = twins.Open();
+        var range = store.CreateRange(new Stay(1));
+        for (var key = 0; key < 100; key++) Put(range, key);
+        using var cursor = range.ReadWrites(range.Revision);
+        var tables = range.Index.Tables;
+        Settle(store, range);
+        Assert.NotSame(tables, range.Index.Tables);
+
+        Put(range, 7);
+
+        cursor.ReadPage(range.Revision);
+        Assert.Equal((1, range.Revision), (cursor.Count, cursor.Revision(0)));
+        Assert.True(cursor.TryReadPrevious(0, out var previous) && previous.Modified.Value == 8);
+    }
+
+    [Fact]
+    public void The_histogram_of_a_large_range_reads_no_page()
+    {
+        var budget = TinyIndexBudget.Create(partitionPages: 16);
+        using var twins = new StoreTwins("memory", index: budget);
+        Prepare(twins);
+        using var store = twins.Open();
+        var (range, uncached) = (store.Ranges.Single(), budget.UncachedBytes);
+
+        Assert.InRange(KeyHistogram.Of(range).Sum(bucket => bucket.Bytes), 0.95 * range.Bytes, 1.05 * range.Bytes);
+        Assert.Equal(uncached, budget.UncachedBytes);
+    }
+
     [Fact]
     public void Deleted_keys_and_dropped_ranges_give_their_disk_space_back()
     {

@@ -34,7 +34,7 @@ internal sealed class IndexSpace(IFileSystem fileSystem, string directory, Index
     {
         budget.Add(this);
         _nextFile = saved.Count == 0 ? 0 : saved.Max(range => range.File) + 1;
-        DeleteFilesExcept([.. saved.Select(range => PageFile.NameOf(range.File))]);
+        DeleteFilesExcept(saved);
     }
 
     public IndexTables NewTables()
@@ -80,16 +80,27 @@ internal sealed class IndexSpace(IFileSystem fileSystem, string directory, Index
             paged.Close();
             lock (_abandoned) _abandoned.Add(paged.File);
         }
-        _tables.Remove(index.Tables);
-        budget.Remove(index.Tables);
+        Release(index.Tables);
     }
 
-    /// <summary>Frees all indexes and deletes their files, so that a start can build them again.</summary>
-    public void Clear()
+    public void Release(IndexTables tables)
+    {
+        _tables.Remove(tables);
+        budget.Remove(tables);
+    }
+
+    /// <summary>Frees all indexes and deletes the other files, so that a start can build them again.</summary>
+    public void Clear(IEnumerable<SavedPages> kept)
     {
         CloseAll();
-        DeleteFilesExcept([]);
+        DeleteFilesExcept(kept);
         HasRebuiltPages = false;
+    }
+
+    /// <summary>Deletes the files of saved pages that a start has not loaded.</summary>
+    public void Delete(IEnumerable<SavedPages> replaced)
+    {
+        foreach (var pages in replaced) FileOf(pages.File).Discard();
     }
 
     /// <summary>Lists the current runs for a checkpoint.</summary>
@@ -154,8 +165,9 @@ internal sealed class IndexSpace(IFileSystem fileSystem, string directory, Index
         }
     }
 
-    private void DeleteFilesExcept(HashSet<string> kept)
+    private void DeleteFilesExcept(IEnumerable<SavedPages> saved)
     {
+        var kept = saved.Select(range => PageFile.NameOf(range.File)).ToHashSet();
         foreach (string name in fileSystem.List(directory))
             if (name.StartsWith(PageFile.NamePrefix, StringComparison.Ordinal) && !kept.Contains(name))
                 fileSystem.DeleteFile($"{directory}/{name}");

@@ -1,7 +1,7 @@
 namespace KvStore.Storage.Engine.Index;
 
 /// <summary>A reader's place in the journal.</summary>
-internal readonly record struct JournalPlace(Journal.Chunk Chunk, int At)
+internal readonly record struct JournalPlace(Journal Journal, Journal.Chunk Chunk, int At)
 {
     /// <summary>One attempt of <see cref="KeyIndex.ReadJournal"/>. Returns the place at which to continue.</summary>
     /// <param name="bounds">If not null, writes to other keys are left out.</param>
@@ -23,13 +23,13 @@ internal readonly record struct JournalPlace(Journal.Chunk Chunk, int At)
             {
                 int slot = chunk.Slots[at];
                 ulong modified = tables.Versions[slot].Modified;
-                if (modified > through) return new JournalPlace(chunk, at);
+                if (modified > through) return new JournalPlace(Journal, chunk, at);
                 if (modified <= after || tables.Versions[slot].Owner is not (not 0 and var owner)) continue;
                 var key = tables.KeyOf(owner);
                 if (bounds is null || bounds.Value.Contains(key)) page.Add(tables.Versions[slot], key);
             }
             if (page.IsFull || count < Journal.Chunk.Capacity || chunk.Next is not { } next)
-                return new JournalPlace(chunk, at);
+                return new JournalPlace(Journal, chunk, at);
             (chunk, at) = (next, next.Popped);
         }
     }

@@ -50,6 +50,19 @@ internal sealed class KeyIndex
 
     public IndexTables Tables => _tables;
 
+    /// <summary>Returns the successor of this empty index, which takes over the counts of the paged keys.</summary>
+    public KeyIndex ContinueIn(IndexTables tables)
+    {
+        Invariant.That(_tables.Entries.Count == 0 && _tables.Journal.Count == 0, "only an empty index is replaced");
+        tables.CountPaged(_tables.LiveKeys, _tables.LiveBytes);
+        tables.RecordBytes = _tables.RecordBytes;
+        return new KeyIndex(tables)
+        {
+            DroppedThrough = DroppedThrough, KeepsTombstones = KeepsTombstones, _lastPopped = _lastPopped,
+            _bounds = _bounds,
+        };
+    }
+
     /// <summary>
     /// Hides the keys outside the bounds, which must lie within the present ones. This takes one pass over those keys.
     /// </summary>
@@ -407,6 +420,8 @@ internal sealed class KeyIndex
     /// <returns>Whether the page is full, so that there may be more.</returns>
     public bool ReadJournal(ref JournalPlace place, Revision after, Revision through, IndexPage page)
     {
+        // The journal of a replaced index was dropped completely, so each of its places lies before this one.
+        if (place.Journal != _tables.Journal) place = JournalStart;
         while (true)
         {
             int reuses = Volatile.Read(ref _reuses);
@@ -418,7 +433,7 @@ internal sealed class KeyIndex
         }
     }
 
-    public JournalPlace JournalStart => new(_tables.Journal.First, 0);
+    public JournalPlace JournalStart => new(_tables.Journal, _tables.Journal.First, 0);
 
     private void AddVisible(int entry, Revision at, IndexPage page)
     {

@@ -23,19 +23,23 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     /// </summary>
     private const int SettledShare = 10;
     private const int WritesPerRebalance = 4096;
+    /// <summary>More than empty tables take, however small the budget is.</summary>
+    private const long OversizedBytesMin = 4 << 10;
 
+    /// <summary>Replaced only while it is empty, and never written afterwards.</summary>
+    private volatile KeyIndex _resident = resident;
     private KeyBounds _bounds = bounds;
     /// <summary>Null until the first sweep, so small ranges pay nothing for paging.</summary>
     private volatile PagedKeys? _paged = loaded;
     private IndexSweep? _sweep;
     private long _writes, _writesAtStep;
 
-    public KeyIndex Resident => resident;
+    public KeyIndex Resident => _resident;
     public PagedKeys? Paged => _paged;
     public IndexBudget Budget { get; } = space.Budget;
 
     /// <summary>The counts of the whole range are kept here, including those of its paged keys.</summary>
-    public IndexTables Tables { get; } = resident.Tables;
+    public IndexTables Tables { get; private set; } = resident.Tables;
 
     /// <summary>Whether a lookup could have to wait for the disk.</summary>
     public bool MayReadDisk => _paged is not null && Budget.HasPagesOnDisk;
@@ -44,17 +48,27 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
 
     /// <summary>Whether <see cref="Sweep"/> has work to do.</summary>
     public bool IsSweepDue => _sweep is not null
-        || (Tables.SettledBytes >= Math.Max(Budget.SettledBytesMax, Tables.EntryBytes / SettledShare)
-            && resident.DroppedThrough > (_paged?.Settled ?? Revision.Zero));
+        || (Tables.Entries.Count == 0 ? IsIdleAndOversized
+            : (Tables.SettledBytes >= Math.Max(Budget.SettledBytesMax, Tables.EntryBytes / SettledShare)
+                || IsIdleAndOversized) && _resident.DroppedThrough > (_paged?.Settled ?? Revision.Zero));
+
+    /// <summary>Tables never shrink, so they are emptied and replaced once all of their keys can leave.</summary>
+    private bool IsIdleAndOversized => Tables.Journal.Count == 0 && Tables.SettledBytes == Tables.EntryBytes
+        && Tables.ResidentBytes > Math.Max(2 * Budget.SettledBytesMax, OversizedBytesMin);
 
     /// <summary>Takes the next step of a sweep that is due.</summary>
     /// <returns>Whether another step should follow. False also if the pages cannot be written at the moment.</returns>
     public bool Sweep()
     {
+        if (_sweep is null && Tables.Entries.Count == 0)
+        {
+            if (IsIdleAndOversized) ReplaceTables();
+            return false;
+        }
         if (_sweep is null)
         {
-            resident.KeepsTombstones = true;
-            (_sweep, _writesAtStep) = (new IndexSweep(resident, _paged ??= space.NewPages(_bounds)), _writes);
+            _resident.KeepsTombstones = true;
+            (_sweep, _writesAtStep) = (new IndexSweep(_resident, _paged ??= space.NewPages(_bounds)), _writes);
         }
         bool canWrite = _sweep.TryContinue(2 * SettledShare * (_writes - _writesAtStep));
         _writesAtStep = _writes;
@@ -63,10 +77,18 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
         return canWrite && IsSweepDue;
     }
 
+    private void ReplaceTables()
+    {
+        var old = Tables;
+        _resident = _resident.ContinueIn(space.NewTables());
+        Tables = _resident.Tables;
+        space.Release(old);
+    }
+
     /// <inheritdoc cref="KeyIndex.Drop"/>
     public Revision Drop(Revision through, long writesMax = long.MaxValue)
     {
-        var dropped = resident.Drop(through, writesMax);
+        var dropped = _resident.Drop(through, writesMax);
         Budget.Rebalance();
         return dropped;
     }
@@ -74,7 +96,7 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     /// <inheritdoc cref="KeyIndex.Clip"/>
     public void Clip(KeyBounds kept)
     {
-        resident.Clip(_bounds = kept);
+        _resident.Clip(_bounds = kept);
         _paged?.Clip(kept, Tables);
     }
 
@@ -90,7 +112,7 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     /// <inheritdoc cref="KeyIndex.TryGetNewest"/>
     public bool TryGetNewest(in KeyPlace place, out VersionSlot version)
     {
-        if (place.Partition is null) return resident.TryGetNewest(place, out version);
+        if (place.Partition is null) return _resident.TryGetNewest(place, out version);
         version = place.Paged;
         return true;
     }
@@ -98,8 +120,8 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     /// <inheritdoc cref="KeyIndex.Add"/>
     public void Add(ReadOnlySpan<byte> key, in KeyPlace place, in VersionSlot version)
     {
-        if (place.Partition is not { } partition) resident.Add(key, place, version);
-        else resident.Add(key, new KeyPlace(place.Hash, Load(key, place.Hash, place.Paged, partition)), version);
+        if (place.Partition is not { } partition) _resident.Add(key, place, version);
+        else _resident.Add(key, new KeyPlace(place.Hash, Load(key, place.Hash, place.Paged, partition)), version);
         if (++_writes % WritesPerRebalance == 0) Budget.Rebalance();
     }
 
@@ -139,7 +161,7 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     public bool TryFind(ReadOnlySpan<byte> key, Revision at, out VersionSlot version)
     {
         ulong hash = KeyHash.Of(key);
-        var presence = resident.Find(key, hash, at, out version);
+        var presence = _resident.Find(key, hash, at, out version);
         if (presence != KeyPresence.NoEntry || _paged is not { } paged) return presence == KeyPresence.Found;
         return paged.Find(key, hash, DiskAccess.Wait, out version, out _) == PagedLookup.Found
             && version.Modified <= at.Value;
@@ -149,7 +171,7 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     /// <param name="dropped">How far the index was dropped.</param>
     public bool Contains(ReadOnlySpan<byte> key, Revision revision, uint sub, int lineage, Revision dropped)
     {
-        var presence = resident.FindRecord(key, revision, sub, lineage, dropped);
+        var presence = _resident.FindRecord(key, revision, sub, lineage, dropped);
         if (presence != KeyPresence.NoEntry || _paged is not { } paged) return presence == KeyPresence.Found;
         return paged.Find(key, KeyHash.Of(key), DiskAccess.Wait, out var version, out _) == PagedLookup.Found
             && (version.Modified, version.Sub, version.Lineage) == (revision.Value, sub, lineage);
@@ -178,7 +200,7 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     {
         if (!MayReadDisk || !Budget.ReadsInBackground) return null;
         ulong hash = KeyHash.Of(key.Span);
-        return resident.Find(key.Span, hash, Newest, out _) == KeyPresence.NoEntry
+        return _resident.Find(key.Span, hash, Newest, out _) == KeyPresence.NoEntry
             && _paged!.Find(key.Span, hash, DiskAccess.CachedOnly, out _, out _) == PagedLookup.Unread
                 ? FindOnDiskThread(_paged, key, hash) : null;
     }
@@ -187,10 +209,12 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     public byte[]? ReadAscending(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end, Revision at, IndexPage page)
     {
         // The first sweep may begin during the read, so the pages are looked for again after it.
-        byte[]? next = _paged is null ? resident.ReadAscending(from, end, at, page) : null;
+        byte[]? next = _paged is null ? _resident.ReadAscending(from, end, at, page) : null;
         if (_paged is not { } paged) return next;
         var scan = Scratch<MergedScan>.Take();
-        next = scan.ReadAscending(resident, paged, from, end, at, page);
+        // Keys that leave the pages for new tables are missing from the replaced ones, so the read is then repeated.
+        for (KeyIndex? used = null; used != _resident;)
+            next = scan.ReadAscending(used = _resident, paged, from, end, at, page);
         Scratch<MergedScan>.Return(scan);
         return next;
     }
@@ -198,10 +222,11 @@ internal sealed class RangeIndex(IndexSpace space, KeyBounds bounds, KeyIndex re
     /// <inheritdoc cref="KeyIndex.ReadDescending"/>
     public byte[]? ReadDescending(ReadOnlySpan<byte> start, byte[]? before, Revision at, IndexPage page)
     {
-        byte[]? next = _paged is null ? resident.ReadDescending(start, before, at, page) : null;
+        byte[]? next = _paged is null ? _resident.ReadDescending(start, before, at, page) : null;
         if (_paged is not { } paged) return next;
         var scan = Scratch<MergedScan>.Take();
-        next = scan.ReadDescending(resident, paged, start, before, at, page);
+        for (KeyIndex? used = null; used != _resident;)
+            next = scan.ReadDescending(used = _resident, paged, start, before, at, page);
         Scratch<MergedScan>.Return(scan);
         return next;
     }

@@ -110,6 +110,7 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
     public bool TryRead(Run run, int firstPage, Span<byte> pages, DiskAccess access)
     {
         string? problem;
+        IOException? cause = null;
         try
         {
             long offset = OffsetOf(run, firstPage);
@@ -123,14 +124,14 @@ internal sealed class PageFile(IFileSystem fileSystem, string directory, long nu
         }
         catch (IOException failure)
         {
-            problem = failure.Message;
+            (problem, cause) = (failure.Message, failure);
         }
         // Another run may have taken the space of a released one during the read.
         if (run.IsReleased) return false;
         if (problem is null) return true;
         Discard();
         throw new RecordDamagedException($"{Path}: {problem}; no data is lost, and restarting the node rebuilds the "
-            + "index from the records") { IsConfined = true };
+            + "index from the records", cause) { IsConfined = true, IsRepairedByReopening = true };
     }
 
     public long OffsetOf(Run run, int page) => (long)(run.Location.First + page) * PageBytes;

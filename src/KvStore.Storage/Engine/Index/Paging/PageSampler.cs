@@ -30,6 +30,26 @@ internal static class PageSampler
         }
     }
 
+    /// <summary>
+    /// Visits the lower bound of each page, in no particular order, with an equal share of its partition's bytes. It
+    /// reads no page. A bound need not be an existing key.
+    /// </summary>
+    public static void VisitBounds(PagedKeys paged, Action<ReadOnlySpan<byte>, double> visit)
+    {
+        var range = paged.Bounds;
+        foreach (var partition in paged.Partitions)
+        {
+            if (partition is not { Keys: > 0, Runs: { } runs }) continue;
+            var keys = new KeyBounds(partition.Low, default).Within(range);
+            if (keys.IsEmpty) continue;
+            double bytes = (double)partition.Bytes
+                / runs.Sum(run => run.PageBelow(keys.End.Span) - run.PageAt(keys.Start.Span) + 1);
+            foreach (var run in runs)
+                for (int page = run.PageAt(keys.Start.Span), last = run.PageBelow(keys.End.Span); page <= last; page++)
+                    visit(keys.ClipStart(run.LowOf(page)), bytes);
+        }
+    }
+
     private static bool IsOnlyPaged(RangeIndex index, ReadOnlySpan<byte> key) =>
         index.Resident.Find(key, KeyHash.Of(key), RangeIndex.Newest, out _) == KeyPresence.NoEntry;
 
