@@ -10,6 +10,9 @@ internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? optio
 {
     private static readonly KvScanOptions NextKeys = new() { Content = KvScanContent.KeysOnly, Limit = 256 };
 
+    /// <summary>A node deletes this many keys even without free memory.</summary>
+    private const int PieceKeysMin = 100;
+
     /// <summary>The keys in one piece. A transaction may look at twenty times as many.</summary>
     public int PieceKeys { get; init; } = 50_000;
 
@@ -68,18 +71,28 @@ internal sealed class IntervalDeletion(IKvOperations keys, KvWriteOptions? optio
         (keys is KvClient client ? client.Keyspace(client.Options.DefaultKeyspace) : keys as KvKeyspace)
             ?.IsDivisible(range) == true;
 
-    /// <summary>Deletes an interval in key order, with one transaction for each piece.</summary>
+    /// <summary>Deletes an interval in key order, in pieces that shrink if a node lacks memory for them.</summary>
     public async Task<long> DeleteInPiecesAsync(KvRange range, CancellationToken cancellationToken)
     {
-        var (scan, deleted) = (NextKeys with { Limit = PieceKeys + 1 }, 0L);
+        var (pieceKeys, deleted) = (PieceKeys, 0L);
         while (true)
         {
+            var scan = NextKeys with { Limit = pieceKeys + 1 };
             var (count, next) = (0, default(KvBytes));
             await foreach (var entry in keys.ScanAsync(range, scan, cancellationToken).ConfigureAwait(false))
                 (count, next) = (count + 1, entry.Key);
-            var isLast = count <= PieceKeys;
-            deleted += await DeleteAtomicallyAsync(isLast ? range : range with { End = next }, cancellationToken)
-                .ConfigureAwait(false);
+            var isLast = count <= pieceKeys;
+            try
+            {
+                deleted += await DeleteAtomicallyAsync(isLast ? range : range with { End = next }, cancellationToken)
+                    .ConfigureAwait(false);
+            }
+            catch (KvException e) when (e is { Reason: KvErrorReason.MemoryFull, OutcomeUnknown: false }
+                && count > PieceKeysMin)
+            {
+                pieceKeys = count / 4;
+                continue;
+            }
             if (isLast) return deleted;
             range = range with { Start = next };
         }

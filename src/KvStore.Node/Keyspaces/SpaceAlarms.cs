@@ -16,8 +16,8 @@ internal sealed class SpaceAlarms(KvNode node)
         IsAnyDiskFull(group) || Find(group) is { GroupMemoryLevel: >= MemoryLevel.NearlyFull };
 
     /// <inheritdoc cref="LargeDeletions.AreLimited"/>
-    public bool LimitsDeletions(RangeDescriptor range) => Find(range.Group) is { } replica
-        && replica.Machine?.Owned.Find(range.Id) is { } owned && LargeDeletions.AreLimited(replica, owned);
+    public bool LimitsDeletions(RangeDescriptor range) =>
+        Find(range.Group) is { } replica && LargeDeletions.AreLimited(replica);
 
     /// <summary>Whether the quota refuses a recent write, or the group's leases use 99 % of their limit.</summary>
     public bool IsAtLimit(RangeDescriptor range) => Find(range.Group)?.Machine is { } machine

@@ -19,7 +19,7 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
     /// <summary>A follower that lacks more committed entries than this is catching up.</summary>
     private const ulong LagEntriesMax = 64;
 
-    /// <summary>The members that are short of memory, with the time of their last report.</summary>
+    /// <summary>The members that report a shortage or a limit, with the time of their last report.</summary>
     private readonly Dictionary<ReplicaId, (MemoryLevel Level, int DeletableKeys, MonotonicTime At)> _short = [];
 
     public void Observe(RaftMessage decoded, GroupMessage message, MonotonicTime now)

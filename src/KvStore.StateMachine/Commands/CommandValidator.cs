@@ -25,7 +25,7 @@ public static class CommandValidator
     private enum Features
     {
         None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4, SelectedGet = 8, Value = 16, Increment = 32,
-        Turn = 64,
+        Turn = 64, IntervalDelete = 128,
     }
 
     /// <returns>Null when all is well.</returns>
@@ -66,6 +66,7 @@ public static class CommandValidator
             UsesCrossRangeFeatures = (features & (Features.AcrossRanges | Features.UnchangedSince)) != 0,
             UsesSelectedGets = (features & Features.SelectedGet) != 0, StoresValues = (features & Features.Value) != 0,
             UsesIncrementingPuts = (features & Features.Increment) != 0, UsesTurn = (features & Features.Turn) != 0,
+            DeletesIntervals = (features & Features.IntervalDelete) != 0,
         };
         return null;
     }
@@ -125,6 +126,7 @@ public static class CommandValidator
         foreach (var operation in transaction.Success.Concat(transaction.Failure))
         {
             if (operation.Get is { } get && SelectedGet.Is(get)) features |= Features.SelectedGet;
+            if (operation.Delete is { HasEnd: true }) features |= Features.IntervalDelete;
             if (operation.Put is not null) features |= Features.Value;
             if (operation.Put is { TtlMs: not 0 } or { KeepTtl: true }) features |= Features.Ttl;
             if (operation.Put is { HasIncrement: true }) features |= Features.Increment;

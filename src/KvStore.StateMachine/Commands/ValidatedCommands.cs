@@ -28,6 +28,8 @@ public readonly record struct ValidatedCommands
     public bool OnlyStore { get; internal init; }
     /// <summary>Whether any command may store a value. The others only read and delete.</summary>
     public bool StoresValues { get; internal init; }
+    /// <summary>Whether any transaction may delete an interval.</summary>
+    public bool DeletesIntervals { get; internal init; }
     /// <summary>Some put says which version its key has afterwards.</summary>
     public bool GivesVersions { get; internal init; }
     /// <summary>Whether any write sets or keeps a TTL.</summary>

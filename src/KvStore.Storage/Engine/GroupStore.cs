@@ -215,8 +215,9 @@ public sealed class GroupStore : IDisposable
         // A single file of the log has too few records to be worth a pass over the index.
         var collects = tombstones == Tombstones.Drop
             && owners.Sum(owner => owner.Range.Keys) * RecordIdSet.BytesPerIdMax <= memoryBytes;
+        using var reserved = new ReservedMemory(_space.Budget);
         var collected = Array.ConvertAll(owners, owner => collects && owner.Range.Index.MayReadDisk
-            ? new Lazy<RecordIdSet>(() => owner.Range.Index.CollectRecords(owner.Dropped)) : null);
+            ? new Lazy<RecordIdSet>(() => Collect(owner.Range, owner.Dropped)) : null);
         var before = _records.LogBytes;
         var hasCopied = false;
         try
@@ -233,6 +234,12 @@ public sealed class GroupStore : IDisposable
         finally
         {
             if (hasCopied) _marks.Clear();
+        }
+
+        RecordIdSet Collect(RangeStore range, Revision dropped)
+        {
+            reserved.Add(range.Keys * RecordIdSet.BytesPerIdMax);
+            return range.Index.CollectRecords(dropped);
         }
 
         bool IsLive(in RecordId id, ReadOnlySpan<byte> record)

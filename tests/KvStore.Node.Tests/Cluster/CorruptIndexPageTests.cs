@@ -13,7 +13,11 @@ public sealed class CorruptIndexPageTests : IDisposable
 
     private readonly VirtualCluster _cluster = new(seed: 1, nodes: 1)
     {
-        PagesIndex = true, Configure = options => options with { ReplicasPerGroup = 1, CheckpointLogBytes = 1000 },
+        PagesIndex = true,
+        Configure = options => options with
+        {
+            ReplicasPerGroup = 1, CheckpointLogBytes = 1000, HistoryRevisionsKept = 10,
+        },
     };
 
     public CorruptIndexPageTests()
@@ -33,7 +37,13 @@ public sealed class CorruptIndexPageTests : IDisposable
         Fill();
         CorruptPages(Group);
 
-        Assert.Throws<NodeException>(() => _cluster.Put(KeyOf(0), "1"));
+        // Either a put or the sweep that follows it meets a page that is not cached.
+        var range = _cluster.RangeOf(KeyOf(0));
+        for (var key = 0; key < Keys && Machine.Node.Failure is null; key++)
+        {
+            _ = _cluster.Propose(Machine, range, TestBatch.Put(KeyOf(key), "1"));
+            _cluster.RunFor(TimeSpan.FromMilliseconds(50));
+        }
 
         Assert.IsType<RecordDamagedException>(Machine.Node.Failure);
         Machine.Kill();

@@ -28,7 +28,7 @@ public sealed class MemoryMonitorTests : ITimeSource
         Assert.Equal(MemoryLevel.Normal, _pressure.Level);
     }
 
-    [Theory, InlineData(0.5, LargeDeletions.NoLimit), InlineData(0.82, 251_658), InlineData(0.95, 1000)]
+    [Theory, InlineData(0.5, 1_593_835), InlineData(0.82, 251_658), InlineData(0.95, 1000)]
     public void The_free_memory_limits_the_keys_of_one_deletion(double live, int keys)
     {
         _gauge.Live = live;

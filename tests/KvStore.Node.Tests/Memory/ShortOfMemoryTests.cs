@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using KvStore.Node.Keyspaces;
 using KvStore.Node.Memory;
 using KvStore.Node.Tests.Keyspaces;
 using KvStore.Node.Tests.StateMachine.Transactions;
@@ -44,6 +45,8 @@ public sealed class ShortOfMemoryTests
 
         AssertRefused(() => Send(Interval("a/0000", "a/1001")));
         AssertRefused(() => Send(Interval("a/0000", "a/0700"), Interval("a/0700", "a/1400")));
+        var range = world.RangeOf("a/");
+        Assert.True(new SpaceAlarms(world.WaitForLeaderOf(range.Group).Node).LimitsDeletions(range));
         Set(world, MemoryLevel.NearlyFull, [0, 1, 2]);
         Send(Interval("a/0000", "a/1000"));
         AssertRefused(() => Send(Delete("a/1000")));

@@ -245,6 +245,44 @@ public sealed class PagedIndexTests
         Assert.Equal(uncached, budget.UncachedBytes);
     }
 
+    [Theory, InlineData(16), InlineData(500)]
+    public void The_estimate_for_a_deletion_covers_the_paged_keys_that_it_loads(int keyBytes)
+    {
+        var budget = new IndexBudget(1 << 20);
+        using var twins = new StoreTwins("memory", index: budget);
+        using var store = twins.Open();
+        var range = store.CreateRange(new Stay(1));
+        for (var key = 0; key < Keys; key++)
+            range.Put([.. KeyOf(key), .. new byte[keyBytes - 16]], "value"u8, new Revision(1), (uint)key, 0);
+        range.Publish(new Revision(1));
+        Settle(store, range);
+        var estimate = DeletionMemory.Of(range, default, long.MaxValue);
+        Assert.InRange(DeletionMemory.Of(range, default, bytesMax: 1000), 1001, estimate / 10);
+
+        range.DeleteInterval(default, new Revision(2), 0, static (ReadOnlySpan<byte> _, uint _, in KeyState _) => { });
+
+        // The backlog of tombstones has a second copy of each key.
+        Assert.InRange(range.Index.Tables.ResidentBytes + Keys * keyBytes, 0.8 * estimate, 1.05 * estimate);
+    }
+
+    [Fact]
+    public void A_reclaim_pass_counts_its_record_ids_against_the_budget()
+    {
+        const int Many = 20_000;
+        var budget = new IndexBudget(384 << 10);
+        using var twins = new StoreTwins("memory", index: budget);
+        using var store = twins.Open();
+        Fill(store, Many);
+        GroupStoreTests.Checkpoint(store, "");
+        var before = budget.UsedBytes;
+        Assert.True(budget.HasPagesOnDisk);
+
+        Assert.True(store.Reclaim());
+
+        // The cache has made room, and the pass has returned that room.
+        Assert.InRange(budget.UsedBytes, 0, before - Many * 8);
+    }
+
     [Fact]
     public void Deleted_keys_and_dropped_ranges_give_their_disk_space_back()
     {

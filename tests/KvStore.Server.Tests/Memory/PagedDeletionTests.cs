@@ -1,0 +1,49 @@
+using KvStore.Client;
+using KvStore.Client.Internal;
+using KvStore.Node.Tests.Memory;
+using KvStore.Server.Tests.EndToEnd;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace KvStore.Server.Tests.Memory;
+
+/// <summary>A real node with 15 MB of free memory, whose paged keys need 44 MB to be deleted at once.</summary>
+public sealed class PagedDeletionTests : IAsyncLifetime
+{
+    private const int Keys = 20_000;
+
+    private readonly SingleNode _home = new();
+    private KvStoreServer _server = null!;
+
+    public async Task InitializeAsync()
+    {
+        _server = new KvStoreServer(_home.Options with { IndexMemoryMebibytes = 1 }, NullLoggerFactory.Instance)
+        {
+            OwnProcess = new DrivenGauge { LimitBytes = 64 << 20, Live = 0.65 },
+        };
+        await _server.StartAsync(CancellationToken.None);
+        await Patiently.UntilAsync(() => _server.NotReadyReason is null, "the node is ready");
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _server.DisposeAsync();
+        await _home.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task An_interval_that_does_not_fit_is_refused_but_can_be_deleted_in_pieces()
+    {
+        await using var client = await _home.ConnectAsync();
+        var (prefix, padding) = (KvRange.Prefix("a/"), new string('k', 990));
+        foreach (var some in Enumerable.Range(0, Keys).Chunk(500))
+            await Task.WhenAll(some.Select(number => client.PutAsync($"a/{number}{padding}", "").AsTask()));
+        await Patiently.UntilAsync(() => _server.Node!.UncachedIndexBytes > 0, "some keys are only on disk");
+
+        var refusal = await Assert.ThrowsAsync<KvInvalidArgumentException>(() => client.DeleteAsync(prefix));
+
+        Assert.Equal(KvErrorReason.MemoryFull, refusal.Reason);
+        Assert.Matches(@"delete at most \d+ keys at once .* or raise its memory limit", refusal.Message);
+        Assert.Equal(Keys,
+            await new IntervalDeletion(client, null).DeleteInPiecesAsync(prefix, CancellationToken.None));
+    }
+}
