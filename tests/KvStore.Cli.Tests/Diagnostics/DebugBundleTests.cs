@@ -64,7 +64,7 @@ public sealed class DebugBundleTests : IAsyncLifetime
         Assert.Contains("\"ready\": false", files["node-1/status.json"], StringComparison.Ordinal);
         Assert.Contains("\"Token\": \"[redacted]\"", files["node-1/settings.json"], StringComparison.Ordinal);
         Assert.Contains("kvstore_log_sync_seconds_count", files["node-1/metrics.txt"], StringComparison.Ordinal);
-        Assert.Contains("Token is given twice, [redacted]", files["node-1/log.txt"], StringComparison.Ordinal);
+        Assert.Contains("Hosts is given twice, [redacted]", files["node-1/log.txt"], StringComparison.Ordinal);
         Assert.Contains("Cannot export metrics to http://", files["node-1/log.txt"], StringComparison.Ordinal);
         Assert.Matches("The split of range .* was committed(.*\n)*.* after it had crashed", files["events.txt"]);
 
@@ -129,7 +129,8 @@ public sealed class DebugBundleTests : IAsyncLifetime
         {
             NodeId = (ulong)i + 1, ClientAddress = node.Options.ClientAddress, PeerAddress = node.Options.PeerAddress,
         })];
-        var twice = KvStoreServerOptionsReader.Read(["--Token", $"{Planted}-old", "--Token", $"{Planted}-token"],
+        var twice = KvStoreServerOptionsReader.Read(
+            ["--Token", $"{Planted}-token", "--ConsoleHosts", $"{Planted}-old", "--ConsoleHosts", $"{Planted}-host"],
             new Dictionary<string, string>());
         foreach (var (i, node) in _nodes.Index())
             (node.Loggers, node.Options) = (_log, _authority.Secure(node.Options with
@@ -142,7 +143,7 @@ public sealed class DebugBundleTests : IAsyncLifetime
                 ElectionTimeoutMaxMilliseconds = 1000,
             }, TlsMode.Required));
         await Task.WhenAll(_nodes.Select(node => node.InitializeAsync()));
-        _log.Await($"{Planted}-token");
+        _log.Await($"{Planted}-host");
         _log.Await($"{Planted}/v1/metrics");
 
         await using var root = Connect(_authority.ClientOptions(_authority.MakeClient("root")));
