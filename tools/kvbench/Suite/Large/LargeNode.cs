@@ -11,6 +11,7 @@ internal sealed class LargeNode(Workspace workspace, LocalCluster cluster, KvCli
     : IAsyncDisposable
 {
     private const int KeyBytes = 16, Writers = 2048, Readers = 256, KeysPerReport = 5_000_000;
+    private const int KeysPerWarmUpSecond = 1_000_000;
 
     /// <summary>The disk space that a record needs beside its value, with room for its history and index.</summary>
     private const int OverheadBytes = 200;
@@ -66,13 +67,16 @@ internal sealed class LargeNode(Workspace workspace, LocalCluster cluster, KvCli
         }
     }
 
-    /// <summary>Returns the median rate of gets with a scrambled Zipfian distribution, after a warm-up round.</summary>
+    /// <summary>Returns the median rate of gets with a scrambled Zipfian distribution, after a warm-up.</summary>
     public async Task<double> MeasureGetsAsync()
     {
         new Measurements(workspace).AwaitQuietDisk();
+        // Records are written past the page cache, so the first gets after a load are limited by the disk.
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed.TotalSeconds * KeysPerWarmUpSecond < Keys;)
+            Console.Error.WriteLine($"  warming up at {await MeasureGetsOnceAsync():N0} gets per second");
         List<double> rates = [];
-        while (rates.Count <= workspace.Options.Rounds) rates.Add(await MeasureGetsOnceAsync());
-        return BenchTable.Median(rates.Skip(1));
+        while (rates.Count < workspace.Options.Rounds) rates.Add(await MeasureGetsOnceAsync());
+        return BenchTable.Median(rates);
     }
 
     public async Task<double> MeasureGetsOnceAsync()
