@@ -150,7 +150,7 @@ describe("a cluster without users", () => {
     await page.close();
   });
 
-  test("an edit keeps the TTL, and a conflict overwrites nothing", async () => {
+  test("an edit keeps the TTL, and a conflict overwrites nothing and keeps a new lease", async () => {
     await cluster.kvctl("put", "edit/price", '{"cents":12345678901234567890}', "--ttl", "1h");
     const page = await cluster.open("keys?prefix=edit/");
     await listed(page).press("Enter");
@@ -169,6 +169,16 @@ describe("a cluster without users", () => {
     await click(page, "Save");
     await page.getByText("Conflict:").waitFor();
     assert.equal(await cluster.kvctl("get", "edit/price"), "theirs");
+
+    // The editor opens on a key that never expires, and another client then attaches a lease.
+    await click(page, "Cancel");
+    await page.getByLabel("Value").getByText("theirs").waitFor();
+    await click(page, "Edit");
+    await cluster.kvctl("put", "edit/price", "leased", "--lease", await cluster.kvctl("lease", "grant", "1h"));
+    await page.getByLabel("Value").fill("own");
+    await click(page, "Save");
+    await click(page, "Overwrite");
+    assert.match(await page.getByText(/^3 B/).innerText(), /lease [\da-f]+$/);
     await page.close();
   });
 

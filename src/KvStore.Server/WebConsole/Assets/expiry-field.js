@@ -28,7 +28,9 @@ export class ExpiryField {
 
   /** Null keeps the TTL or the lease, and 0 removes it. It is NaN if the input is not valid. */
   get ttlMs() {
-    if (this.#mode.value !== "after") return this.#mode.value === "keep" ? null : 0;
+    // An unchanged mode also keeps a lease that another client has attached since the editor was opened.
+    if (this.#mode.selectedIndex === 0) return null;
+    if (this.#mode.value === "never") return 0;
     const milliseconds = Math.round(this.#amount.valueAsNumber * Number(this.#unit.value));
     return milliseconds >= 1 && milliseconds <= ttlMsMax ? milliseconds : NaN;
   }
