@@ -21,6 +21,8 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
 
     /// <summary>The members that report a shortage or a limit, with the time of their last report.</summary>
     private readonly Dictionary<ReplicaId, (MemoryLevel Level, int DeletableKeys, MonotonicTime At)> _short = [];
+    /// <summary>The followers that are behind, with the time since which they have been so at that position.</summary>
+    private readonly Dictionary<ReplicaId, (Term Term, LogIndex Match, MonotonicTime Since)> _behind = [];
 
     public void Observe(RaftMessage decoded, GroupMessage message, MonotonicTime now)
     {
@@ -50,7 +52,7 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
         {
             // New writes do not reach a voter that is unresponsive.
             if (now - report.At >= services.Options.ElectionTimeoutMax || !raft.Configuration.IsVoter(member)) continue;
-            if (CannotCatchUp(member, report.Level)) continue;
+            if (ObserveLag(member, now) >= services.Options.ElectionTimeoutMax && HasUsableQuorum(now)) continue;
             deletable = LargeDeletions.Lower(deletable, report.DeletableKeys);
             if (report.Level > level) (node, level) = (services.Addresses.NodeOf(replica.Group, member), report.Level);
         }
@@ -64,12 +66,41 @@ internal sealed class GroupMemory(GroupReplica replica, RaftNode raft, FollowerP
     }
 
     /// <summary>
-    /// Whether a follower refuses the entries or the snapshot that it needs. Neither writes nor deletions reach it, so
-    /// a refusal for its sake would protect nothing and might never end.
+    /// Returns how long a follower has been behind without any progress. A slow sync or a new term makes a follower
+    /// appear behind only briefly. Otherwise neither writes nor deletions reach it, so a refusal for its sake would
+    /// protect nothing and might never end.
     /// </summary>
-    private bool CannotCatchUp(ReplicaId follower, MemoryLevel level) =>
-        (level == MemoryLevel.Full && raft.Commit.Value > followers.Of(follower).Value + LagEntriesMax)
-        || (level >= MemoryLevel.NearlyFull && followers.Of(follower) < raft.FirstIndex.Previous);
+    private TimeSpan ObserveLag(ReplicaId follower, MonotonicTime now)
+    {
+        var match = followers.Of(follower);
+        if (!IsBehind(follower)) _behind.Remove(follower);
+        else if (_behind.TryGetValue(follower, out var seen) && seen.Term == raft.Term && seen.Match == match)
+            return now - seen.Since;
+        else _behind[follower] = (raft.Term, match, now);
+        return TimeSpan.Zero;
+    }
+
+    /// <summary>Whether a follower appears to need entries or a snapshot that it has no memory for.</summary>
+    private bool IsBehind(ReplicaId follower) => _short.GetValueOrDefault(follower).Level is var level
+        && ((level == MemoryLevel.Full && raft.Commit.Value > followers.Of(follower).Value + LagEntriesMax)
+            || (level >= MemoryLevel.NearlyFull && followers.Of(follower) < raft.FirstIndex.Previous));
+
+    /// <summary>
+    /// Whether the group can commit without the followers that are behind. If it cannot, the leader must keep to their
+    /// level, because a full follower accepts entries only from a leader that does.
+    /// </summary>
+    private bool HasUsableQuorum(MonotonicTime now) => HasUsableMajority(raft.Configuration.Voters, now)
+        && (!raft.Configuration.IsJoint || HasUsableMajority(raft.Configuration.Outgoing, now));
+
+    private bool HasUsableMajority(IReadOnlyList<ReplicaId> voters, MonotonicTime now)
+    {
+        var usable = 0;
+        for (var i = 0; i < voters.Count; i++)
+            if (voters[i] == replica.Id
+                || (followers.IsHeard(voters[i], now, services.Options.ElectionTimeoutMax) && !IsBehind(voters[i])))
+                usable++;
+        return usable > voters.Count / 2;
+    }
 
     /// <summary>The commands that a nearly full disk permits, and those of backups and administration.</summary>
     private static bool StoresNoData(GroupCommand command) => command.CommandCase switch
