@@ -1,4 +1,5 @@
 using KvStore.Node.Measures;
+using KvStore.Node.Memory;
 using KvStore.Raft;
 using KvStore.StateMachine.Commands;
 
@@ -25,6 +26,17 @@ public abstract class WriteBatch
 
     /// <summary>Set when the batch first waits for a hand-off, so that repeated waits share one limit.</summary>
     internal MonotonicTime? WaitsForHandOffUntil { get; set; }
+
+    /// <summary>Set by <see cref="LargeDeletions.Admit"/>.</summary>
+    internal DeletionReservation? Deletion { get; set; }
+
+    /// <summary>Must be called before an admitted batch reports its outcome or is proposed again.</summary>
+    internal void ReleaseDeletion()
+    {
+        if (Deletion is not { } reservation) return;
+        Deletion = null;
+        reservation.Owner.Release(reservation.Keys);
+    }
 
     public abstract void Applied(ReadOnlySpan<CommandResult> results);
     public abstract void Failed(NodeError error);

@@ -294,6 +294,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         foreach (var batch in waiting.Batches)
         {
             batch.Stages.Add(waiting.Times);
+            batch.ReleaseDeletion();
             Replica.Load.CountWrites(batch.Commands);
             var own = results.Slice(next, batch.Commands.Count);
             if (MeetsKeyLock(own) && batch is not RepeatedBatch) services.Park(Replica, batch, own.ToArray());

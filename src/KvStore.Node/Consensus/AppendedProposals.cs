@@ -44,6 +44,7 @@ internal sealed class AppendedProposals(LogIndex index, Term term, List<WriteBat
         foreach (var batch in Batches)
         {
             batch.Stages.Add(Times);
+            batch.ReleaseDeletion();
             batch.Failed(error);
         }
         foreach (var command in GroupCommands)

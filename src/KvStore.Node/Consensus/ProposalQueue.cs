@@ -84,7 +84,7 @@ internal sealed class ProposalQueue(GroupReplica replica, EntryPayloadWriter wri
             writer.AddClusterVersion(version);
 
         var result = raft.Propose(writer.Finish(), now);
-        foreach (var batch in batches) replica.Unqueue(batch);
+        foreach (var batch in batches) replica.ReleaseQueueSpace(batch);
         var appended = new AppendedProposals(result.Index, result.Term, batches, commands, now);
         if (result.Status == ProposeStatus.Accepted)
         {

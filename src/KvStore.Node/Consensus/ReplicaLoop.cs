@@ -207,7 +207,10 @@ internal sealed class ReplicaLoop : NodeWorker
     {
         switch (input.Kind)
         {
-            case LoopInputKind.ProposeBatch: input.Batch.Failed(error with { OutcomeUnknown = false }); break;
+            case LoopInputKind.ProposeBatch:
+                input.Batch.ReleaseDeletion();
+                input.Batch.Failed(error with { OutcomeUnknown = false });
+                break;
             case LoopInputKind.ProposeCommand:
                 input.Command.Completed(LogIndex.None, default, error with { OutcomeUnknown = false }); break;
             case LoopInputKind.Read: input.Waiter.Fail(error); break;

@@ -2,7 +2,6 @@ using KvStore.Node.Reads;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
 using KvStore.Raft;
-using KvStore.StateMachine.Commands;
 using KvStore.StateMachine.Protos.Commands;
 using KvStore.StateMachine.Ranges;
 using KvStore.StateMachine.Transactions;
@@ -31,6 +30,8 @@ internal sealed class LargeDeletions
     private readonly Lock _lock = new();
     private MonotonicTime _windowEnd;
     private long _admitted;
+    /// <summary>The keys of the admitted batches that have neither been applied nor failed.</summary>
+    private long _reserved;
     /// <summary>Set from the refusal of a batch until an interval deletion arrives alone.</summary>
     private volatile bool _hasRefusedBatch;
 
@@ -45,13 +46,17 @@ internal sealed class LargeDeletions
     public static bool AreLimited(GroupReplica replica) =>
         replica.GroupMemoryLevel > MemoryLevel.Normal || replica.Deletions._hasRefusedBatch;
 
-    /// <summary>Returns why the commands must not be proposed now, or null. It may read index pages.</summary>
-    public NodeError? Admit(GroupReplica replica, OwnedRange owned, in ValidatedCommands commands, ITimeSource time)
+    /// <summary>
+    /// Returns why the batch must not be proposed now. If it returns null, it may have reserved room, which
+    /// <see cref="WriteBatch.ReleaseDeletion"/> must release. It may read index pages.
+    /// </summary>
+    public NodeError? Admit(GroupReplica replica, OwnedRange owned, WriteBatch batch, ITimeSource time)
     {
-        var (level, limit) = (replica.GroupMemoryLevel, replica.DeletableKeys);
+        var (level, limit, commands) = (replica.GroupMemoryLevel, replica.DeletableKeys, batch.Commands);
         if (commands is { DeletesIntervals: true, Count: 1 }) _hasRefusedBatch = false;
-        if (level == MemoryLevel.Normal
-            && (!commands.DeletesIntervals || limit == NoLimit || CountMax(owned, commands.Count) <= limit))
+        // Upper bounds get only half of the room, so that they cannot crowd out the deletions that are counted.
+        if (level == MemoryLevel.Normal && (!commands.DeletesIntervals || limit == NoLimit
+            || TryReserve(batch, DeletionEstimate.UpperBound(owned, commands.Count), limit / 2)))
             return null;
         // The followers' indexes have about as much spare memory as the leader's.
         var room = (limit == NoLimit ? TransactionLimits.EtcdKeysVisitedMax : limit)
@@ -61,26 +66,48 @@ internal sealed class LargeDeletions
         try
         {
             if (!commands.OnlyStore)
-                keys = Math.Max(keys, RangeCommands.Parser.ParseFrom(commands.Bytes.Span).Commands
-                    .Sum(command => command.Transaction is { } each ? Count(each, owned, finalAbove) : 0));
+                keys = Math.Max(keys, RangeCommands.Parser.ParseFrom(commands.Bytes.Span).Commands.Sum(command =>
+                    command.Transaction is { } each ? DeletionEstimate.Of(each, owned, finalAbove) : 0));
         }
         catch (Exception failure) when (ReadPath.Translate(replica, failure) is { } error)
         {
             return error;
         }
         if (keys == 0) return null;
-        if (keys <= room && (level == MemoryLevel.Normal || TryTake(keys, room, time.Now))) return null;
+        if (TryReserve(batch, keys, room))
+        {
+            if (level == MemoryLevel.Normal || TryTake(keys, room, time.Now)) return null;
+            batch.ReleaseDeletion();
+        }
         // A batch is always retried, and the server then proposes each of its commands alone.
         if (commands.Count > 1) _hasRefusedBatch = true;
         var isFinal = commands.Count == 1 && keys > finalAbove;
         var remedy = keys <= room ? "try again later"
-            : $"delete at most {room} keys at once (fewer if they exceed {DeletionMemory.ShortKeyBytes} bytes)";
+            : $"delete at most {room} keys at once (fewer if they exceed {DeletionMemory.ShortKeyBytes} bytes, or if "
+                + "the request returns them or has other writes among them)";
         return new NodeError(isFinal ? NodeErrorCode.InvalidArgument : NodeErrorCode.ResourceExhausted,
             $"a node of group {replica.Group} has too little memory for this deletion now; {remedy}, or raise its "
             + "memory limit")
         {
             Reason = NodeErrorReason.MemoryFull, RetryAfter = isFinal ? default : Window / 4,
         };
+    }
+
+    public void Release(long keys)
+    {
+        lock (_lock) _reserved -= keys;
+    }
+
+    private bool TryReserve(WriteBatch batch, long keys, long room)
+    {
+        Invariant.That(batch.Deletion is null, "a batch releases its room before it is proposed again");
+        lock (_lock)
+        {
+            if (_reserved + keys > room) return false;
+            _reserved += keys;
+        }
+        batch.Deletion = new DeletionReservation(this, keys);
+        return true;
     }
 
     private bool TryTake(long keys, long room, MonotonicTime now)
@@ -92,26 +119,5 @@ internal sealed class LargeDeletions
             _admitted += keys;
             return true;
         }
-    }
-
-    /// <summary>An upper bound of the count, which spares most deletions a pass over their keys.</summary>
-    private static long CountMax(OwnedRange owned, long commands)
-    {
-        var visited = owned.Descriptor.IsEtcd ? TransactionLimits.EtcdKeysVisitedMax : TransactionLimits.KeysVisitedMax;
-        return Math.Min(owned.Store.Keys, commands * visited) * DeletionMemory.BytesPerKeyMax(owned.Store)
-            / BytesPerKey;
-    }
-
-    private static long Count(Transaction transaction, OwnedRange owned, long keysMax) => Math.Max(
-        transaction.Success.Sum(operation => Count(operation, owned, keysMax)),
-        transaction.Failure.Sum(operation => Count(operation, owned, keysMax)));
-
-    /// <summary>The count of an interval stops soon after it exceeds <paramref name="keysMax"/>.</summary>
-    private static long Count(TransactionOperation operation, OwnedRange owned, long keysMax)
-    {
-        if (operation.Transaction is { } nested) return Count(nested, owned, keysMax);
-        if (operation.Delete is not { HasEnd: true } delete) return operation.Delete is null ? 0 : 1;
-        var keys = new KeyBounds(delete.Key.Memory, delete.End.Memory).Within(owned.Descriptor.Keys);
-        return DeletionMemory.Of(owned.Store, keys, (keysMax + 1) * BytesPerKey) / BytesPerKey;
     }
 }

@@ -178,7 +178,14 @@ internal sealed class GroupReplica(GroupId group, ReplicaId id, ReplicaLoop loop
         return false;
     }
 
-    public void Unqueue(WriteBatch batch) => Interlocked.Add(ref _queuedBytes, -batch.Commands.Bytes.Length);
+    /// <summary>Releases everything that is reserved for a batch that will not be part of an entry.</summary>
+    public void Unqueue(WriteBatch batch)
+    {
+        ReleaseQueueSpace(batch);
+        batch.ReleaseDeletion();
+    }
+
+    public void ReleaseQueueSpace(WriteBatch batch) => Interlocked.Add(ref _queuedBytes, -batch.Commands.Bytes.Length);
 
     /// <summary>
     /// Stops the replica if its store has failed. One corrupt record only sets <see cref="Corruption"/>, because the

@@ -199,7 +199,7 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
             return Ownership.Refusal(replica, owned, route, map);
         if (batch.Deadline < time.Now)
             return new NodeError(NodeErrorCode.DeadlineExceeded, "the deadline passed before the write was proposed");
-        if (replica.Deletions.Admit(replica, owned, batch.Commands, time) is { } tooLarge) return tooLarge;
+        if (replica.Deletions.Admit(replica, owned, batch, time) is { } tooLarge) return tooLarge;
         var queueBytesMax = budgets.LimitOf(replica.Group, options.QueueBytesMax);
         return replica.TryQueue(batch, queueBytesMax)
             ? null

@@ -34,7 +34,7 @@ internal sealed class StagedWrites
     private int _sorted;
 
     /// <summary>Every read of the transaction searches all staged intervals, so their number is limited.</summary>
-    private const int IntervalsMax = 64;
+    public const int IntervalsMax = 64;
     private StagedInterval[] _intervals = [];
 
     private const int KeysBytesMin = 256, KeysBytesMax = 32 << 10;
