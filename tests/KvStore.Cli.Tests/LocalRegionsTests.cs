@@ -74,7 +74,7 @@ public sealed class LocalRegionsTests : IDisposable
         Assert.Matches("eu +2=60.5ms,3=0.3ms\n", Print(OutputFormat.Text));
         using var json = JsonDocument.Parse(Print(OutputFormat.Json));
         var first = json.RootElement[0].GetProperty("round_trips")[0];
-        Assert.Equal((2, 60.5), (first.GetProperty("node").GetInt32(), first.GetProperty("milliseconds").GetDouble()));
+        Assert.Equal((2, 60.5), (first.GetProperty("peer").GetInt32(), first.GetProperty("milliseconds").GetDouble()));
         Assert.Equal(JsonValueKind.Null, json.RootElement[1].GetProperty("round_trips").ValueKind);
 
         string Print(OutputFormat format)

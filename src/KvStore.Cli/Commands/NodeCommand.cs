@@ -74,12 +74,13 @@ internal static class NodeCommand
             state.Status?.Memory is { } memory ? MemoryOf(memory, format) : null,
         });
 
+    /// <summary>No field is called "node", because scripts search the list's lines for that name.</summary>
     private static object RoundTripsOf(KvNodeStatus status, OutputFormat format)
     {
         var peers = status.RoundTrips.OrderBy(peer => peer.Key)
             .Select(peer => (Node: peer.Key, Time: peer.Value.TotalMilliseconds));
         return format == OutputFormat.Json
-            ? CommandResult.List(["node", "milliseconds"], peers.Select(peer => new object?[] { peer.Node, peer.Time }))
+            ? CommandResult.List(["peer", "milliseconds"], peers.Select(peer => new object?[] { peer.Node, peer.Time }))
             : string.Join(',', peers.Select(peer => FormattableString.Invariant($"{peer.Node}={peer.Time:0.0}ms")));
     }
 
