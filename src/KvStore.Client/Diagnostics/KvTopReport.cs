@@ -27,7 +27,7 @@ public sealed class KvTopReport
     /// <summary>The hottest prefixes.</summary>
     public IReadOnlyList<(KvReportedKey Key, KvRates Rates)> Prefixes { get; }
 
-    /// <summary>The keys for whose locks calls have waited longest, whatever the chosen order is.</summary>
+    /// <summary>The keys with the longest lock waits, regardless of the requested sort order.</summary>
     public IReadOnlyList<(KvReportedKey Key, KvRates Rates)> ContendedKeys { get; }
 
     /// <summary>The most active users. Anonymous callers have an empty name.</summary>
