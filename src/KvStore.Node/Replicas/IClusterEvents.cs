@@ -8,7 +8,7 @@ namespace KvStore.Node.Replicas;
 /// </summary>
 internal interface IClusterEvents
 {
-    /// <summary>Reports an election. The previous id is unset if this node has seen no leader since its start.</summary>
+    /// <summary>The previous leader is unset if this node has seen no leader since its start.</summary>
     void LeaderElected(GroupId group, Term term, NodeId leader, NodeId previous);
 
     /// <summary>One log entry has changed the cluster map, so all nodes see the same two maps.</summary>
