@@ -3,6 +3,7 @@ using Grpc.Net.Client;
 using KvStore.Client.Diagnostics;
 using KvStore.Protocol.Surveys;
 using KvStore.Protocol.V1;
+using KvStore.Raft;
 using KvStore.Server.Tests.EndToEnd;
 using KvStore.Server.WebConsole;
 
@@ -17,8 +18,10 @@ public sealed class EventsCommandTests
         await using var client = await SingleNode.ConnectAsync(nodes.Endpoints);
         await client.Cluster.SplitRangeAsync("m/");
         var rebuilt = await client.Cluster.ReseedReplicaAsync(node: 3, group: 1);
-        await Patiently.UntilAsync(async () => (await client.Cluster.MapAsync()).Groups[1] is { Wanted: [] } group
-            && group.Replicas.Any(replica => replica.Id == rebuilt), "the replica is rebuilt");
+        // Followers learn of a commit after the leader. If it stopped before that, they would report the change late.
+        foreach (var server in nodes.Servers)
+            await Patiently.UntilAsync(() => server.Node!.Map!.Find(new GroupId(1)) is { Wanted.Count: 0 } group
+                && group.Replicas.Any(replica => replica.Id.Value == rebuilt), "the node knows the rebuilt replica");
         ulong leader = 0;
         await Patiently.UntilAsync(async () => (leader = (await client.Cluster.MapAsync()).Groups[2].Leader) != 0,
             "the group has a leader");

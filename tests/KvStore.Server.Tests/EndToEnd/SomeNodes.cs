@@ -13,6 +13,9 @@ public sealed class SomeNodes : IAsyncDisposable
 
     public IReadOnlyList<string> Endpoints => [.. _homes.Select(home => home.Endpoint)];
 
+    /// <summary>The nodes that are running.</summary>
+    public IReadOnlyCollection<KvStoreServer> Servers => _servers.Values;
+
     public static Task<SomeNodes> StartAsync(int count, int replicas,
         Func<KvStoreServerOptions, KvStoreServerOptions>? adjust = null) => StartAsync(
             count, replicas, [.. Enumerable.Range(0, count).Select(_ => FileSystems.ForThisPlatform())], adjust);
