@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-
 namespace KvStore.Storage.Engine;
 
 /// <summary>
@@ -12,22 +10,37 @@ internal static class DiskThreads
     private const int Count = 16;
     private const int StackBytes = 256 << 10;
 
-    private static readonly Lazy<BlockingCollection<Action>> Transfers = new(Start);
+    /// <summary>
+    /// Its own lock and monitor. The runtime's blocking collections spin before they wait, which takes a fifth of the
+    /// CPU time of gets that read the disk.
+    /// </summary>
+    private static readonly Queue<Action> Transfers = new();
+    private static bool _isStarted;
 
     /// <summary>Runs it soon. It lets no exception out.</summary>
-    public static void Queue(Action transfer) => Transfers.Value.Add(transfer);
-
-    private static BlockingCollection<Action> Start()
+    public static void Queue(Action transfer)
     {
-        var queue = new BlockingCollection<Action>();
-        for (var i = 0; i < Count; i++)
+        lock (Transfers)
         {
-            new Thread(() =>
-            {
-                foreach (var transfer in queue.GetConsumingEnumerable()) transfer();
-            }, StackBytes) { IsBackground = true, Name = "record log" }.Start();
+            for (var i = 0; i < Count && !_isStarted; i++)
+                new Thread(Run, StackBytes) { IsBackground = true, Name = "record log" }.UnsafeStart();
+            _isStarted = true;
+            Transfers.Enqueue(transfer);
+            Monitor.Pulse(Transfers);
         }
+    }
 
-        return queue;
+    private static void Run()
+    {
+        while (true) RunNext();
+    }
+
+    /// <summary>A method of its own, so that a waiting thread keeps no finished transfer alive.</summary>
+    private static void RunNext()
+    {
+        Action? transfer;
+        lock (Transfers)
+            while (!Transfers.TryDequeue(out transfer)) Monitor.Wait(Transfers);
+        transfer();
     }
 }

@@ -9,7 +9,11 @@ namespace KvStore.Storage.Engine;
 /// durable. FASTER's own device goes through the page cache and the runtime's file streams
 /// (docs/internals/decisions/record-store.md).
 /// </summary>
-internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePages pages)
+/// <param name="cachedBytesMax">
+/// The size up to which the log is likely to fit into the page cache. In a larger log, reading whole blocks would only
+/// use up the disk's bandwidth.
+/// </param>
+internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePages pages, long cachedBytesMax)
     : StorageDeviceBase(path, SectorBytes, Devices.CAPACITY_UNSPECIFIED)
 {
     /// <summary>What FASTER aligns memory, place and length of its writes to: direct writes need it.</summary>
@@ -33,6 +37,9 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
     /// <summary>The first segment that is not reclaimed. Written under the lock of <see cref="_segments"/>.</summary>
     private volatile int _firstSegment;
 
+    /// <summary>The last segment that was written.</summary>
+    private volatile int _lastSegment;
+
     /// <summary>Why a write was not made durable: FASTER waits for it for ever. Null while all were; final.</summary>
     public Exception? Failure => _failure;
 
@@ -51,6 +58,7 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
     public override void WriteAsync(IntPtr sourceAddress, int segmentId, ulong destinationAddress, uint numBytesToWrite,
         DeviceIOCompletionCallback callback, object context)
     {
+        _lastSegment = segmentId;
         pages.Pace.Filled((int)numBytesToWrite);
         pages.Add(segmentId * SegmentSize + (long)destinationAddress,
             () => Run(() => Write(sourceAddress, segmentId, (long)destinationAddress, (int)numBytesToWrite), callback,
@@ -140,7 +148,9 @@ internal sealed class FasterDevice(IFileSystem fileSystem, string path, StorePag
         {
             try
             {
-                return Open(segment, FileOpen.OpenExisting).Read(buffer, at);
+                var log = Open(segment, FileOpen.OpenExisting);
+                if ((_lastSegment - _firstSegment) * SegmentSize <= cachedBytesMax) log.CacheBlocks(at, length);
+                return log.Read(buffer, at);
             }
             catch (Exception e) when (e is IOException or ObjectDisposedException)
             {

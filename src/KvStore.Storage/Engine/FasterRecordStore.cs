@@ -60,7 +60,8 @@ internal sealed class FasterRecordStore : IRecordStore
                 ?? throw new StoreDamagedException($"{directory}/{manifest.StateFile}", "the file is missing");
         // Recovery waits for pages that it writes.
         _pages = new StorePages(pages, FasterSizes.HeldPagesMax(options)) { IsHurrying = true };
-        _device = new FasterDevice(fileSystem, $"{directory}/{FasterLogFiles.LogName}", _pages);
+        _device = new FasterDevice(fileSystem, $"{directory}/{FasterLogFiles.LogName}", _pages,
+            FasterSizes.CachedLogBytesMax(options));
         _files = new FasterLogFiles(fileSystem, directory, options);
         _index = new FasterStoredIndex(fileSystem, directory, options, _files, logger);
         _checkpoints = new FasterCheckpoints(fileSystem, Path.GetFullPath(directory), manifest, _index);

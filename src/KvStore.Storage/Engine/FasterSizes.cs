@@ -40,6 +40,9 @@ internal static class FasterSizes
         Math.Min(1L << BitOperations.Log2((ulong)(indexBytes / 16 / stores / FasterHashImage.BucketBytes)),
             RoomyBucketsMax);
 
+    /// <summary>By default, the index gets half of the memory, and four stores share the rest as page cache.</summary>
+    public static long CachedLogBytesMax(FasterOptions options) => (options.Index?.LimitBytes ?? long.MaxValue) / 4;
+
     /// <summary>Pages that may wait for the disk at once.</summary>
     public static int HeldPagesMax(FasterOptions options) =>
         (int)Math.Clamp(FasterLogMemory.PagesOf(options) - PagesLeft, 0, HeldBytesMax / options.PageBytes);

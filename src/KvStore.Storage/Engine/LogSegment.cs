@@ -6,7 +6,7 @@ namespace KvStore.Storage.Engine;
 
 /// <summary>
 /// One file of a record log. What is written goes past the page cache, since its records stay in memory for now and
-/// most are never read from here; the first read of a block brings all of it into the page cache, once, so that what
+/// most are never read from here; the first read of a block can bring all of it into the page cache, so that what
 /// has left memory is soon read from there (docs/internals/decisions/files.md).
 /// </summary>
 internal sealed class LogSegment(IFile file) : IDisposable
@@ -39,15 +39,14 @@ internal sealed class LogSegment(IFile file) : IDisposable
         }
     }
 
-    public int Read(Span<byte> buffer, long at)
+    /// <summary>Starts to bring those blocks of a span into the page cache that nobody has read yet.</summary>
+    public void CacheBlocks(long at, int length)
     {
-        for (var block = BlockOf(at); block <= BlockOf(at + buffer.Length - 1); block++)
-        {
+        for (var block = BlockOf(at); block <= BlockOf(at + length - 1); block++)
             if (TakeUnread(block)) file.ReadAhead((long)block * BlockBytes, BlockBytes);
-        }
-
-        return file.ReadAt(buffer, at);
     }
+
+    public int Read(Span<byte> buffer, long at) => file.ReadAt(buffer, at);
 
     /// <summary>As <see cref="IFile.TryReadWithoutWaiting"/>.</summary>
     public bool TryReadWithoutWaiting(Span<byte> buffer, long at) => file.TryReadWithoutWaiting(buffer, at);

@@ -63,7 +63,7 @@ public sealed class LogSegmentTests
     private IEnumerable<long> AheadAfterReading(long at, int length)
     {
         _file.Ahead.Clear();
-        _segment.Read(new byte[length], at);
+        _segment.CacheBlocks(at, length);
         return _file.Ahead;
     }
 
