@@ -95,9 +95,9 @@ internal sealed class LargeBench(Workspace workspace, LargeOptions large)
 
     private async Task<List<TargetResult>> MeasureBulkAsync()
     {
-        if (workspace.Options.OtherCheckout is not { } root)
-            return [new("copy, move and restore", "not measured without --against", null, "", null)];
         using var spread = workspace.With(workspace.Options with { Leaders = LeaderPlacement.Spread });
+        if (workspace.Options.OtherCheckout is not { } root)
+            return (await MaintenanceBench.MeasureTransfersAsync(spread, spread.Checkout)).ConvertAll(Describe);
         var other = new Checkout(root);
         List<(Transfer Ours, Transfer Other)> pairs = [];
         for (var round = 0; round < large.Rounds; round++)
@@ -109,10 +109,16 @@ internal sealed class LargeBench(Workspace workspace, LargeOptions large)
         return [.. pairs.GroupBy(pair => pair.Ours.Name).Select(rounds => Compare([.. rounds], other))];
     }
 
+    private TargetResult Describe(Transfer transfer) => new($"{transfer.Name}, {large.Mebibytes} MiB",
+        $"{RateOf(transfer):N0} MB per second" + (transfer.Slowdown is { } p99 ? $"; p99 {p99:N1} times the usual" : ""),
+        null, "none without --against", null);
+
+    private double RateOf(Transfer transfer) => large.Mebibytes * (1L << 20) / 1e6 / transfer.Time.TotalSeconds;
+
     private TargetResult Compare(List<(Transfer Ours, Transfer Other)> rounds, Checkout other)
     {
         var speedup = BenchTable.Median(rounds.Select(pair => pair.Other.Time / pair.Ours.Time));
-        var rate = large.Mebibytes * (1 << 20) / 1e6 / BenchTable.Median(rounds.Select(p => p.Ours.Time.TotalSeconds));
+        var rate = BenchTable.Median(rounds.Select(pair => RateOf(pair.Ours)));
         var (load, measured) = ($"{rounds[0].Ours.Name}, {large.Mebibytes} MiB",
             $"{rate:N0} MB per second, {speedup:N1} times the rate of {other.Name}");
         if (rounds[0].Ours.Slowdown is null)

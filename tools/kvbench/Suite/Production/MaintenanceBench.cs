@@ -82,6 +82,7 @@ internal sealed class MaintenanceBench(Workspace workspace, LocalCluster cluster
         async Task<Transfer> BesidePutsAsync(string name, Func<Task> work)
         {
             var (puts, time) = await ObserveAsync(name, work);
+            Console.Error.WriteLine($"  {time.TotalSeconds:F1} s, p99 {puts.P99:F1} against {usual.P99:F1} ms");
             return puts.Fault is { } fault ? throw new BenchException($"The puts failed during {name}: {fault}")
                 : new($"{name} beside {PutsPerSecond} puts per second", time, puts.P99 / usual.P99);
         }
