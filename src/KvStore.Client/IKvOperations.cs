@@ -20,6 +20,10 @@ public interface IKvOperations
     ValueTask<PutResult> PutAsync(KvBytes key, KvBytes value, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default);
 
+    /// <inheritdoc cref="KvKeyspace.LoadAsync"/>
+    Task LoadAsync(IReadOnlyList<KvLoadEntry> entries, CancellationToken cancellationToken = default) =>
+        Task.WhenAll(entries.Select(entry => entry.PutAsync(this, cancellationToken)));
+
     /// <inheritdoc cref="KvKeyspace.DeleteAsync"/>
     ValueTask<DeleteResult> DeleteAsync(KvBytes key, KvWriteOptions? options = null,
         CancellationToken cancellationToken = default);

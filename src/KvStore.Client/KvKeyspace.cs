@@ -78,6 +78,16 @@ public sealed class KvKeyspace : IKvKeyspace
         return new ValueTask<PutResult>(operation, version);
     }
 
+    /// <summary>
+    /// Stores many keys with less work than single puts need. The effect is that of one put per entry, in no particular
+    /// order. The load is not atomic, so after a failure any part of the entries may have been stored.
+    /// </summary>
+    /// <param name="entries">The entries in ascending key order, without duplicates.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="KvInvalidArgumentException">An entry is invalid or out of order.</exception>
+    public Task LoadAsync(IReadOnlyList<KvLoadEntry> entries, CancellationToken cancellationToken = default) =>
+        SortedLoad.RunAsync(WithoutPrefix(), _prefix, entries, cancellationToken);
+
     /// <summary>Deletes a key if it exists.</summary>
     /// <exception cref="KvSessionExpiredException">The client session expired, so the outcome is unknown.</exception>
     public ValueTask<DeleteResult> DeleteAsync(KvBytes key, KvWriteOptions? options = null,
@@ -323,6 +333,15 @@ public sealed class KvKeyspace : IKvKeyspace
         return _prefix.Strip(new ValueTask<KvTransactionResult>(operation, version));
     }
 
+    /// <summary>Sends one load command, and returns how many of its leading puts were applied.</summary>
+    internal ValueTask<int> SendLoadAsync(KvBytes firstKey, ReadOnlyMemory<byte> request,
+        CancellationToken cancellationToken)
+    {
+        var operation = Begin(OperationKind.Load, firstKey, timeout: null, cancellationToken);
+        operation.Value = request;
+        return new ValueTask<int>(operation, Submit(operation, cancellationToken));
+    }
+
     private KvKeyspace WithoutPrefix() => new(_client, Name, KeyPrefix.None);
 
     /// <summary>Creates the pager of a scan. A revision other than 0 requires an interval within one range.</summary>
@@ -422,7 +441,7 @@ public sealed class KvKeyspace : IKvKeyspace
         if (CallTelemetry.Begin(NameOf(operation.Kind), Name) is { } telemetry)
         {
             telemetry.Show(_client.Options.TraceContent, operation.Key,
-                operation.Kind == OperationKind.Transaction ? default : operation.Value);
+                operation.IsSerialized ? default : operation.Value);
             operation.Telemetry = telemetry;
         }
         operation.Start();
@@ -439,6 +458,7 @@ public sealed class KvKeyspace : IKvKeyspace
         OperationKind.Delete => "delete",
         OperationKind.CompareAndSwap => "compare_and_swap",
         OperationKind.Transaction => "transaction",
+        OperationKind.Load => "load",
         _ => "increment",
     };
 

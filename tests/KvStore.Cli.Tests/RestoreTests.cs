@@ -98,7 +98,8 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
     public async Task One_that_failed_is_gone_on_with_and_no_other_begun_there()
     {
         await using var client = await old.ConnectAsync();
-        await client.PutAsync("long/1", "1");
+        // This value fills a batch, which is therefore written before the next key fails.
+        await client.PutAsync("long/1", new string('1', 512 << 10));
         await client.PutAsync("long/" + new string('x', 4000), "1");
         await RunAsync(old, "backup", "create", Backups);
         var place = new string('y', 200);

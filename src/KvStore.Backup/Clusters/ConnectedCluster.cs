@@ -71,6 +71,9 @@ internal sealed class ConnectedCluster(IKvClient client) : IBackupCluster
         CancellationToken cancellationToken) =>
         await _client.Keyspace(keyspace).PutAsync(key, value, options, cancellationToken).ConfigureAwait(false);
 
+    public Task LoadAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, CancellationToken cancellationToken) =>
+        _client.Keyspace(keyspace).LoadAsync(entries, cancellationToken);
+
     public async Task DeleteAsync(string keyspace, KvBytes key, CancellationToken cancellationToken) =>
         await _client.Keyspace(keyspace).DeleteAsync(key, cancellationToken).ConfigureAwait(false);
 }

@@ -41,5 +41,8 @@ internal interface IBackupCluster
     Task PutAsync(string keyspace, KvBytes key, KvBytes value, KvWriteOptions? options,
         CancellationToken cancellationToken);
 
+    /// <inheritdoc cref="KvKeyspace.LoadAsync"/>
+    Task LoadAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries, CancellationToken cancellationToken);
+
     Task DeleteAsync(string keyspace, KvBytes key, CancellationToken cancellationToken);
 }

@@ -7,9 +7,9 @@ namespace KvStore.Backup.Restores;
 /// Writes restored entries in batches, and keeps as many batches in flight as the path to the cluster carries. The
 /// batches may be applied in any order, so a key must be added only once.
 /// </summary>
-/// <param name="put">Writes one entry, given the path of its file.</param>
+/// <param name="write">Writes one batch, given the path of its file.</param>
 /// <param name="time">Measures the latency of a batch.</param>
-internal sealed class EntryBatcher(Func<BackupEntry, string, CancellationToken, Task> put, TimeProvider time)
+internal sealed class EntryBatcher(Func<List<BackupEntry>, string, CancellationToken, Task> write, TimeProvider time)
 {
     private const int BatchBytes = 512 << 10;
     private const int BatchesMin = 4;
@@ -18,33 +18,30 @@ internal sealed class EntryBatcher(Func<BackupEntry, string, CancellationToken, 
     private const int EntryBytesMin = 512;
 
     private readonly FlightWindow _window = new(BatchesMin);
-    private readonly Queue<(Flight Flight, List<Task> Puts, Task<TimeSpan> Latency)> _inFlight = new();
-    private readonly List<(BackupEntry Entry, string Path)> _batch = [];
+    private readonly Queue<(Flight Flight, int Entries, Task<TimeSpan> Latency)> _inFlight = new();
+    private List<BackupEntry> _batch = [];
     private long _batchBytes;
 
-    /// <summary>The number of entries that the cluster has acknowledged.</summary>
+    /// <summary>The number of entries in the batches that the cluster has acknowledged.</summary>
     public long Written { get; private set; }
 
     /// <exception cref="KvBackupException">An entry could not be written.</exception>
     public async ValueTask AddAsync(BackupEntry entry, string path, CancellationToken cancellationToken)
     {
-        _batch.Add((entry, path));
+        _batch.Add(entry);
         _batchBytes += Math.Max(EntryBytesMin, entry.Key.Length + entry.Value.Length);
-        if (_batchBytes >= BatchBytes) await SendAsync(cancellationToken).ConfigureAwait(false);
+        if (_batchBytes >= BatchBytes) await SendAsync(path, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Sends the added entries, and waits only for room in the window.</summary>
+    /// <summary>Sends the added entries, and waits only for room in the window. Call it after each file.</summary>
     /// <exception cref="KvBackupException">An entry could not be written.</exception>
-    public async Task SendAsync(CancellationToken cancellationToken)
+    public async Task SendAsync(string path, CancellationToken cancellationToken)
     {
         if (_batch.Count == 0) return;
         while (_inFlight.TryPeek(out var oldest) && (oldest.Latency.IsCompleted || !_window.HasRoom))
             await TakeOldestAsync().ConfigureAwait(false);
-        var sentAt = time.GetTimestamp();
-        var puts = _batch.ConvertAll(each => put(each.Entry, each.Path, cancellationToken));
-        _inFlight.Enqueue((_window.Send(_batchBytes), puts, MeasureAsync(puts, sentAt)));
-        _batch.Clear();
-        _batchBytes = 0;
+        _inFlight.Enqueue((_window.Send(_batchBytes), _batch.Count, MeasureAsync(_batch, path, cancellationToken)));
+        (_batch, _batchBytes) = ([], 0);
     }
 
     /// <summary>Waits until every sent entry is written.</summary>
@@ -63,22 +60,17 @@ internal sealed class EntryBatcher(Func<BackupEntry, string, CancellationToken, 
         while (_inFlight.Count > 0) await TakeOldestAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task<TimeSpan> MeasureAsync(List<Task> puts, long sentAt)
+    private async Task<TimeSpan> MeasureAsync(List<BackupEntry> batch, string path, CancellationToken cancellationToken)
     {
-        await Task.WhenAll(puts).ConfigureAwait(false);
+        var sentAt = time.GetTimestamp();
+        await write(batch, path, cancellationToken).ConfigureAwait(false);
         return time.GetElapsedTime(sentAt);
     }
 
     private async Task TakeOldestAsync()
     {
-        var (flight, puts, latency) = _inFlight.Dequeue();
-        try
-        {
-            _window.Acknowledge(flight, await latency.ConfigureAwait(false), distance: TimeSpan.MaxValue);
-        }
-        finally
-        {
-            Written += puts.Count(task => task.IsCompletedSuccessfully);
-        }
+        var (flight, entries, latency) = _inFlight.Dequeue();
+        _window.Acknowledge(flight, await latency.ConfigureAwait(false), distance: TimeSpan.MaxValue);
+        Written += entries;
     }
 }

@@ -45,7 +45,7 @@ internal sealed class Restorer
     {
         (_cluster, _target, _time, _notices) = (cluster, target, time, notices);
         _marker = new RestoreMarker(cluster, target, notices);
-        _batcher = new EntryBatcher(PutAsync, time);
+        _batcher = new EntryBatcher(WriteBatchAsync, time);
     }
 
     /// <summary>Restores the definitions of the keyspaces. Without it, the keyspaces must exist.</summary>
@@ -70,7 +70,7 @@ internal sealed class Restorer
         catch
         {
             await _batcher.AbandonAsync().ConfigureAwait(false);
-            _notices.Inform($"the restore stopped after {_batcher.Written} keys. Run it again to resume it.");
+            _notices.Inform($"the restore stopped after at least {_batcher.Written} keys. Run it again to resume it.");
             throw;
         }
         if (_batcher.Written == 0)
@@ -142,7 +142,7 @@ internal sealed class Restorer
                         .ConfigureAwait(false);
                 await _batcher.AddAsync(restored, path, cancellationToken).ConfigureAwait(false);
             }
-            await _batcher.SendAsync(cancellationToken).ConfigureAwait(false);
+            await _batcher.SendAsync(path, cancellationToken).ConfigureAwait(false);
         }
         catch (KvException e)
         {
@@ -172,15 +172,37 @@ internal sealed class Restorer
         return remaining > KvLeases.TimeToLiveMin ? remaining : KvLeases.TimeToLiveMin;
     }
 
-    private async Task PutAsync(BackupEntry entry, string path, CancellationToken cancellationToken)
+    /// <summary>Loads the keys in bulk. A key with a lease is put alone, because its lease may have expired.</summary>
+    private async Task WriteBatchAsync(List<BackupEntry> batch, string path, CancellationToken cancellationToken)
     {
-        var lease = entry.Lease is null ? KvLeaseId.None : _granted[entry.Lease];
-        // A put cannot set a higher version, but the source cluster may have stored one.
-        var version = Math.Min(entry.Version, (ulong)long.MaxValue);
+        var loads = batch.Where(entry => entry.Lease is null).GroupBy(entry => entry.Keyspace)
+            .Select(entries => _cluster.LoadAsync(entries.Key, Sorted(entries), cancellationToken));
+        var puts = batch.Where(entry => entry.Lease is not null).Select(entry => PutAsync(entry, cancellationToken));
         try
         {
-            var timeToLive = lease.IsNone ? entry.TimeToLive : null;
-            var options = new KvWriteOptions { Version = version, Lease = lease, TimeToLive = timeToLive };
+            await Task.WhenAll(loads.Concat(puts)).ConfigureAwait(false);
+        }
+        catch (KvException e)
+        {
+            throw Failed(path, e);
+        }
+    }
+
+    /// <summary>The files of a full backup are sorted already, but the segments of a continuous one are not.</summary>
+    private static List<KvLoadEntry> Sorted(IEnumerable<BackupEntry> entries)
+    {
+        var sorted = entries.Select(entry =>
+            new KvLoadEntry(entry.Key, entry.Value) { Version = VersionOf(entry), TimeToLive = entry.TimeToLive })
+            .ToList();
+        sorted.Sort(static (a, b) => a.Key.Span.SequenceCompareTo(b.Key.Span));
+        return sorted;
+    }
+
+    private async Task PutAsync(BackupEntry entry, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var options = new KvWriteOptions { Version = VersionOf(entry), Lease = _granted[entry.Lease!] };
             await _cluster.PutAsync(entry.Keyspace, entry.Key, entry.Value, options, cancellationToken)
                 .ConfigureAwait(false);
         }
@@ -188,9 +210,8 @@ internal sealed class Restorer
         {
             // The lease has expired during the restore, so the key would have been deleted by now.
         }
-        catch (KvException e)
-        {
-            throw Failed(path, e);
-        }
     }
+
+    /// <summary>A put cannot set a higher version, but the source cluster may have stored one.</summary>
+    private static ulong VersionOf(BackupEntry entry) => Math.Min(entry.Version, long.MaxValue);
 }

@@ -90,6 +90,7 @@ internal static class FailureTranslation
             OperationKind.Delete => "delete",
             OperationKind.CompareAndSwap => "compare-and-swap",
             OperationKind.Transaction => "transaction at",
+            OperationKind.Load => "load from",
             _ => "increment",
         };
         return $"{verb} {Show(operation.Key.Span)}";

@@ -15,7 +15,7 @@ internal static class BriefEntry
     /// </summary>
     public const int BytesMax = 16 << 10;
 
-    /// <summary>Whether the entry contains only puts and deletes, regardless of its size.</summary>
+    /// <summary>Whether the entry contains only puts, loads and deletes, regardless of its size.</summary>
     public static bool Is(Entry entry)
     {
         if (entry.Kind != EntryKind.Normal) return false;
@@ -24,7 +24,8 @@ internal static class BriefEntry
         foreach (var bytes in payload.RangeCommands)
         {
             foreach (var command in RangeCommandsView.CommandBytesOf(bytes))
-                if (CommandView.KindOf(command) is not (CommandKind.Put or CommandKind.Delete)) return false;
+                if (CommandView.KindOf(command) is not (CommandKind.Put or CommandKind.Delete or CommandKind.Load))
+                    return false;
         }
         return true;
     }

@@ -189,6 +189,10 @@ internal sealed class WritePath(NodeOptions options, NodeBudgets budgets, Replic
             return VersionTooLow(
                 $"the cluster version is {map.ClusterVersion}, but a transaction with a turn requires version "
                 + $"{ClusterVersions.Turns}: run kvctl cluster upgrade");
+        if (batch.Commands.UsesLoad && map.ClusterVersion < ClusterVersions.Loads)
+            return VersionTooLow(
+                $"the cluster version is {map.ClusterVersion}, but a load requires version {ClusterVersions.Loads}: "
+                + "run kvctl cluster upgrade");
         if (ValidateLeader(range.Group, out replica) is { } refusal) return refusal;
         if (wal.Disk is var disk && !ReserveRules.Permits(disk, batch.Commands))
             return FullDisk.Error(options.Id, disk);

@@ -12,4 +12,5 @@ internal enum OperationKind : byte
     Scan = 7,
     OpenSession = 8,
     Transaction = 10,
+    Load = 12,
 }

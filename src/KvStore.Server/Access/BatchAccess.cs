@@ -124,6 +124,9 @@ internal sealed class BatchAccess(AccessGate gate, RangeResolver ranges, Caller 
                 case CommandKind.Transaction:
                     keys.Transaction(TransactionRequest.Parser.ParseFrom(command.Transaction));
                     break;
+                case CommandKind.Load:
+                    foreach (var put in command.Puts) keys.Put(PartOf(batch, CommandView.ReadPut(put).Key));
+                    break;
                 case CommandKind.None: break; // such a batch is not valid
                 default: _demand.Scope = Scope.Nobody; break;
             }

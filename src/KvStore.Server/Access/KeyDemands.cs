@@ -20,6 +20,11 @@ internal readonly struct KeyDemands(AccessRequest demand, string keyspace)
 
     public void Put(ReadOnlyMemory<byte> key) => Add("put", KeyRights.Write, key);
 
+    public void Load(LoadRequest load)
+    {
+        foreach (var put in load.Puts) Put(put.Key.Memory);
+    }
+
     public void Delete(ReadOnlyMemory<byte> key) => Add("delete", KeyRights.Write, key);
 
     public void CompareAndSwap(ReadOnlyMemory<byte> key) => Add("compare-and-swap", KeyRights.ReadWrite, key);

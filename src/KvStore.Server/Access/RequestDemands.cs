@@ -33,6 +33,7 @@ internal sealed class RequestDemands(RangeResolver ranges)
             case PutRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Put(r.Key.Memory); break;
             case DeleteRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Delete(r.Key.Memory); break;
             case IncrementRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Increment(r.Key.Memory); break;
+            case LoadRequest r: Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Load(r); break;
             case TransactionRequest r:
                 Write(r.Keyspace, r.Route, r.WriteId, r.Fence).Transaction(r, caller.Kind);
                 break;

@@ -10,7 +10,7 @@ internal static class Rules
         (service.StartsWith(Package, StringComparison.Ordinal) ? service[Package.Length..] : service, method) switch
         {
             ("Kv", "Get" or "Put" or "Delete" or "CompareAndSwap" or "Increment" or "Transaction" or "Scan"
-                or "ReserveKeys" or "TakeTurn" or "OpenSession") => new(Scope.Keys),
+                or "Load" or "ReserveKeys" or "TakeTurn" or "OpenSession") => new(Scope.Keys),
             ("Kv", "Snapshot" or "HoldSnapshot" or "Compact" or "DescribeHistory") => new(Scope.Keys),
             // Each batch and watch in them is decided by itself.
             ("Kv", "Session") or ("Watch", "Watch") => new(Scope.User),

@@ -115,6 +115,7 @@ internal static class CommandResponses
             case OperationKind.CompareAndSwap: operation.CompareAndSwap = CompareAndSwap(result); break;
             case OperationKind.Increment: operation.Increment = Increment(result); break;
             case OperationKind.Transaction: operation.Transaction = Transaction(result); break;
+            case OperationKind.Load: operation.Load = Load(result); break;
             default: throw new InvalidOperationException($"{kind} is not a write");
         }
 
@@ -137,6 +138,9 @@ internal static class CommandResponses
 
     public static IncrementResponse Increment(in CommandResult result, ResponseHeader? header = null) =>
         new() { Header = header, Revision = result.Revision.Value, Value = result.Sum };
+
+    public static LoadResponse Load(in CommandResult result, ResponseHeader? header = null) =>
+        new() { Header = header, Applied = (uint)result.Count };
 
     public static TransactionResponse Transaction(in CommandResult result, ResponseHeader? header = null)
     {

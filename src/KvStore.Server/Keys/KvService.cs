@@ -110,6 +110,13 @@ internal sealed class KvService(KvNode node, RangeResolver ranges, Router router
             (channel, options) => new Kv.KvClient(channel).IncrementAsync(request, options).ResponseAsync);
     }
 
+    public override Task<LoadResponse> Load(LoadRequest request, ServerCallContext context) => Write(context,
+        new WriteHead(request.Keyspace, request.Puts.FirstOrDefault()?.Key ?? ByteString.Empty, request.Route,
+            request.WriteId, request.Fence),
+        new Operation { Load = new LoadRequest { Puts = { request.Puts } } },
+        CommandResponses.Load,
+        (channel, options) => new Kv.KvClient(channel).LoadAsync(request, options).ResponseAsync);
+
     public override Task<TransactionResponse> Transaction(TransactionRequest request, ServerCallContext context)
     {
         var command = request.Clone();

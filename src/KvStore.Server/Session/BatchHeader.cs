@@ -67,13 +67,14 @@ internal struct BatchHeader
                 continue;
             }
 
-            if (tag >> 3 is (>= 2 and <= 8) or (uint)OperationKind.Transaction) kind = (OperationKind)(tag >> 3);
+            if (tag >> 3 is (>= 2 and <= 8) or (uint)OperationKind.Transaction or (uint)OperationKind.Load)
+                kind = (OperationKind)(tag >> 3);
             reader.Skip(tag);
         }
 
         SessionWire.Require(!reader.Malformed);
         if (kind is OperationKind.Put or OperationKind.Delete or OperationKind.CompareAndSwap or OperationKind.Increment
-            or OperationKind.Transaction)
+            or OperationKind.Transaction or OperationKind.Load)
             HasWrites = true;
         else HasReads = true;
         MayDelete |= kind is OperationKind.Delete or OperationKind.CompareAndSwap or OperationKind.Transaction;

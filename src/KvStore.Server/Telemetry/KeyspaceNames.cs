@@ -17,6 +17,7 @@ internal sealed class KeyspaceNames(KvNode node)
         DeleteRequest delete => Of(delete.Keyspace, delete.Route),
         CompareAndSwapRequest swap => Of(swap.Keyspace, swap.Route),
         IncrementRequest increment => Of(increment.Keyspace, increment.Route),
+        LoadRequest load => Of(load.Keyspace, load.Route),
         TransactionRequest transaction => Of(transaction.Keyspace, transaction.Route),
         ScanRequest scan => Of(scan.Keyspace, scan.Route),
         ReserveKeysRequest reserve => Of(reserve.Keyspace, route: null),

@@ -8,7 +8,7 @@ namespace KvStore.Server.Telemetry;
 /// <summary>How the kinds of a session's operations are called, and where they are counted.</summary>
 internal sealed class SessionCounts(OperationCounts counts, CallRecorder calls)
 {
-    private const int Kinds = (int)OperationKind.Transaction + 1;
+    private const int Kinds = (int)OperationKind.Load + 1;
 
     private static readonly string[] Names = [
         .. Enumerable.Range(0, Kinds).Select(kind => OperationTelemetry.NameOf(((OperationKind)kind).ToString()))];

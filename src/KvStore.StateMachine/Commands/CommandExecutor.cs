@@ -14,7 +14,7 @@ namespace KvStore.StateMachine.Commands;
 
 /// <summary>
 /// Executes one command on one range as a write transaction of its own: +1 revision when it changed something, no
-/// change otherwise. Ownership and session have been checked.
+/// change otherwise. Each put of a load counts as such a command. Ownership and session have been checked.
 /// </summary>
 internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments leases, FenceGuard fences,
     PartTable parts, TransactionExecutor transactions, EntryContext entry)
@@ -31,6 +31,7 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
         if (range.IsMigrating) return MigrationCommands.Closed;
         if (command.Fence.IsPresent && fences.Check(range, command.Fence) is { } refused) return refused;
         if (command.Kind == CommandKind.Transaction) return transactions.Execute(range, command);
+        if (command.Kind == CommandKind.Load) return Load(range, command);
         if (command.Key.IsEmpty || IsTooLong(range, command.Key) || !range.Descriptor.Contains(command.Key)
             || (command.Ttl.IsPresent && command.Ttl.Refusal(command.Lease) is not null))
             return new CommandResult(CommandStatus.InvalidArgument, range.Revision);
@@ -46,6 +47,20 @@ internal sealed class CommandExecutor(RecordWriter records, LeaseAttachments lea
             CommandKind.CompareAndSwap => CompareAndSwap(range, command),
             _ => Increment(range, command.Key, command.Delta, command.Ttl),
         };
+    }
+
+    /// <summary>Applies the puts up to the first one that fails. A failed result means that nothing changed.</summary>
+    private CommandResult Load(HostedRange range, in CommandView load)
+    {
+        var applied = 0;
+        foreach (var put in load.Puts)
+        {
+            var result = Execute(range, CommandView.ReadPut(put));
+            if (result.Status == CommandStatus.Ok) applied++;
+            else if (applied == 0) return result;
+            else break;
+        }
+        return new CommandResult(CommandStatus.Ok, range.Revision) { Count = applied };
     }
 
     private bool IsTooLong(HostedRange range, ReadOnlySpan<byte> key) => key.Length > CommandLimits.KeyBytesMax

@@ -76,7 +76,7 @@ public readonly record struct CommandResult(CommandStatus Status, Revision Revis
     /// <summary>The id of what the command has created or found, such as a session, a lease or a hand-off.</summary>
     internal ulong Id { get => (ulong)Number; init => Number = (long)value; }
 
-    /// <summary>How many keys have expired, commit records were forgotten, or ranges were adopted.</summary>
+    /// <summary>How many keys were loaded or have expired, commit records were forgotten, or ranges adopted.</summary>
     internal long Count { get => Number; init => Number = value; }
 
     /// <summary>ExpireKeys: more keys are due.</summary>

@@ -25,7 +25,7 @@ public static class CommandValidator
     private enum Features
     {
         None = 0, Ttl = 1, AcrossRanges = 2, UnchangedSince = 4, SelectedGet = 8, Value = 16, Increment = 32,
-        Turn = 64, IntervalDelete = 128,
+        Turn = 64, IntervalDelete = 128, Load = 256,
     }
 
     /// <returns>Null when all is well.</returns>
@@ -50,7 +50,7 @@ public static class CommandValidator
         {
             if (CheckCommand(command, i, batch.Session, limits, colocation, ref leases, ref features) is { } error)
                 return error;
-            onlyStore &= command.Kind is CommandKind.Put or CommandKind.Delete;
+            onlyStore &= command.Kind is CommandKind.Put or CommandKind.Delete or CommandKind.Load;
             if (command.Ttl.IsPresent) features |= Features.Ttl;
             if (command.Kind is CommandKind.Put or CommandKind.Increment || command.HasValue)
                 features |= Features.Value;
@@ -66,7 +66,7 @@ public static class CommandValidator
             UsesCrossRangeFeatures = (features & (Features.AcrossRanges | Features.UnchangedSince)) != 0,
             UsesSelectedGets = (features & Features.SelectedGet) != 0, StoresValues = (features & Features.Value) != 0,
             UsesIncrementingPuts = (features & Features.Increment) != 0, UsesTurn = (features & Features.Turn) != 0,
-            DeletesIntervals = (features & Features.IntervalDelete) != 0,
+            DeletesIntervals = (features & Features.IntervalDelete) != 0, UsesLoad = (features & Features.Load) != 0,
         };
         return null;
     }
@@ -85,7 +85,7 @@ public static class CommandValidator
             default: return Unknown(Text($"operations[{i}]"), command.UnknownField);
         }
         if (command.Kind == CommandKind.None) return Invalid(Text($"operations[{i}] contains no operation"));
-        if (command.UnknownBodyField != 0) return CheckUnknownBodyField(command, i);
+        if (command.UnknownBodyField != 0) return RefuseField(new(command.Kind, i), command.UnknownBodyField);
         if (command.Fence.IsPresent && CheckFence(command.Fence, i) is { } error) return error;
         if (command.Sequence != 0 && session.IsNone)
             return Invalid(
@@ -93,12 +93,33 @@ public static class CommandValidator
         if (command.Sequence > CounterLimits.ValueMax)
             return Invalid(
                 CounterLimits.Exceeded(Text($"operations[{i}].sequence"), command.Sequence, CounterLimits.ValueMax));
-        if (command.Version > CounterLimits.ValueMax)
-            return Invalid(
-                CounterLimits.Exceeded(Text($"operations[{i}].put.version"), command.Version, CounterLimits.ValueMax));
-        return command.Kind == CommandKind.Transaction
-            ? CheckTransaction(command, i, limits, colocation, ref leases, ref features)
-            : CheckContent(command, i, limits);
+        return command.Kind switch
+        {
+            CommandKind.Transaction => CheckTransaction(command, i, limits, colocation, ref leases, ref features),
+            CommandKind.Load => CheckLoad(command, i, limits, ref leases, ref features),
+            _ => CheckContent(command, new CommandPath(command.Kind, i), limits),
+        };
+    }
+
+    /// <summary>A load requires a cluster version that has every feature of a put.</summary>
+    private static CommandRefusal? CheckLoad(scoped in CommandView load, int i, CommandLimits limits,
+        ref SortedSet<LeaseId>? leases, ref Features features)
+    {
+        features |= Features.Load | Features.Value;
+        var (path, count) = (new CommandPath(CommandKind.Load, i), 0);
+        var reader = new WireReader(load.Value);
+        while (reader.TryReadTag(out var tag))
+        {
+            if (tag != CommandView.LoadPutsTag) return RefuseField(path, tag >> 3);
+            var put = CommandView.ReadPut(reader.ReadBytes());
+            var putPath = path with { Put = count++ };
+            if (put.Malformed) return Invalid($"{putPath} is not well-formed protobuf");
+            if (put.UnknownBodyField != 0) return RefuseField(putPath, put.UnknownBodyField);
+            if (CheckContent(put, putPath, limits) is { } error) return error;
+            if (put.Lease != 0) (leases ??= []).Add(new LeaseId(put.Lease));
+        }
+        if (reader.Malformed) return Invalid($"{path} is not well-formed protobuf");
+        return count == 0 ? Invalid($"{path}.puts is empty") : null;
     }
 
     private static CommandRefusal? CheckTransaction(scoped in CommandView command, int i, CommandLimits limits,
@@ -116,7 +137,7 @@ public static class CommandValidator
         }
         catch (TransactionRefusedException e)
         {
-            return new CommandRefusal(e.Status, Name(command.Kind, i) + "." + e.Message, e.Keys);
+            return new CommandRefusal(e.Status, $"{new CommandPath(command.Kind, i)}.{e.Message}", e.Keys);
         }
     }
 
@@ -150,55 +171,42 @@ public static class CommandValidator
         if (fences is null || !fences.Contains(fence)) (fences ??= []).Add(fence);
     }
 
-    private static CommandRefusal? CheckContent(scoped in CommandView command, int i, CommandLimits limits)
+    private static CommandRefusal? CheckContent(scoped in CommandView command, CommandPath path, CommandLimits limits)
     {
-        if (command.Key.IsEmpty) return Invalid(Text($"{Name(command.Kind, i)}.key is empty"));
+        if (command.Version > CounterLimits.ValueMax)
+            return Invalid(CounterLimits.Exceeded($"{path}.version", command.Version, CounterLimits.ValueMax));
+        if (command.Key.IsEmpty) return Invalid($"{path}.key is empty");
         if (command.Key.Length > limits.LongestKey)
-            return TooLong(Name(command.Kind, i) + ".key", command.Key.Length, limits.LongestKey);
+            return TooLong($"{path}.key", command.Key.Length, limits.LongestKey);
         if (command.Value.Length > limits.ValueBytesMax)
-            return TooLong(Name(command.Kind, i) + (command.Kind == CommandKind.Put ? ".value" : ".new_value"),
+            return TooLong(command.Kind == CommandKind.Put ? $"{path}.value" : $"{path}.new_value",
                 command.Value.Length, limits.ValueBytesMax);
         if (command.Expected.Length > limits.ValueBytesMax)
-            return TooLong(Name(command.Kind, i) + ".expected", command.Expected.Length, limits.ValueBytesMax);
+            return TooLong($"{path}.expected", command.Expected.Length, limits.ValueBytesMax);
         if (command.HasExpected && command.HasExpectedModRevision)
-            return Invalid(Text($"{Name(command.Kind, i)}: expected and expected_mod_revision are mutually exclusive"));
-        return command.Ttl.IsPresent ? CheckTtl(command, i) : null;
-    }
-
-    private static CommandRefusal? CheckTtl(scoped in CommandView command, int i)
-    {
+            return Invalid($"{path}: expected and expected_mod_revision are mutually exclusive");
+        if (!command.Ttl.IsPresent) return null;
         if (command is { Kind: CommandKind.CompareAndSwap, HasValue: false })
-            return Invalid($"{Name(command.Kind, i)}: ttl_ms and keep_ttl require new_value");
-        return command.Ttl.Refusal(command.Lease) is { } reason ? Invalid($"{Name(command.Kind, i)}.{reason}") : null;
+            return Invalid($"{path}: ttl_ms and keep_ttl require new_value");
+        return command.Ttl.Refusal(command.Lease) is { } reason ? Invalid($"{path}.{reason}") : null;
     }
 
-    private static CommandRefusal CheckUnknownBodyField(scoped in CommandView command, int i)
+    private static CommandRefusal RefuseField(CommandPath path, uint field)
     {
-        var known = (command.Kind, command.UnknownBodyField) switch
+        var known = (path.Kind, field) switch
         {
             (_, KeyspaceField) => "keyspace",
-            (CommandKind.Put or CommandKind.Increment, 4) or (CommandKind.Delete, 3)
+            (CommandKind.Put or CommandKind.Load or CommandKind.Increment, 4) or (CommandKind.Delete, 3)
                 or (CommandKind.CompareAndSwap, 5) => "route",
-            (CommandKind.Put or CommandKind.Increment, 5) or (CommandKind.Delete, 4)
+            (CommandKind.Put or CommandKind.Load or CommandKind.Increment, 5) or (CommandKind.Delete, 4)
                 or (CommandKind.CompareAndSwap, 6) => "write_id",
-            (CommandKind.Put, 7) or (CommandKind.Increment, 6) or (CommandKind.Delete, 5)
+            (CommandKind.Put or CommandKind.Load, 7) or (CommandKind.Increment, 6) or (CommandKind.Delete, 5)
                 or (CommandKind.CompareAndSwap, 8) => "fence",
             _ => null,
         };
         return known is null
-            ? Unknown(Name(command.Kind, i), command.UnknownBodyField)
-            : Invalid(Text($"{Name(command.Kind, i)}.{known} must not be set on an operation in a batch"));
+            ? Unknown($"{path}", field) : Invalid($"{path}.{known} must not be set on an operation in a batch");
     }
-
-    private static string Name(CommandKind kind, int i) => kind switch
-    {
-        CommandKind.Put => Text($"operations[{i}].put"),
-        CommandKind.Delete => Text($"operations[{i}].delete"),
-        CommandKind.CompareAndSwap => Text($"operations[{i}].compare_and_swap"),
-        CommandKind.Increment => Text($"operations[{i}].increment"),
-        CommandKind.Transaction => Text($"operations[{i}].transaction"),
-        _ => throw new ArgumentOutOfRangeException(nameof(kind), kind, "no command"),
-    };
 
     private static CommandRefusal TooLong(string what, int bytes, int limit) =>
         Invalid(Text($"{what} is {bytes} bytes long; the limit is {limit}"));

@@ -26,15 +26,21 @@ internal sealed class EntryPrefetcher(RangeTable ranges)
             var range = RangeCommandsView.RangeOf(batch);
             foreach (var command in RangeCommandsView.CommandBytesOf(batch))
             {
-                var key = CommandView.KeyOf(command);
-                if (key.IsEmpty) continue;
-                (_rangeIds[count], _hashes[count]) = (range, RangeStore.HashOf(key));
-                if (++count < _hashes.Length) continue;
-                FetchCollected(count);
-                count = 0;
+                if (CommandView.KeyOf(command) is { IsEmpty: false } key) Collect(range, key, ref count);
+                else
+                    foreach (var put in CommandView.Read(command).Puts)
+                        Collect(range, CommandView.ReadPut(put).Key, ref count);
             }
         }
         if (count > KeysUnfetchedMax) FetchCollected(count);
+    }
+
+    private void Collect(RangeId range, ReadOnlySpan<byte> key, ref int count)
+    {
+        (_rangeIds[count], _hashes[count]) = (range, RangeStore.HashOf(key));
+        if (++count < _hashes.Length) return;
+        FetchCollected(count);
+        count = 0;
     }
 
     /// <summary>The loops are short, so that the CPU waits for the cache misses of several keys at once.</summary>

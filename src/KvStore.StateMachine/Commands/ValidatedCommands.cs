@@ -23,7 +23,7 @@ public readonly record struct ValidatedCommands
     /// <summary>The leases that puts name, each once and in order; null without any.</summary>
     public IReadOnlyList<LeaseId>? Leases { get; internal init; }
     /// <summary>
-    /// Puts and deletes alone: no command compares or answers a value, for which apply might have to wait.
+    /// Puts, loads and deletes alone: no command compares or answers a value, for which apply might have to wait.
     /// </summary>
     public bool OnlyStore { get; internal init; }
     /// <summary>Whether any command may store a value. The others only read and delete.</summary>
@@ -42,6 +42,8 @@ public readonly record struct ValidatedCommands
     public bool UsesSelectedGets { get; internal init; }
     /// <summary>Whether any put of a transaction has `increment`.</summary>
     public bool UsesIncrementingPuts { get; internal init; }
+    /// <summary>Whether any command is a load.</summary>
+    public bool UsesLoad { get; internal init; }
     /// <summary>Whether any transaction has `turn`.</summary>
     public bool UsesTurn { get; internal init; }
 }

@@ -9,4 +9,5 @@ internal enum CommandKind : byte
     CompareAndSwap = 5,
     Increment = 6,
     Transaction = 10,
+    Load = 12,
 }

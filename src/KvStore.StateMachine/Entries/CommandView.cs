@@ -11,9 +11,11 @@ internal ref struct CommandView
     private const uint CompareAndSwapTag = (5 << 3) | WireReader.LengthDelimited;
     private const uint IncrementTag = (6 << 3) | WireReader.LengthDelimited;
     private const uint TransactionTag = (10 << 3) | WireReader.LengthDelimited;
+    private const uint LoadTag = (12 << 3) | WireReader.LengthDelimited;
     private const uint SequenceTag = (9 << 3) | WireReader.Varint;
     private const uint FenceTag = (11 << 3) | WireReader.LengthDelimited;
 
+    public const uint LoadPutsTag = (2 << 3) | WireReader.LengthDelimited;
     private const uint KeyTag = (2 << 3) | WireReader.LengthDelimited;
     private const uint PutValueTag = (3 << 3) | WireReader.LengthDelimited;
     private const uint PutLeaseTag = (6 << 3) | WireReader.Varint;
@@ -27,8 +29,9 @@ internal ref struct CommandView
 
     public CommandKind Kind { get; private set; }
     public ulong Sequence { get; private set; }
+    /// <summary>Of a Load: its first key.</summary>
     public ReadOnlySpan<byte> Key { get; private set; }
-    /// <summary>What Put or CompareAndSwap stores.</summary>
+    /// <summary>What Put or CompareAndSwap stores. Of a Load: its whole message.</summary>
     public ReadOnlySpan<byte> Value { get; private set; }
     /// <summary>CompareAndSwap without a new value deletes.</summary>
     public bool HasValue { get; private set; }
@@ -45,6 +48,8 @@ internal ref struct CommandView
     public TtlRequest Ttl { get; private set; }
     /// <summary>The serialized <c>kvstore.statemachine.Transaction</c>, which has a view of its own.</summary>
     public ReadOnlySpan<byte> Transaction { get; private set; }
+    /// <summary>The serialized puts of a Load, each for <see cref="ReadPut"/>. Empty for other commands.</summary>
+    public readonly PartEnumerator Puts => new(Kind == CommandKind.Load ? Value : default, LoadPutsTag);
     public FenceView Fence { get; private set; }
 
     /// <summary>The first field beside the oneof that this version does not know; 0: none.</summary>
@@ -67,6 +72,9 @@ internal ref struct CommandView
                 case TransactionTag:
                     view.ReadTransaction(reader.ReadBytes());
                     break;
+                case LoadTag:
+                    view.ReadLoad(reader.ReadBytes());
+                    break;
                 case FenceTag:
                     view.ReadFence(reader.ReadBytes());
                     break;
@@ -83,6 +91,14 @@ internal ref struct CommandView
             }
         }
         view.Malformed |= reader.Malformed;
+        return view;
+    }
+
+    /// <summary>Reads one of the <see cref="Puts"/> as a command of its own.</summary>
+    public static CommandView ReadPut(ReadOnlySpan<byte> put)
+    {
+        var view = new CommandView();
+        view.ReadBody(CommandKind.Put, put);
         return view;
     }
 
@@ -116,8 +132,8 @@ internal ref struct CommandView
         var reader = new WireReader(command);
         while (reader.TryReadTag(out var tag))
         {
-            if (tag is PutTag or DeleteTag or CompareAndSwapTag or IncrementTag) kind = (CommandKind)(tag >> 3);
-            else if (tag == TransactionTag) kind = CommandKind.Transaction;
+            if (tag is PutTag or DeleteTag or CompareAndSwapTag or IncrementTag or TransactionTag or LoadTag)
+                kind = (CommandKind)(tag >> 3);
             reader.Skip(tag);
         }
         return kind;
@@ -128,6 +144,14 @@ internal ref struct CommandView
         BeginBody(CommandKind.Transaction);
         // A message that comes twice is merged, which is what its bytes behind each other say.
         Transaction = Transaction.IsEmpty ? bytes : (byte[])[.. Transaction, .. bytes];
+    }
+
+    private void ReadLoad(ReadOnlySpan<byte> bytes)
+    {
+        BeginBody(CommandKind.Load);
+        Value = Value.IsEmpty ? bytes : (byte[])[.. Value, .. bytes];
+        var puts = Puts;
+        if (puts.MoveNext()) Key = ReadPut(puts.Current).Key;
     }
 
     private void ReadFence(ReadOnlySpan<byte> bytes)

@@ -75,6 +75,9 @@ public static class ClusterVersions
     /// <summary>An etcd keyspace can have its own users and roles.</summary>
     public const uint EtcdAuth = 4;
 
+    /// <summary>One command can store many keys.</summary>
+    public const uint Loads = 4;
+
     /// <summary>The newest cluster version that this release supports.</summary>
     public const uint Newest = 4;
 

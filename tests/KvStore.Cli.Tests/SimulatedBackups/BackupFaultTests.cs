@@ -33,9 +33,12 @@ public sealed class BackupFaultTests
         using var scene = new BackupScene(1);
         scene.Save(6);
         var at = scene.Covered.Single().Until;
+        var before = scene.Life.Steps;
         var whole = scene.Check(at).ConvertAll(entry => (entry.KeyText, entry.Version));
-        // Numbers start above, the mark is put, and each key. The step after these ends it.
-        for (var step = 1; step <= whole.Count + 2; step++)
+        // The steps raise the counters, put the marker and load the keys. The last one ends the restore.
+        var last = scene.Life.Steps - before;
+        Assert.InRange(last, 5, whole.Count + 3);
+        for (var step = 1; step < last; step++)
         {
             using var world = scene.NewCluster();
             var target = new SimulatedCluster(world, scene.Life);

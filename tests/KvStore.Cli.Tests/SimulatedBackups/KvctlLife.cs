@@ -14,6 +14,9 @@ internal sealed class KvctlLife
     /// <summary>It does nothing more until <see cref="Revive"/>.</summary>
     public bool HasFailed { get; private set; }
 
+    /// <summary>The number of steps so far.</summary>
+    public int Steps { get; private set; }
+
     public void FailAfter(int steps, Exception failure) => (_stepsLeft, _failure) = (steps, failure);
 
     public void Revive() => (_stepsLeft, HasFailed) = (0, false);
@@ -22,6 +25,7 @@ internal sealed class KvctlLife
     {
         if (HasFailed) throw _failure!;
         var result = step();
+        Steps++;
         HasFailed = --_stepsLeft == 0;
         return HasFailed ? throw _failure! : result;
     }

@@ -22,7 +22,8 @@ public sealed class RestoreWindowTests : TimeProvider
     [InlineData(120, 17)]
     public Task A_restore_fills_the_link_with_bounded_bytes_in_flight(int latencyMs, int mebibytesMax) => Task.Run(() =>
     {
-        var batcher = new EntryBatcher((_, _, _) => PutAsync(TimeSpan.FromMilliseconds(latencyMs)), this);
+        var batcher = new EntryBatcher(
+            (batch, _, _) => Task.WhenAll(batch.Select(_ => PutAsync(TimeSpan.FromMilliseconds(latencyMs)))), this);
 
         var restore = RestoreAsync(batcher);
         while (_puts.TryDequeue(out var next))
@@ -44,7 +45,7 @@ public sealed class RestoreWindowTests : TimeProvider
         for (var i = 1; i <= Entries; i++)
         {
             await batcher.AddAsync(entry, "file", default);
-            if (i % 16 == 0) await batcher.SendAsync(default);
+            if (i % 16 == 0) await batcher.SendAsync("file", default);
         }
         await batcher.DrainAsync();
     }

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using ClusterVersions = KvStore.StateMachine.Placement.ClusterVersions;
 using KvNode = KvStore.Node.KvNode;
 using KvStore.Backup.Clusters;
 using KvStore.Backup.Files;
@@ -135,15 +136,23 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         Task.FromResult(Entries(keyspace).Where(entry => entry.Key == key).Select(e => e.ValueText).FirstOrDefault());
 
     public Task PutAsync(string keyspace, KvBytes key, KvBytes value, KvWriteOptions? options,
-        CancellationToken cancellationToken) => WriteAsync(RangeOf(keyspace, key), new Command
+        CancellationToken cancellationToken) =>
+        WriteAsync(RangeOf(keyspace, key), new Command { Put = PutOf(key, value, options) });
+
+    /// <summary>The commands are short, so that a fault can interrupt the load.</summary>
+    public async Task LoadAsync(string keyspace, IReadOnlyList<KvLoadEntry> entries,
+        CancellationToken cancellationToken)
     {
-        Put = new Put
+        for (var done = 0; done < entries.Count;)
         {
-            Key = ByteString.CopyFrom(key.Span), Value = ByteString.CopyFrom(value.Span),
-            Version = options?.Version ?? 0, Lease = options?.Lease.Value ?? 0,
-            TtlMs = (ulong)Math.Ceiling(options?.TimeToLive?.TotalMilliseconds ?? 0),
-        },
-    });
+            var puts = entries.Skip(done).Take(3).Select(entry =>
+                PutOf(entry.Key, entry.Value, new() { Version = entry.Version, TimeToLive = entry.TimeToLive }));
+            var command = world.Map.ClusterVersion < ClusterVersions.Loads
+                ? new Command { Put = puts.First() } : new Command { Load = new() { Puts = { puts } } };
+            var result = await WriteAsync(RangeOf(keyspace, entries[done].Key), command);
+            done += command.Load is null ? 1 : (int)result.Number;
+        }
+    }
 
     public Task DeleteAsync(string keyspace, KvBytes key, CancellationToken cancellationToken) =>
         WriteAsync(RangeOf(keyspace, key), new Command { Delete = new() { Key = ByteString.CopyFrom(key.Span) } });
@@ -204,6 +213,13 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         return true;
     });
 
+    private static Put PutOf(KvBytes key, KvBytes value, KvWriteOptions? options) => new()
+    {
+        Key = ByteString.CopyFrom(key.Span), Value = ByteString.CopyFrom(value.Span),
+        Version = options?.Version ?? 0, Lease = options?.Lease.Value ?? 0,
+        TtlMs = (ulong)Math.Ceiling(options?.TimeToLive?.TotalMilliseconds ?? 0),
+    };
+
     private SnapshotScope ScopeOf(KvSnapshotScope scope) =>
         new([.. scope.Keyspaces.Select(name => world.Map.FindKeyspace(name)!.Id)], []);
 
@@ -233,7 +249,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         return new KvRangePart(pinned.Revision.Value, entries, pinned.Keys, pinned.Bytes);
     });
 
-    private async Task WriteAsync(KvRangePlace place, Command command)
+    private async Task<CommandResult> WriteAsync(KvRangePlace place, Command command)
     {
         var range = world.Map.Find(RouteOf(place).Range)!;
         var results = await Step(node =>
@@ -244,6 +260,7 @@ internal sealed class SimulatedCluster(VirtualCluster world, KvctlLife life) : I
         });
         if (results[0].Status == CommandStatus.LeaseNotFound) throw new KvLeaseNotFoundException("it has ended");
         Assert.Equal(CommandStatus.Ok, results[0].Status);
+        return results[0];
     }
 
     private Task<KvHistoryMark> HoldAsync(KvRangePlace range, KvHistoryHold hold, HoldHistory command)

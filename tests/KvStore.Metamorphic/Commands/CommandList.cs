@@ -7,7 +7,8 @@ internal static class CommandList
 {
     private static readonly (Command Command, int Weight)[] All =
     [
-        (KeyCommands.PutAsync, 22),
+        (KeyCommands.PutAsync, 21),
+        (KeyCommands.LoadAsync, 1),
         (KeyCommands.GetAsync, 4),
         (KeyCommands.DeleteAsync, 3),
         (KeyCommands.CompareAndSwapAsync, 4),

@@ -11,6 +11,15 @@ internal static class KeyCommands
         return step.Seen.Written(keyspace.Name, key, put.Revision);
     }
 
+    /// <summary>The keys have one unit, because a quota could stop the loads of two ranges at different keys.</summary>
+    public static async Task<string> LoadAsync(Step step)
+    {
+        var (keyspace, unit) = (step.Keyspace(), step.Unit());
+        var entry = new KvLoadEntry { Value = step.Value, TimeToLive = step.Chance(30) ? step.KeyTtl() : null };
+        await keyspace.LoadAsync([entry with { Key = $"{unit}0" }, entry with { Key = $"{unit}2" }]);
+        return step.Seen.Current(keyspace.Name, await keyspace.ScanAsync(KvRange.Prefix(unit)).ToListAsync());
+    }
+
     public static async Task<string> GetAsync(Step step)
     {
         var keyspace = step.Keyspace();

@@ -11,7 +11,7 @@ public sealed class ProtoMirrorTests
     private static readonly Dictionary<string, string> Counterparts = new()
     {
         ["Route"] = "Route", ["RangeCommands"] = "Batch", ["Command"] = "Operation", ["Put"] = "PutRequest",
-        ["Delete"] = "DeleteRequest",
+        ["Delete"] = "DeleteRequest", ["Load"] = "LoadRequest",
         ["CompareAndSwap"] = "CompareAndSwapRequest", ["Increment"] = "IncrementRequest",
         ["Fence"] = "Fence", ["Transaction"] = "TransactionRequest", ["Compare"] = "Compare",
         ["TransactionOperation"] = "TransactionOperation",

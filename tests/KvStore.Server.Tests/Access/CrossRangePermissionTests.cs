@@ -36,6 +36,20 @@ public sealed class CrossRangePermissionTests(UserCluster cluster) : IClassFixtu
         Assert.Equal(["1", "1", null], (await cluster.Root.GetAsync([a, h, u])).Select(entry => entry?.ValueText));
     }
 
+    [Theory]
+    [InlineData(KvTransport.Session)]
+    [InlineData(KvTransport.Unary)]
+    public async Task A_load_needs_permission_for_its_later_keys_too(KvTransport transport)
+    {
+        var (own, other) = ($"a/load/{transport}/1", $"a/load/{transport}/2");
+        var app = cluster.Connect(await cluster.AddAsync($"loader-{transport}", On(own)),
+            options => options.Transport = transport);
+        var refusal =
+            await Assert.ThrowsAsync<KvPermissionDeniedException>(() => app.LoadAsync([new(own, "1"), new(other, "2")]));
+        Assert.Contains(other, refusal.Message, StringComparison.Ordinal);
+        Assert.Null(await cluster.Root.GetAsync(other));
+    }
+
     [Fact]
     public async Task A_blind_increment_needs_permission_to_read_because_its_failure_reveals_the_value()
     {

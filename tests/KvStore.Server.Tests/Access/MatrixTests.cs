@@ -180,6 +180,7 @@ public sealed class MatrixTests(UserCluster cluster) : IClassFixture<UserCluster
             new() { Transaction = new() { Success = { new TransactionOperation { Get = new() { Key = Key } } } } },
             new() { CompareAndSwap = new() { Key = Key } }, new() { Increment = new() { Key = Key } },
             new() { Put = new() { Key = Key } }, new() { Delete = new() { Key = Key } },
+            new() { Load = new() { Puts = { new PutRequest { Key = Key } } } },
         ];
         var claim = new AcquireLockRequest { Name = Secret, Lease = lease };
         var release = new ReleaseLockRequest { Name = Secret, Token = 1 };

@@ -39,6 +39,11 @@ public sealed class LockedKeyTests(SingleNode node) : IClassFixture<SingleNode>
         Assert.Equal(1, Sum("kvstore_key_lock_wait_seconds_count{waiter=\"read\"}"));
         Assert.True(Sum("kvstore_transaction_oldest_prepared_seconds{") > 0);
 
+        var load = new LoadRequest { Puts = { keys.Select(key => new PutRequest { Key = key }) } };
+        Assert.Equal(1u, (await client.LoadAsync(load)).Applied);
+        load.Puts.RemoveAt(0);
+        Assert.Equal([ErrorCode.Unavailable], await RunAsync([new Operation { Load = load }]));
+
         double Sum(string series) => lines.Where(line => line.StartsWith(series, StringComparison.Ordinal))
             .Sum(line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
 

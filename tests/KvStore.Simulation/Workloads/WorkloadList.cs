@@ -34,6 +34,7 @@ internal static class WorkloadList
         ("sessions", run => new AbandonedSessions(run), Runs.Usual),
         ("late-requests", run => new LateRequests(run), Runs.WhenNamed),
         ("keyspaces", run => new KeyspaceWorkload(run), Runs.WhenNamed),
+        ("load", run => new LoadWorkload(run), Runs.WhenNamed),
         ("etcd", run => new EtcdWorkload(run), Runs.WhenNamed),
         ("cross-bank", run => new TransferWorkload(run, "cross-bank"), Runs.AcrossGroups),
         ("cross-fence", run => new FencedTransferWorkload(run, "cross-fence"), Runs.AcrossGroups),

@@ -17,7 +17,7 @@ namespace KvStore.Client.Internal.Operations;
 internal sealed class Operation
     : IValueTaskSource<PutResult>, IValueTaskSource<DeleteResult>, IValueTaskSource<KvEntry?>,
         IValueTaskSource<CompareAndSwapResult>, IValueTaskSource<IncrementResult>,
-        IValueTaskSource<KvTransactionResult>, IValueTaskSource<TransactionRead>
+        IValueTaskSource<KvTransactionResult>, IValueTaskSource<TransactionRead>, IValueTaskSource<int>
 {
     /// <summary>No version is so large.</summary>
     private const int Taken = int.MaxValue;
@@ -37,7 +37,7 @@ internal sealed class Operation
     public OperationKind Kind;
     public string Keyspace = "";
     public ReadOnlyMemory<byte> Key;
-    /// <summary>Of a transaction: all of it, serialized.</summary>
+    /// <summary>The whole serialized request if <see cref="IsSerialized"/>.</summary>
     public ReadOnlyMemory<byte> Value;
     public bool Deletes;
     public KvExpectation Expectation;
@@ -89,6 +89,8 @@ internal sealed class Operation
     public byte[]? Response;
 
     public bool IsWrite => Kind != OperationKind.Get;
+
+    public bool IsSerialized => Kind is OperationKind.Transaction or OperationKind.Load;
 
     public bool FromAnyReplica =>
         Kind == OperationKind.Get
@@ -202,6 +204,13 @@ internal sealed class Operation
         var result = new IncrementResult(ResultNumber, ResultRevision);
         Take(token);
         return result;
+    }
+
+    int IValueTaskSource<int>.GetResult(short token)
+    {
+        var applied = (int)ResultNumber;
+        Take(token);
+        return applied;
     }
 
     KvTransactionResult IValueTaskSource<KvTransactionResult>.GetResult(short token)

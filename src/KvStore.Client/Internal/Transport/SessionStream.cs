@@ -224,7 +224,7 @@ internal sealed class SessionStream
     }
 
     /// <summary>The field of kvstore.v1 OperationResult that answers a kind of operation.</summary>
-    private static int AnswerField(OperationKind kind) => kind == OperationKind.Transaction ? 10 : (int)kind + 1;
+    private static int AnswerField(OperationKind kind) => kind >= OperationKind.Transaction ? (int)kind : (int)kind + 1;
 
     private void End(Exception cause)
     {

@@ -85,6 +85,7 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         OperationKind.Delete => connection.Kv.DeleteAsync(Delete(o), options).ResponseAsync,
         OperationKind.CompareAndSwap => connection.Kv.CompareAndSwapAsync(CompareAndSwap(o), options).ResponseAsync,
         OperationKind.Transaction => connection.Kv.TransactionAsync(Transaction(o), options).ResponseAsync,
+        OperationKind.Load => connection.Kv.LoadAsync(Load(o), options).ResponseAsync,
         _ => connection.Kv.IncrementAsync(Increment(o), options).ResponseAsync,
     };
 
@@ -112,6 +113,10 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
             case OperationKind.Transaction:
                 dispatcher.Answered(operation, ((Task<TransactionResponse>)call).Result,
                     static (o, a) => (o.Response, o.ResultRevision) = (a.ToByteArray(), a.Revision));
+                break;
+            case OperationKind.Load:
+                dispatcher.Answered(operation, ((Task<LoadResponse>)call).Result,
+                    static (o, a) => o.ResultNumber = a.Applied);
                 break;
             default:
                 dispatcher.Answered(operation, ((Task<IncrementResponse>)call).Result,
@@ -167,6 +172,13 @@ internal sealed class UnarySender(NodeConnection connection, Dispatcher dispatch
         var request = TransactionRequest.Parser.ParseFrom(o.Value.Span);
         (request.Keyspace, request.Route, request.WriteId, request.Fence) = (o.Keyspace, RouteOf(o.Route!), IdOf(o),
             FenceOf(o));
+        return request;
+    }
+
+    private static LoadRequest Load(Operation o)
+    {
+        var request = LoadRequest.Parser.ParseFrom(o.Value.Span);
+        (request.Keyspace, request.Route, request.WriteId) = (o.Keyspace, RouteOf(o.Route!), IdOf(o));
         return request;
     }
 

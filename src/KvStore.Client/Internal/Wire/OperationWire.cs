@@ -23,7 +23,7 @@ internal static class OperationWire
                 key + WireSize.DelimitedUnlessEmpty(o.Value.Length) + WireSize.Field(o.Lease)
                     + WireSize.Field(o.KeyVersion),
             OperationKind.Delete => key,
-            OperationKind.Transaction => o.Value.Length,
+            OperationKind.Transaction or OperationKind.Load => o.Value.Length,
             OperationKind.CompareAndSwap =>
                 key + ExpectationSize(o.Expectation) + (o.Deletes ? 0 : WireSize.Delimited(o.Value.Length)),
             _ => key + WireSize.Field(WireSize.ZigZag(o.Delta)),
@@ -38,7 +38,7 @@ internal static class OperationWire
     {
         to.Field(1, id);
         to.Begin((int)o.Kind, RequestSize(o));
-        if (o.Kind == OperationKind.Transaction) to.Raw(o.Value.Span);
+        if (o.IsSerialized) to.Raw(o.Value.Span);
         else to.Bytes(2, o.Key.Span);
         switch (o.Kind)
         {
@@ -98,6 +98,9 @@ internal static class OperationWire
                     break;
                 case (OperationKind.Increment, 2):
                     o.ResultNumber = WireSize.UnZigZag(from.Value);
+                    break;
+                case (OperationKind.Load, 2):
+                    o.ResultNumber = (long)from.Value;
                     break;
             }
         }

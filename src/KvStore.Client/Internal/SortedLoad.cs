@@ -1,0 +1,117 @@
+using KvStore.Client.Internal.Keys;
+using KvStore.Protocol.Wire;
+
+namespace KvStore.Client.Internal;
+
+/// <summary>Cuts sorted entries into load commands of one range each, and sends several of them at a time.</summary>
+internal static class SortedLoad
+{
+    /// <summary>Below this version, every entry is sent as a put.</summary>
+    private const uint ClusterVersion = 4;
+
+    /// <summary>Other clients' writes may have to wait behind one command.</summary>
+    private const int CommandBytesMax = 64 << 10;
+    private const int BytesInFlightMax = 4 << 20;
+
+    /// <summary>The field numbers of kvstore.v1 LoadRequest and PutRequest.</summary>
+    private const int PutsField = 2, KeyField = 2, ValueField = 3, VersionField = 8, TtlField = 9;
+
+    /// <param name="keyspace">The keyspace without its prefix.</param>
+    /// <param name="prefix">The prefix that each key gets.</param>
+    /// <param name="entries">The caller's entries.</param>
+    /// <param name="cancellationToken">Cancels the load.</param>
+    public static async Task RunAsync(KvKeyspace keyspace, KeyPrefix prefix, IReadOnlyList<KvLoadEntry> entries,
+        CancellationToken cancellationToken)
+    {
+        var stored = Checked(keyspace, prefix, entries);
+        var (inFlight, bytesInFlight) = (new List<Task>(), 0L);
+        for (var start = 0; start < stored.Length;)
+        {
+            var (end, bytes) = Cut(keyspace, stored, start);
+            inFlight.Add(end == start + 1 ? stored[start].PutAsync(keyspace, cancellationToken)
+                : LoadAsync(keyspace, stored.AsMemory(start..end), bytes, cancellationToken));
+            (start, bytesInFlight) = (end, bytesInFlight + bytes);
+            if (bytesInFlight < BytesInFlightMax && start < stored.Length) continue;
+            await Task.WhenAll(inFlight).ConfigureAwait(false);
+            (inFlight, bytesInFlight) = ([], 0);
+        }
+    }
+
+    /// <summary>A node would refuse the whole batch of an invalid entry, with the writes of other callers.</summary>
+    private static KvLoadEntry[] Checked(KvKeyspace keyspace, KeyPrefix prefix, IReadOnlyList<KvLoadEntry> entries)
+    {
+        ArgumentNullException.ThrowIfNull(entries);
+        var stored = new KvLoadEntry[entries.Count];
+        for (var i = 0; i < stored.Length; i++)
+        {
+            var entry = stored[i] = entries[i] with { Key = prefix.Add(entries[i].Key) };
+            keyspace.CheckKey(entry.Key);
+            _ = TtlOf(entry);
+            if (entry.Version > long.MaxValue)
+                throw new KvInvalidArgumentException(
+                    $"The version of entry {i} is {entry.Version}; the limit is {long.MaxValue}.");
+            if (i > 0 && entry.Key.Span.SequenceCompareTo(stored[i - 1].Key.Span) <= 0)
+                throw new KvInvalidArgumentException(
+                    $"The key of entry {i} is not greater than the previous key. Sort the entries by key, and remove "
+                    + "duplicates.");
+        }
+        return stored;
+    }
+
+    /// <summary>Returns the end and the size of the next command. A long key is sent alone.</summary>
+    private static (int End, int Bytes) Cut(KvKeyspace keyspace, KvLoadEntry[] entries, int start)
+    {
+        var topology = keyspace.Client.Dispatcher.Topology;
+        var (map, end, bytes) = (topology.Current, start + 1, SizeOf(entries[start]));
+        if (topology.ClusterVersion < ClusterVersion) return (end, bytes);
+        var range = map.Find(keyspace.Name, entries[start].Key.Span);
+        for (; end < entries.Length; end++)
+        {
+            var (entry, previous) = (entries[end], entries[end - 1]);
+            if (bytes + (long)SizeOf(entry) > CommandBytesMax
+                || Math.Max(entry.Key.Length, previous.Key.Length) > SizeLimits.Ordinary.KeyBytesMax
+                || !ReferenceEquals(map.Find(keyspace.Name, entry.Key.Span), range))
+                break;
+            bytes += SizeOf(entry);
+        }
+        return (end, bytes);
+    }
+
+    /// <summary>A node applies only the leading puts if the range has been split, or if a later put fails.</summary>
+    private static async Task LoadAsync(KvKeyspace keyspace, ReadOnlyMemory<KvLoadEntry> entries, int bytes,
+        CancellationToken cancellationToken)
+    {
+        ReadOnlyMemory<byte> request = Serialize(entries.Span, bytes);
+        while (true)
+        {
+            var applied =
+                await keyspace.SendLoadAsync(entries.Span[0].Key, request, cancellationToken).ConfigureAwait(false);
+            if (applied == entries.Length) return;
+            for (var i = 0; i < applied; i++) request = request[SizeOf(entries.Span[i])..];
+            entries = entries[applied..];
+        }
+    }
+
+    private static byte[] Serialize(ReadOnlySpan<KvLoadEntry> entries, int bytes)
+    {
+        var request = GC.AllocateUninitializedArray<byte>(bytes);
+        var writer = new WireWriter(request);
+        foreach (ref readonly var entry in entries)
+        {
+            writer.Begin(PutsField, PutSizeOf(entry));
+            writer.Bytes(KeyField, entry.Key.Span);
+            writer.BytesUnlessEmpty(ValueField, entry.Value.Span);
+            writer.Field(VersionField, entry.Version);
+            writer.Field(TtlField, TtlOf(entry));
+        }
+        return request;
+    }
+
+    private static int SizeOf(in KvLoadEntry entry) => WireSize.Delimited(PutSizeOf(entry));
+
+    private static int PutSizeOf(in KvLoadEntry entry) => WireSize.Delimited(entry.Key.Length)
+        + WireSize.DelimitedUnlessEmpty(entry.Value.Length) + WireSize.Field(entry.Version)
+        + WireSize.Field(TtlOf(entry));
+
+    private static ulong TtlOf(in KvLoadEntry entry) => entry.TimeToLive is { } ttl ? KeyTtl.ToMilliseconds(ttl) : 0;
+}
