@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Google.Protobuf;
+using KvStore.Node.Checkpoints;
 using KvStore.Node.Consensus;
 using KvStore.Node.Peer;
 using KvStore.Node.Reads;
@@ -41,7 +42,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private ulong _usersVersion;
     private ulong _lastHandOff;
     private IReadOnlyList<PendingRemoval> _removals = [];
-    private long _bytesSinceCheckpoint;
+    private CheckpointTrigger _trigger = new(store.WrittenRecords, store.RecoveredState?.Length ?? 0);
     private bool _checkpointWanted;
     /// <summary>The number of steps that the wanted checkpoint has taken to empty the tombstone backlog.</summary>
     private long _cutSteps;
@@ -260,7 +261,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             _machine.Configuration = configuration;
             _configurationApplied = true;
         }
-        if (_bytesSinceCheckpoint >= services.Budgets.CheckpointBytes) WantCheckpoint();
+        if (_trigger.IsDue(services.Budgets.CheckpointBytes, _store.WrittenRecords)) WantCheckpoint();
     }
 
     private void Apply(Entry entry, AppendedProposals? waiting, PendingResponses responses)
@@ -274,7 +275,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             services.Events?.MapChanged(map, _machine.Map!);
         Replica.Applied = entry.Index;
         services.Observer?.Applied(Replica, entry, _machine.Hash);
-        _bytesSinceCheckpoint += entry.Size;
+        _trigger.Applied(entry.Size);
         if (waiting is not null) Answer(waiting, responses);
         if (_machine.Locks.Events is { Count: > 0 } events)
             services.LockWaits.Happened(Replica.Group, entry.Index, events);
@@ -362,11 +363,9 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             services.Maintenance.Finished(null);
             return;
         }
-        var (store, index) = (_store, _machine.Applied);
-        _bytesSinceCheckpoint = 0;
-        var begun =
-            store.BeginCheckpoint(CaptureState().ToByteArray(),
-                failure => services.Checkpointed(this, store, index, failure));
+        var (store, index, state) = (_store, _machine.Applied, CaptureState().ToByteArray());
+        _trigger = new CheckpointTrigger(store.WrittenRecords, state.Length);
+        var begun = store.BeginCheckpoint(state, failure => services.Checkpointed(this, store, index, failure));
         Invariant.That(begun, "one checkpoint of a store runs at a time");
     }
 
@@ -395,7 +394,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         Invariant.That(_detached);
         Invariant.That(machine.Applied >= _machine.Applied, "an installed snapshot never takes back what was applied");
         (_store, _machine, _detached) = (store, machine, false);
-        _bytesSinceCheckpoint = 0;
+        _trigger = new CheckpointTrigger(store.WrittenRecords, stateBytes: 0);
         _installedAt = machine.Applied;
         Replica.Machine = machine;
         Replica.Applied = machine.Applied;

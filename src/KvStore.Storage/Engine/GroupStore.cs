@@ -16,7 +16,7 @@ public sealed class GroupStore : IDisposable
     /// <summary>A pass copies what is live; below this size it is not worth its while.</summary>
     private const long ReclaimBytesMin = 4 << 20;
 
-    private readonly IRecordStore _records;
+    private readonly PiecewiseRecordStore _records;
     private readonly IndexSpace _space;
     private readonly ILogger _logger;
     /// <summary>Replaced whole by the apply thread; read by any thread.</summary>
@@ -25,8 +25,9 @@ public sealed class GroupStore : IDisposable
     private readonly LogSweep _sweep = new();
     private volatile bool _isDisposed;
 
-    private GroupStore(IRecordStore records, IndexSpace space, IEnumerable<(RangeDescription, RangeIndex)> ranges,
-        ReadOnlyMemory<byte>? state, ILogger logger, Func<long> verifyCurrent)
+    private GroupStore(PiecewiseRecordStore records, IndexSpace space,
+        IEnumerable<(RangeDescription, RangeIndex)> ranges, ReadOnlyMemory<byte>? state, ILogger logger,
+        Func<long> verifyCurrent)
     {
         (_records, _space, _ranges, RecoveredState, _logger) = (records, space, [], state, logger);
         (CompactionBacklog, TombstoneBacklog) = (new CompactionBacklog(), new TombstoneBacklog(records));
@@ -76,6 +77,9 @@ public sealed class GroupStore : IDisposable
     /// The state that was stored with the last checkpoint (the node's own bytes); null for a new store.
     /// </summary>
     public ReadOnlyMemory<byte>? RecoveredState { get; }
+
+    /// <summary>Apply thread: the number of records that were written since the store was opened.</summary>
+    public long WrittenRecords => _records.Appended;
 
     /// <summary>The stays that the store holds, in order.</summary>
     public IReadOnlyCollection<RangeStore> Ranges => _ranges.Values;

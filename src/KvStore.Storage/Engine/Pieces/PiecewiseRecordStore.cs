@@ -22,6 +22,9 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
     public bool HasRebuiltIndex => log.HasRebuiltIndex;
     public IReadOnlyList<(RecordId Id, byte[] Key)> SkippedRecords => _skipped;
 
+    /// <summary>The number of records that were appended since the store was opened.</summary>
+    public long Appended { get; private set; }
+
     public void ScanRecovered(RecordScan onRecord) => ScanRecovered(onRecord, static (_, _, _) => false);
 
     /// <summary>No piece is skipped, because the caller does not know the stays of pieces.</summary>
@@ -52,6 +55,7 @@ internal sealed class PiecewiseRecordStore(IRecordStore log) : IRecordStore
 
     public void Append(in RecordId id, ReadOnlySpan<byte> record)
     {
+        Appended++;
         if (!RecordPieces.AreNeededFor(record))
         {
             log.Append(id, record);

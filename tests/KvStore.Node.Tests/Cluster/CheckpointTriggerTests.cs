@@ -1,0 +1,43 @@
+using Google.Protobuf;
+using KvStore.Node.Checkpoints;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Tests.Cluster;
+
+public sealed class CheckpointTriggerTests
+{
+    private const long Records = CheckpointTrigger.RecordsMin, LogBytes = 64 << 20;
+
+    [Fact]
+    public void A_start_does_not_replay_many_small_records()
+    {
+        using var cluster = VirtualCluster.Started(1, nodes: 1, options => options with
+        {
+            CheckpointLogBytes = LogBytes, WalTargetBytes = 16 * LogBytes,
+        });
+        var range = cluster.RangeOf("a");
+        var node = cluster.WaitForLeaderOf(range.Group);
+        var put = new Put { Key = ByteString.CopyFromUtf8("a") };
+        var load = new Command { Load = new() { Puts = { Enumerable.Repeat(put, (int)Records) } } };
+        Assert.Equal(Records, cluster.Run(cluster.Propose(node, range, load))[0].Number);
+        var loaded = cluster.StatusOf(node, range.Group).Applied;
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+
+        node.Crash();
+        node.Start();
+
+        Assert.Equal(loaded, cluster.StatusOf(node, range.Group).Applied);
+    }
+
+    [Theory]
+    [InlineData(LogBytes, 0, Records)]
+    [InlineData(LogBytes / 4, 0, Records)]
+    [InlineData(4 * LogBytes, 0, 4 * Records)]
+    [InlineData(LogBytes, 16 << 20, 2 * Records)]
+    public void A_longer_interval_or_a_large_state_allows_more_records(long logBytesMax, int stateBytes, long records)
+    {
+        var trigger = new CheckpointTrigger(writtenRecords: 1000, stateBytes);
+        Assert.False(trigger.IsDue(logBytesMax, 1000 + records - 1));
+        Assert.True(trigger.IsDue(logBytesMax, 1000 + records));
+    }
+}
