@@ -8,7 +8,8 @@ namespace KvStore.Node.Admission;
 /// </summary>
 internal sealed class BackgroundAdmission
 {
-    internal const double BytesPerSecondMin = 4 << 20, BytesPerSecondAtStart = 16 << 20;
+    /// <summary>A lower rate hardly shortens the slowest writes, which garbage collections and syncs cause.</summary>
+    internal const double BytesPerSecondMin = 22 << 20;
     private const double BytesPerSecondMax = 1 << 30;
 
     /// <summary>The growth of the rate per window, before the first window with slow writes and after it.</summary>
@@ -43,15 +44,12 @@ internal sealed class BackgroundAdmission
     /// </summary>
     private static readonly TimeSpan PieceTimeMin = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>A smaller piece would cost more in syncs and messages than it saves in waiting.</summary>
-    private const int PieceBytesMin = 32 << 10;
-
     /// <summary>A task that comes this late loses nothing of its rate.</summary>
     private static readonly TimeSpan Credit = TimeSpan.FromMilliseconds(10);
 
     private readonly Lock _lock = new();
     private readonly UsualLatency _usual = new();
-    private double _rate = BytesPerSecondAtStart, _growth = GrowthAtStart, _writeRate;
+    private double _rate = BytesPerSecondMin, _growth = GrowthAtStart, _writeRate;
     private MonotonicTime _foregroundUntil, _backgroundUntil, _next, _windowStart;
 
     // These describe the current window.
@@ -106,7 +104,7 @@ internal sealed class BackgroundAdmission
             if (now >= _foregroundUntil) return bytesMax;
             var seconds = Math.Max(PieceTimeMin.TotalSeconds, _usual.Value.TotalSeconds);
             var bytes = Math.Max(_rate, CopyMultiple * _writeRate) * seconds;
-            return (int)Math.Min(bytesMax, Math.Max(PieceBytesMin, bytes));
+            return (int)Math.Min(bytesMax, bytes);
         }
     }
 
@@ -114,7 +112,7 @@ internal sealed class BackgroundAdmission
     {
         var seconds = (now - _windowStart).TotalSeconds;
         if (seconds < Window.TotalSeconds) return;
-        if (_windowStart >= _backgroundUntil) (_rate, _growth) = (BytesPerSecondAtStart, GrowthAtStart);
+        if (_windowStart >= _backgroundUntil) (_rate, _growth) = (BytesPerSecondMin, GrowthAtStart);
         else Adapt(_backgroundBytes / seconds);
         _writeRate =
             Math.Max(_writtenBytes / seconds, _writeRate * Math.Pow(WriteRateDecay, seconds / Window.TotalSeconds));
@@ -128,12 +126,11 @@ internal sealed class BackgroundAdmission
         if (_slowWrites <= SlowShareMax * _writes)
         {
             // A rate that no task has come close to has not been shown to be harmless.
-            var proven = Math.Max(BytesPerSecondAtStart, 2 * usedRate);
-            _rate = Math.Min(Math.Max(_rate, Math.Min(_rate * _growth, proven)), BytesPerSecondMax);
+            _rate = Math.Clamp(Math.Min(_rate * _growth, 2 * usedRate), _rate, BytesPerSecondMax);
             return;
         }
-        // If writes are slow although the rate cannot be halved again, the cause is the load or the hardware.
-        if (_rate < 2 * BytesPerSecondMin) _usual.Raise(_slowest);
+        // If writes are slow although the rate cannot fall, the cause is the load or the hardware.
+        if (_rate <= BytesPerSecondMin) _usual.Raise(_slowest);
         var kept = Math.Max(0.5, 1 - ReductionPerSlowShare * _slowWrites / _writes);
         (_rate, _growth) = (Math.Max(Math.Clamp(usedRate, _rate / 2, _rate) * kept, BytesPerSecondMin), Growth);
     }

@@ -7,7 +7,7 @@ namespace KvStore.Node.Tests.Admission;
 /// <summary>Copies slow down beside slow client writes, but they finish.</summary>
 public sealed class AdmittedCopyTests : IDisposable
 {
-    /// <summary>The data has 16 MiB, which takes four seconds at the lowest rate.</summary>
+    /// <summary>The data has 16 MiB, which takes 0.73 s at the lowest rate.</summary>
     private const int Keys = 128, ValueBytes = 128 << 10;
 
     private readonly MovingCluster _cluster = new(seed: 1);
@@ -17,7 +17,7 @@ public sealed class AdmittedCopyTests : IDisposable
         for (var i = 0; i < Keys; i++) World.Put($"a{i}", new string('x', ValueBytes));
     }
 
-    public static TheoryData<bool, double, double> Durations => new() { { false, 0, 3 }, { true, 3.5, 7 } };
+    public static TheoryData<bool, double, double> Durations => new() { { false, 0, 0.6 }, { true, 0.7, 3 } };
 
     private VirtualCluster World => _cluster.World;
 

@@ -29,7 +29,7 @@ public sealed class BackgroundAdmissionTests
         Run(seconds: 8, Usual);
         Assert.True(Run(seconds: 1, Usual) > 200);
         Run(seconds: 1, 1000 * Usual);
-        Assert.InRange(Run(seconds: 1, 1000 * Usual), 3.9, 4.1);
+        Assert.InRange(Run(seconds: 1, 1000 * Usual), 21.5, 22.5);
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class BackgroundAdmissionTests
     public void Writes_that_the_work_of_another_node_has_slowed_do_not_become_the_usual_ones()
     {
         Run(seconds: 5, 3 * Usual, hasBackgroundWork: false);
-        Assert.True(Run(seconds: 1, 3 * Usual) < 10);
+        Assert.True(Run(seconds: 1, 3 * Usual) < 30);
     }
 
     [Fact]
@@ -79,7 +79,7 @@ public sealed class BackgroundAdmissionTests
             _admission.ObserveWrites(Usual, 100, _now);
             _admission.Charge(1024, _now);
         }
-        Assert.InRange(Run(seconds: 0.1, Usual), 16, 22);
+        Assert.InRange(Run(seconds: 0.1, Usual), 22, 30);
     }
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class BackgroundAdmissionTests
         _admission.ObserveWrites(latency: null, 2 * Mebibyte, _now);
         _admission.ObserveWrites(latency: null, 0, _now += BackgroundAdmission.Window);
         Assert.InRange((_admission.ChargeCopy(Mebibyte, _now) - _now).TotalMilliseconds, 10, 25);
-        Assert.True((_admission.Charge(Mebibyte, _now) - _now).TotalMilliseconds > 200);
+        Assert.True((_admission.Charge(Mebibyte, _now) - _now).TotalMilliseconds > 40);
     }
 
     [Fact]
@@ -130,7 +130,7 @@ public sealed class BackgroundAdmissionTests
     public void Tasks_share_the_rate_but_none_waits_long_for_the_others()
     {
         const int Piece = 8 << 10;
-        var duration = TimeSpan.FromSeconds(Piece / BackgroundAdmission.BytesPerSecondAtStart);
+        var duration = TimeSpan.FromSeconds(Piece / BackgroundAdmission.BytesPerSecondMin);
         var first = _admission.Charge(Piece, _now);
         Assert.Equal(first + duration, _admission.Charge(Piece, _now));
         for (var task = 0; task < 100; task++) _admission.Charge(Mebibyte, _now);
