@@ -66,7 +66,10 @@ internal sealed class NodeRuntime
         peers.GivenUp = Membership.ReplicasAbandoned;
 
         var pace = new CopyPace(options.CopyBytesPerSecondMax, Admission);
-        var sender = new SnapshotSender(_background, transport, time, pace, RoundTrips, random, logger);
+        var sender = new SnapshotSender(_background, transport, time, pace, RoundTrips, random, logger)
+        {
+            Memory = Memory,
+        };
         var room = new DiskRoom(services.FileSystem, options, WalWriter);
         _background.AddTimer(room.Look);
         var receiver = new SnapshotReceiver(_background, transport, time, maintenance, BeginInstall, room, logger)

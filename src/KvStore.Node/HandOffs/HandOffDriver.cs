@@ -1,3 +1,4 @@
+using KvStore.Node.Memory;
 using KvStore.Node.Replicas;
 using KvStore.Node.Transactions;
 using KvStore.Raft;
@@ -115,6 +116,7 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
         await _steps.RunAsync(begun.SourceGroup, HandOffSteps.Start(begun), CopyPatience);
         if (begun.IsMerge)
         {
+            RequireMemoryForMerge();
             await CloseAsync(null);
             return;
         }
@@ -188,6 +190,15 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
             else await PrepareAsync();
             await _steps.RunAsync(committed.TargetGroup, finish, PausePatience);
         }
+    }
+
+    /// <summary>A merge loads all its records, which takes each replica twice the memory of deleting them.</summary>
+    private void RequireMemoryForMerge()
+    {
+        var keys = begun.Sources.Sum(source => replica.Machine?.Owned.Find(source.Id)?.Store.Keys ?? 0);
+        if (replica.DeletableKeys is not LargeDeletions.NoLimit and var deletable && 2 * keys > deletable)
+            throw new StepFailedException(StepFailure.Refused,
+                $"a node of group {replica.Group} has too little free memory to merge {keys} keys");
     }
 
     /// <summary>Only the meta group can end the pause, so the range keeps serving while it has no leader.</summary>

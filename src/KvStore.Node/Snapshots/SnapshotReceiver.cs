@@ -30,6 +30,9 @@ internal sealed class SnapshotReceiver
     /// <summary>A stream from another node has to wait until the present one has been silent for so long.</summary>
     private static readonly TimeSpan SilentAfter = TimeSpan.FromSeconds(3);
 
+    /// <summary>Even the smallest records take this many times the memory that their index does.</summary>
+    private const int RecordBytesPerIndexByte = 2;
+
     private readonly BackgroundWorker _background;
     private readonly ITransport _transport;
     private readonly ITimeSource _time;
@@ -76,6 +79,7 @@ internal sealed class SnapshotReceiver
                 && (stream.Node == from
                     ? stream.Term.Value > chunk.Term : _time.Now - stream.LastChunkAt < SilentAfter))
                 return;
+            if (MustWaitForOthers(group, chunk)) return;
             stream = Begin(chunk, applier, from);
             if (stream is null)
             {
@@ -123,6 +127,18 @@ internal sealed class SnapshotReceiver
         _streams.Add(group, (stream, applier.Replica));
         NodeLog.SnapshotArriving(_logger, group, stream.Index, stream.Progress);
         return stream;
+    }
+
+    /// <summary>
+    /// Each new store has its own index beside the old one. If they might not fit together, the streams take turns,
+    /// because each would otherwise be dropped before its end.
+    /// </summary>
+    private bool MustWaitForOthers(GroupId group, SnapshotChunk first)
+    {
+        var others = _streams.Where(each => each.Key != group).Select(each => each.Value.Stream)
+            .Where(other => other.IsInstalling || _time.Now - other.LastChunkAt < SilentAfter).ToList();
+        var recordBytes = (long)first.RecordBytes + others.Sum(other => other.BytesLeft);
+        return group != GroupId.Meta && others.Count > 0 && recordBytes / RecordBytesPerIndexByte > Memory.FreeBytes;
     }
 
     /// <summary>The new store lies beside the old one until it is whole.</summary>

@@ -1,5 +1,6 @@
 using KvStore.Node.Apply;
 using KvStore.Node.Consensus;
+using KvStore.Node.Memory;
 using KvStore.Node.Peer;
 using KvStore.Node.Replicas;
 using KvStore.Node.Time;
@@ -28,6 +29,8 @@ internal sealed class SnapshotSender
     private static readonly TimeSpan PauseAfterCorruption = TimeSpan.FromSeconds(30);
     /// <summary>More streams would only each take longer, and the log grows meanwhile.</summary>
     private const int MovingMax = 2;
+    /// <summary>A stream sorts the ids of all its records first, and keeps them until it ends.</summary>
+    private const int BytesPerKey = 16;
 
     private readonly BackgroundWorker _background;
     private readonly ITransport _transport;
@@ -41,7 +44,7 @@ internal sealed class SnapshotSender
     private readonly Dictionary<GroupId, MonotonicTime> _pausedUntil = [];
     private readonly Queue<Request> _waiting = new();
     /// <summary>Requests whose state is being pinned.</summary>
-    private readonly HashSet<(GroupId, ReplicaId)> _beginning = [];
+    private readonly Dictionary<(GroupId, ReplicaId), ReplicaApplier> _beginning = [];
 
     private sealed record Request(ReplicaApplier Applier, ReplicaId To, NodeId Node, Term Term)
     {
@@ -56,6 +59,8 @@ internal sealed class SnapshotSender
         background.AddTimer(Look);
     }
 
+    public required MemoryPressure Memory { get; init; }
+
     /// <summary>
     /// From a loop: pins the state on the apply worker when it is its turn, then streams it. Ends with a
     /// <see cref="SnapshotReport"/> to the loop.
@@ -64,7 +69,7 @@ internal sealed class SnapshotSender
     {
         var request = new Request(applier, to, node, term);
         // The stream of an earlier term of this leader serves as well, and its end is reported.
-        if (_streams.ContainsKey(request.Key) || _beginning.Contains(request.Key)
+        if (_streams.ContainsKey(request.Key) || _beginning.ContainsKey(request.Key)
             || _waiting.Any(other => other.Key == request.Key))
             return;
         _waiting.Enqueue(request);
@@ -73,17 +78,26 @@ internal sealed class SnapshotSender
 
     private void BeginWaiting(MonotonicTime now)
     {
-        while (_waiting.Count > 0
+        while (_waiting.TryPeek(out var next) && HasMemoryFor(next)
             && _beginning.Count
                 + _streams.Values.Count(each => now - each.Stream.LastProgress < MovingWithin) < MovingMax)
         {
             var request = _waiting.Dequeue();
             if (!request.Applier.Replica.View.IsLeader || IsPaused(request.Applier.Replica, now))
                 Report(request.Applier.Replica, request.To, SnapshotOutcome.Failed, LogIndex.None);
-            else if (_beginning.Add(request.Key))
+            else if (_beginning.TryAdd(request.Key, request.Applier))
                 request.Applier.Replica.ApplyWorker.Post(
                     ApplyJob.Inspect(request.Applier, pinned => Pin(pinned, request)));
         }
+    }
+
+    /// <summary>One stream at a time may always run, because the memory limit leaves a margin for it.</summary>
+    private bool HasMemoryFor(Request request)
+    {
+        List<ReplicaApplier> all = [request.Applier, .. _beginning.Values, .. _streams.Values.Select(s => s.Applier)];
+        var keys = all.Sum(applier => applier.Replica.Machine?.Owned.All.Sum(range => range.Store.Keys) ?? 0);
+        return all.Count == 1 || request.Applier.Replica.Group == GroupId.Meta
+            || keys * BytesPerKey <= Memory.FreeBytes;
     }
 
     private bool IsPaused(GroupReplica replica, MonotonicTime now) =>

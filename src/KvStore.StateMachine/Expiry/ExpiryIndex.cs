@@ -9,7 +9,7 @@ namespace KvStore.StateMachine.Expiry;
 /// </summary>
 internal sealed class ExpiryIndex
 {
-    private readonly SortedSet<Item> _items;
+    private readonly SortedSet<Item> _items = new(new ByDeadline());
     /// <summary>Due keys that are locked. They are set aside so that the leader does not spin.</summary>
     private readonly SortedSet<Item> _deferred = new(new ByDeadline());
     /// <summary>Holds the key of a lookup, so that a removal allocates nothing.</summary>
@@ -17,7 +17,8 @@ internal sealed class ExpiryIndex
 
     public ExpiryIndex(IEnumerable<(byte[] Key, ulong Deadline)> keys)
     {
-        _items = new SortedSet<Item>(keys.Select(key => new Item(key.Deadline, key.Key)), new ByDeadline());
+        // The set's own constructor would first copy all items into an array.
+        foreach (var (key, deadline) in keys) _items.Add(new Item(deadline, key));
     }
 
     public int Count => _items.Count + _deferred.Count;
@@ -38,6 +39,12 @@ internal sealed class ExpiryIndex
         var item = new Item(deadline, _lookupKey.AsMemory(0, key.Length));
         Invariant.That(_items.Remove(item) || _deferred.Remove(item),
             "every key with a deadline is in the expiry index");
+    }
+
+    public void Clear()
+    {
+        _items.Clear();
+        _deferred.Clear();
     }
 
     /// <summary>Removes the keys that have left with the other part of a split.</summary>

@@ -62,6 +62,12 @@ internal sealed class ExpirySchedule
             _hasDeferredKeys |= range.Expiries.Resume(key => _parts.IsLocked(range.Descriptor.Keyspace, key.Span));
     }
 
+    /// <summary>Frees the indexes of a state that a snapshot replaces, before the new state builds its own.</summary>
+    public void Abandon()
+    {
+        foreach (var range in _ranges.All) range.Expiries.Clear();
+    }
+
     /// <summary>A range has been closed, reopened, added or removed.</summary>
     public void RangesChanged() => _hasChanged = true;
 

@@ -18,6 +18,7 @@ internal sealed unsafe class FasterHashImage : StorageDeviceBase
     /// <summary>FASTER never uses its first overflow buckets, so that 0 can mean none.</summary>
     private const int ReservedOverflowBuckets = 16;
     private const int MetadataVersion = 1;
+    private const int CopyStepBytes = 4 << 20;
 
     private readonly FasterFunctions.Comparer _comparer = new();
     private readonly long _buckets;
@@ -85,7 +86,13 @@ internal sealed unsafe class FasterHashImage : StorageDeviceBase
     {
         // FASTER asks for whole pages of overflow buckets, and its memory is zero already.
         var length = Math.Min(readLength, (_buckets + _overflowBuckets) * BucketBytes - (long)sourceAddress);
-        Buffer.MemoryCopy((byte*)_words + sourceAddress, (void*)destinationAddress, readLength, length);
+        for (long done = 0; done < length; done += CopyStepBytes)
+        {
+            var (from, bytes) = ((long)_words + (long)sourceAddress + done, Math.Min(CopyStepBytes, length - done));
+            Buffer.MemoryCopy((void*)from, (byte*)destinationAddress + done, bytes, bytes);
+            // FASTER reads each part once. Keeping both copies would double the table's memory during a start.
+            FasterLogMemory.GiveBack(from, from + bytes);
+        }
         WasRead = true;
         callback(0, readLength, context);
     }

@@ -169,10 +169,11 @@ internal sealed class FasterLogMemory
         }
     }
 
-    /// <summary>Returns memory to the operating system, which supplies zeros when it is touched again.</summary>
-    private static void GiveBack(long from, long to)
+    /// <summary>Returns whole pages to the operating system, which supplies zeros at their next use.</summary>
+    public static void GiveBack(long from, long to)
     {
-        from = AlignUp(from);
+        long page = Environment.SystemPageSize;
+        (from, to) = ((from + page - 1) & -page, to & -page);
         if (OperatingSystem.IsLinux() && from < to)
             _ = Libc.AdviseMemory((nint)from, (nint)(to - from), Libc.AdviseNotNeeded);
     }

@@ -1,0 +1,63 @@
+using Google.Protobuf;
+using KvStore.Node.Tests.Cluster;
+using KvStore.Node.Tests.HandOffs;
+using KvStore.StateMachine.Placement;
+using KvStore.StateMachine.Protos.Commands;
+
+namespace KvStore.Node.Tests.Memory;
+
+/// <summary>Snapshots and merges need memory for each key, in addition to the index.</summary>
+public sealed class TransferMemoryTests
+{
+    [Theory]
+    [InlineData("neither", false)]
+    [InlineData("sender", true)]
+    [InlineData("receiver", true)]
+    public void Snapshots_take_turns_on_a_node_that_is_short_of_memory(string shortNode, bool takeTurns)
+    {
+        using var cluster = new MovingCluster(seed: 1, copyBytesPerSecond: 1 << 20);
+        var world = cluster.World;
+        var ranges = ((string[])["a", "h", "p", "z"]).DistinctBy(key => world.RangeOf(key).Group).Take(2).ToList();
+        var (sender, receiver) = (world.Nodes[0], world.Nodes[1]);
+        foreach (var key in ranges)
+        {
+            for (var i = 0; i < 16; i++) world.Put($"{key}{i}", new string('x', 128 << 10));
+            cluster.Lead(world.RangeOf(key).Group, node: 0);
+        }
+        if (shortNode != "neither") (shortNode == "sender" ? sender : receiver).Node.Memory.FreeBytes = 100;
+        List<ulong> acknowledged = [];
+        world.Network.Sent = (_, _, frame) => acknowledged.AddRange(
+            frame.Acknowledgements.Where(each => each.Number > 0).Select(each => each.GroupId));
+
+        var old = ranges.Select(key => world.Map.Find(world.RangeOf(key).Group)!)
+            .ToDictionary(group => group.Id, group => group.Replicas.Single(each => each.Node == receiver.Id).Id);
+        foreach (var (group, replica) in old)
+            MemberTests.Change(world,
+                new() { ReseedReplica = new() { GroupId = group.Value, ReplicaId = replica.Value } });
+        world.RunUntil(() => receiver.Node.Status().Replicas.Count(each =>
+            old.TryGetValue(each.Group, out var replica) && each.Replica != replica && each.Keys == 16) == 2,
+            MovingCluster.Enough);
+
+        Assert.Equal(takeTurns, acknowledged.Zip(acknowledged.Skip(1)).Count(pair => pair.First != pair.Second) == 1);
+    }
+
+    [Fact]
+    public void A_merge_is_aborted_while_a_replica_has_too_little_memory_for_its_keys()
+    {
+        using var cluster = new MovingCluster(seed: 1);
+        var world = cluster.World;
+        var (range, leader) = (world.RangeOf("a"), world.WaitForLeaderOf(world.RangeOf("a").Group));
+        var puts = Enumerable.Range(0, 10_000).Select(i => new Put { Key = ByteString.CopyFromUtf8($"a{i}") });
+        world.Run(world.Propose(leader, range, new Command { Load = new() { Puts = { puts } } }));
+        if (world.RangeOf("h").Group != range.Group) cluster.End(cluster.Begin("h", target: range.Group));
+        var follower = world.Nodes.First(node => node != leader);
+
+        foreach (var (freeBytes, outcome) in ((long, HandOffPhase)[])
+            [(4 << 20, HandOffPhase.Aborted), (6 << 20, HandOffPhase.Committed)])
+        {
+            follower.Node.Memory.FreeBytes = freeBytes;
+            world.RunFor(TimeSpan.FromSeconds(1));
+            Assert.Equal(outcome, cluster.End(cluster.BeginMerge("a", "h")));
+        }
+    }
+}
