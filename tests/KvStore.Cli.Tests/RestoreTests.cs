@@ -109,6 +109,7 @@ public sealed class RestoreTests(SingleNode old) : IClassFixture<SingleNode>, ID
             Assert.Equal((2, again == 1),
                 (run.ExitCode, run.Error.Contains("resuming an unfinished restore", StringComparison.Ordinal)));
             Assert.Contains("key has 4200 bytes", run.Error, StringComparison.Ordinal);
+            Assert.Contains("stopped after at least 1 keys", run.Error, StringComparison.Ordinal);
             Assert.Equal(1, await client.CountAsync(place));
         }
         Assert.Contains("into this target is unfinished",

@@ -11,7 +11,7 @@ internal static class SortedLoad
 
     /// <summary>Other clients' writes may have to wait behind one command.</summary>
     private const int CommandBytesMax = 64 << 10;
-    private const int BytesInFlightMax = 4 << 20;
+    private const int BytesInFlightMax = 4 << 20, CallsInFlightMax = 1024;
 
     /// <summary>The field numbers of kvstore.v1 LoadRequest and PutRequest.</summary>
     private const int PutsField = 2, KeyField = 2, ValueField = 3, VersionField = 8, TtlField = 9;
@@ -31,29 +31,47 @@ internal static class SortedLoad
             inFlight.Add(end == start + 1 ? stored[start].PutAsync(keyspace, cancellationToken)
                 : LoadAsync(keyspace, stored.AsMemory(start..end), bytes, cancellationToken));
             (start, bytesInFlight) = (end, bytesInFlight + bytes);
-            if (bytesInFlight < BytesInFlightMax && start < stored.Length) continue;
+            if (bytesInFlight < BytesInFlightMax && inFlight.Count < CallsInFlightMax && start < stored.Length)
+                continue;
             await Task.WhenAll(inFlight).ConfigureAwait(false);
             (inFlight, bytesInFlight) = ([], 0);
         }
     }
 
+    /// <summary>The load for implementations of the interface that have only puts.</summary>
+    public static async Task PutEachAsync(IKvOperations keys, IReadOnlyList<KvLoadEntry> entries,
+        CancellationToken cancellationToken)
+    {
+        RequireAscending(entries);
+        foreach (var some in entries.Chunk(CallsInFlightMax))
+            await Task.WhenAll(some.Select(entry => entry.PutAsync(keys, cancellationToken))).ConfigureAwait(false);
+    }
+
+    private static void RequireAscending(IReadOnlyList<KvLoadEntry> entries)
+    {
+        ArgumentNullException.ThrowIfNull(entries);
+        for (var i = 1; i < entries.Count; i++)
+            if (entries[i].Key.Span.SequenceCompareTo(entries[i - 1].Key.Span) <= 0)
+                throw new KvInvalidArgumentException(
+                    $"The key of entry {i} is not greater than the previous key. Sort the entries by key, and remove "
+                    + "duplicates.");
+    }
+
     /// <summary>A node would refuse the whole batch of an invalid entry, with the writes of other callers.</summary>
     private static KvLoadEntry[] Checked(KvKeyspace keyspace, KeyPrefix prefix, IReadOnlyList<KvLoadEntry> entries)
     {
-        ArgumentNullException.ThrowIfNull(entries);
-        var stored = new KvLoadEntry[entries.Count];
+        RequireAscending(entries);
+        var (stored, limits) = (new KvLoadEntry[entries.Count], keyspace.Limits);
         for (var i = 0; i < stored.Length; i++)
         {
             var entry = stored[i] = entries[i] with { Key = prefix.Add(entries[i].Key) };
             keyspace.CheckKey(entry.Key);
+            if (limits.ValueRefusal("value", entry.Value.Length) is { } refusal)
+                throw new KvInvalidArgumentException(refusal);
             _ = TtlOf(entry);
             if (entry.Version > long.MaxValue)
                 throw new KvInvalidArgumentException(
                     $"The version of entry {i} is {entry.Version}; the limit is {long.MaxValue}.");
-            if (i > 0 && entry.Key.Span.SequenceCompareTo(stored[i - 1].Key.Span) <= 0)
-                throw new KvInvalidArgumentException(
-                    $"The key of entry {i} is not greater than the previous key. Sort the entries by key, and remove "
-                    + "duplicates.");
         }
         return stored;
     }

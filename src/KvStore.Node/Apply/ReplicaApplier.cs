@@ -44,6 +44,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private IReadOnlyList<PendingRemoval> _removals = [];
     private CheckpointTrigger _trigger = new(store.WrittenRecords, store.RecoveredState?.Length ?? 0);
     private bool _checkpointWanted;
+    /// <summary>The wanted checkpoint only shortens a start, and keeps the log that followers may need.</summary>
+    private bool _keepsLog;
     /// <summary>The number of steps that the wanted checkpoint has taken to empty the tombstone backlog.</summary>
     private long _cutSteps;
     private bool _isBacklogStepPosted;
@@ -261,7 +263,13 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             _machine.Configuration = configuration;
             _configurationApplied = true;
         }
-        if (_trigger.IsDue(services.Budgets.CheckpointBytes, _store.WrittenRecords)) WantCheckpoint();
+        var logBytesMax = services.Budgets.CheckpointBytes;
+        if (_trigger.LogBytes >= logBytesMax) WantCheckpoint();
+        else if (!_checkpointWanted && _trigger.AreRecordsDue(logBytesMax, _store.WrittenRecords))
+        {
+            WantCheckpoint();
+            _keepsLog = true;
+        }
     }
 
     private void Apply(Entry entry, AppendedProposals? waiting, PendingResponses responses)
@@ -275,7 +283,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             services.Events?.MapChanged(map, _machine.Map!);
         Replica.Applied = entry.Index;
         services.Observer?.Applied(Replica, entry, _machine.Hash);
-        _trigger.Applied(entry.Size);
+        _trigger.LogBytes += entry.Size;
         if (waiting is not null) Answer(waiting, responses);
         if (_machine.Locks.Events is { Count: > 0 } events)
             services.LockWaits.Happened(Replica.Group, entry.Index, events);
@@ -340,6 +348,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
 
     public void WantCheckpoint()
     {
+        _keepsLog = false;
         if (_checkpointWanted) return;
         _checkpointWanted = true;
         services.Maintenance.WantCheckpoint(this);
@@ -355,7 +364,8 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             Replica.ApplyWorker.Post(ApplyJob.Cut(this));
             return;
         }
-        (_checkpointWanted, _cutSteps) = (false, 0);
+        var (truncatesUpTo, keptBytes) = _keepsLog ? (LogIndex.None, _trigger.LogBytes) : (_machine.Applied, 0);
+        (_checkpointWanted, _keepsLog, _cutSteps) = (false, false, 0);
         // A checkpoint must not include entries that are missing from the local WAL. This happens only while the log
         // reset after an installed snapshot is still being written.
         if (_machine.Applied > Replica.Durable)
@@ -363,9 +373,9 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             services.Maintenance.Finished(null);
             return;
         }
-        var (store, index, state) = (_store, _machine.Applied, CaptureState().ToByteArray());
-        _trigger = new CheckpointTrigger(store.WrittenRecords, state.Length);
-        var begun = store.BeginCheckpoint(state, failure => services.Checkpointed(this, store, index, failure));
+        var (store, state) = (_store, CaptureState().ToByteArray());
+        _trigger = new CheckpointTrigger(store.WrittenRecords, state.Length) { LogBytes = keptBytes };
+        var begun = store.BeginCheckpoint(state, failure => services.Checkpointed(this, store, truncatesUpTo, failure));
         Invariant.That(begun, "one checkpoint of a store runs at a time");
     }
 
@@ -386,6 +396,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         _detached = true;
         Replica.Machine = null;
         _machine.Parts.Abandon();
+        _machine.Expiries.Abandon();
     }
 
     /// <summary>Continues with the state of an installed snapshot.</summary>

@@ -29,6 +29,7 @@ internal sealed class ReplicaCheckpoints(
         return true;
     }
 
+    /// <summary>The log may then be truncated up to <paramref name="index"/>, unless that is none.</summary>
     public void Completed(ReplicaApplier applier, GroupStore store, LogIndex index, Exception? failure) =>
         background.Post(() => Handle(applier.Replica, store, index, failure));
 
@@ -37,7 +38,7 @@ internal sealed class ReplicaCheckpoints(
         switch (failure)
         {
             case null:
-                replica.Loop.Post(LoopInput.Checkpointed(replica, index));
+                if (index != LogIndex.None) replica.Loop.Post(LoopInput.Checkpointed(replica, index));
                 maintenance.Finished(store);
                 break;
             case DiskFullException:

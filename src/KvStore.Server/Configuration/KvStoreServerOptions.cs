@@ -265,7 +265,8 @@ public sealed record KvStoreServerOptions
     public int ValueBytesMax { get; init; } = 1536 << 10;
 
     /// <summary>The amount of log in MiB after which a group is checkpointed.</summary>
-    [Setting("The amount of log after which a group is checkpointed.", Max = 65_536)]
+    [Setting("The amount of log after which a group is checkpointed. Many small records cause earlier checkpoints.",
+        Max = 65_536)]
     public int CheckpointLogMebibytes { get; init; } = 64;
 
     /// <summary>The size limit of the write-ahead log (WAL), in MiB.</summary>

@@ -1,3 +1,4 @@
+using System.Buffers;
 using KvStore.StateMachine.Expiry;
 
 namespace KvStore.StateMachine.Entries;
@@ -62,6 +63,7 @@ internal ref struct CommandView
     {
         var view = new CommandView();
         var reader = new WireReader(bytes);
+        ArrayBufferWriter<byte>? merged = null;
         while (reader.TryReadTag(out var tag))
         {
             switch (tag)
@@ -70,7 +72,7 @@ internal ref struct CommandView
                     view.ReadBody((CommandKind)(tag >> 3), reader.ReadBytes());
                     break;
                 case TransactionTag:
-                    view.ReadTransaction(reader.ReadBytes());
+                    view.ReadTransaction(reader.ReadBytes(), ref merged);
                     break;
                 case LoadTag:
                     view.ReadLoad(reader.ReadBytes());
@@ -139,17 +141,25 @@ internal ref struct CommandView
         return kind;
     }
 
-    private void ReadTransaction(ReadOnlySpan<byte> bytes)
+    /// <summary>Protobuf merges a message that comes several times, which equals reading its joined bytes.</summary>
+    private void ReadTransaction(ReadOnlySpan<byte> bytes, scoped ref ArrayBufferWriter<byte>? merged)
     {
         BeginBody(CommandKind.Transaction);
-        // A message that comes twice is merged, which is what its bytes behind each other say.
-        Transaction = Transaction.IsEmpty ? bytes : (byte[])[.. Transaction, .. bytes];
+        if (Transaction.IsEmpty)
+        {
+            merged = null;
+            Transaction = bytes;
+            return;
+        }
+        if (merged is null) (merged = new ArrayBufferWriter<byte>()).Write(Transaction);
+        merged.Write(bytes);
+        Transaction = merged.WrittenSpan;
     }
 
     private void ReadLoad(ReadOnlySpan<byte> bytes)
     {
         BeginBody(CommandKind.Load);
-        Value = Value.IsEmpty ? bytes : (byte[])[.. Value, .. bytes];
+        Value = bytes;
         var puts = Puts;
         if (puts.MoveNext()) Key = ReadPut(puts.Current).Key;
     }
@@ -164,6 +174,8 @@ internal ref struct CommandView
 
     private void BeginBody(CommandKind kind)
     {
+        // A load must be the only member of the oneof. Earlier releases skip it, and would merge the others instead.
+        Malformed |= Kind != CommandKind.None && (Kind == CommandKind.Load || kind == CommandKind.Load);
         if (Kind != kind && Kind != CommandKind.None)
             this = new CommandView
             {

@@ -88,6 +88,7 @@ internal sealed class FasterRecordStore : IRecordStore
             _device.Written = (address, memory) => _index.AddWritten(address, memory, _store.Log.SafeReadOnlyAddress);
             _memory = FasterLogMemory.Take(_store, options);
             _checkpoints.DeleteOutdated(_store.Log.BeginAddress);
+            _device.CloseBelow(_store.Log.BeginAddress);
             _files.DeleteBelow(_store.Log.BeginAddress);
             _writer = NewSession();
             _pages.IsHurrying = false;

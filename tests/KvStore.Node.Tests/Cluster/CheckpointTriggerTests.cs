@@ -9,7 +9,7 @@ public sealed class CheckpointTriggerTests
     private const long Records = CheckpointTrigger.RecordsMin, LogBytes = 64 << 20;
 
     [Fact]
-    public void A_start_does_not_replay_many_small_records()
+    public void Many_small_records_are_not_replayed_at_a_start_but_stay_in_the_log()
     {
         using var cluster = VirtualCluster.Started(1, nodes: 1, options => options with
         {
@@ -19,9 +19,14 @@ public sealed class CheckpointTriggerTests
         var node = cluster.WaitForLeaderOf(range.Group);
         var put = new Put { Key = ByteString.CopyFromUtf8("a") };
         var load = new Command { Load = new() { Puts = { Enumerable.Repeat(put, (int)Records) } } };
-        Assert.Equal(Records, cluster.Run(cluster.Propose(node, range, load))[0].Number);
-        var loaded = cluster.StatusOf(node, range.Group).Applied;
-        cluster.RunFor(TimeSpan.FromSeconds(1));
+        var (first, loaded) = (cluster.StatusOf(node, range.Group).First, Raft.LogIndex.None);
+        for (var checkpoint = 0; checkpoint < 2; checkpoint++)
+        {
+            Assert.Equal(Records, cluster.Run(cluster.Propose(node, range, load))[0].Number);
+            loaded = cluster.StatusOf(node, range.Group).Applied;
+            cluster.RunFor(TimeSpan.FromSeconds(1));
+        }
+        Assert.Equal(first, cluster.StatusOf(node, range.Group).First);
 
         node.Crash();
         node.Start();
@@ -37,7 +42,7 @@ public sealed class CheckpointTriggerTests
     public void A_longer_interval_or_a_large_state_allows_more_records(long logBytesMax, int stateBytes, long records)
     {
         var trigger = new CheckpointTrigger(writtenRecords: 1000, stateBytes);
-        Assert.False(trigger.IsDue(logBytesMax, 1000 + records - 1));
-        Assert.True(trigger.IsDue(logBytesMax, 1000 + records));
+        Assert.False(trigger.AreRecordsDue(logBytesMax, 1000 + records - 1));
+        Assert.True(trigger.AreRecordsDue(logBytesMax, 1000 + records));
     }
 }

@@ -44,6 +44,40 @@ public sealed class CommandValidatorTests
         Assert.True(validated.OnlyStore);
     }
 
+    [Theory]
+    [InlineData("put load put")]
+    [InlineData("put load")]
+    [InlineData("load load")]
+    public void A_load_must_be_the_only_member_of_its_operation(string members)
+    {
+        var put = new Put { Key = Key };
+        AssertRefused("operations[0] is not well-formed protobuf", BatchOf(members.Split(' ').Select(member =>
+            member == "put" ? new Command { Put = put } : new Command { Load = new() { Puts = { put } } })));
+    }
+
+    [Fact]
+    public void A_transaction_in_many_fragments_is_not_copied_for_each_of_them()
+    {
+        var put = new TransactionOperation { Put = new() { Key = Key, Value = Zeros(100_000) } };
+        var batch = BatchOf(Enumerable.Repeat(new Command { Transaction = new() }, 1000)
+            .Prepend(new Command { Transaction = new() { Success = { put } } }));
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        Assert.Null(CommandValidator.Check(batch, CommandLimits.Default, out _));
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 20 * batch.Length);
+    }
+
+    /// <summary>A batch with one operation, whose bytes are those of all these commands.</summary>
+    private static byte[] BatchOf(IEnumerable<Command> fragments)
+    {
+        using var batch = new MemoryStream();
+        using (var output = new CodedOutputStream(batch, leaveOpen: true))
+        {
+            output.WriteTag(RangeCommands.CommandsFieldNumber, WireFormat.WireType.LengthDelimited);
+            output.WriteBytes(ByteString.CopyFrom([.. fragments.SelectMany(fragment => fragment.ToByteArray())]));
+        }
+        return batch.ToArray();
+    }
+
     public static TheoryData<string, Command> BadCommands() => new()
     {
         { "operations[1].put.key is empty", new Command { Put = new Put { Value = Key } } },

@@ -52,6 +52,15 @@ public sealed class LoadTests(SingleNode node) : IClassFixture<SingleNode>, IDis
     }
 
     [Fact]
+    public async Task The_default_implementation_of_the_interface_sends_puts()
+    {
+        await using var client = await node.ConnectAsync();
+        await Client.Internal.SortedLoad.PutEachAsync(client,
+            [.. Enumerable.Range(0, 1500).Select(i => new KvLoadEntry($"each/{i:D4}", "1") { Version = 3 })], default);
+        Assert.Equal(1500, await client.ScanAsync(KvRange.Prefix("each/")).CountAsync(entry => entry.Version == 3));
+    }
+
+    [Fact]
     public async Task A_load_fails_at_the_first_key_that_exceeds_the_quota()
     {
         await using var client = await node.ConnectAsync();
@@ -64,14 +73,16 @@ public sealed class LoadTests(SingleNode node) : IClassFixture<SingleNode>, IDis
     }
 
     [Theory]
-    [InlineData("b", "The key of entry 1 is not greater")]
-    [InlineData("a", "The key of entry 1 is not greater")]
-    [InlineData("", "key has 0 bytes")]
-    public async Task The_SDK_refuses_an_invalid_entry_before_it_stores_any(string second, string message)
+    [InlineData('b', 1, 1, "The key of entry 1 is not greater")]
+    [InlineData('a', 1, 1, "The key of entry 1 is not greater")]
+    [InlineData('c', 5000, 1, "key has 5000 bytes")]
+    [InlineData('c', 1, 4 << 20, "value has 4194304 bytes")]
+    public async Task The_SDK_refuses_an_invalid_entry_before_it_stores_any(char letter, int keyBytes, int valueBytes,
+        string message)
     {
         await using var client = await node.ConnectAsync();
         var refusal = await Assert.ThrowsAsync<KvInvalidArgumentException>(
-            () => client.LoadAsync([new("b", "1"), new(second, "2")]));
+            () => client.LoadAsync([new("b", "1"), new(new string(letter, keyBytes), new byte[valueBytes])]));
         Assert.Contains(message, refusal.Message, StringComparison.Ordinal);
         Assert.Null(await client.GetAsync("b"));
     }
