@@ -8,7 +8,7 @@ namespace KvStore.Node.Admission;
 /// </summary>
 internal sealed class BackgroundAdmission
 {
-    /// <summary>A lower rate hardly shortens the slowest writes, which garbage collections and syncs cause.</summary>
+    /// <summary>Even on a saturated node, this copies 500 GB in about six hours.</summary>
     internal const double BytesPerSecondMin = 22 << 20;
     private const double BytesPerSecondMax = 1 << 30;
 
