@@ -54,7 +54,7 @@ public sealed class ReplicaApplierTests : IDisposable
     public void A_checkpoint_says_that_it_is_of_a_snapshot_until_more_is_applied()
     {
         _applier.Detach();
-        _applier.Attach(null!, _group.Machine);
+        _applier.Attach(_group.GroupStore, _group.Machine);
         Assert.True(_applier.CaptureState().Installed);
         Apply(new Entry(new Term(1), _group.Machine.Applied.Next, EntryKind.TermStart, default));
         Assert.False(_applier.CaptureState().Installed);
