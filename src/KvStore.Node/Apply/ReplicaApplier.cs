@@ -46,6 +46,7 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
     private bool _checkpointWanted;
     /// <summary>The wanted checkpoint only shortens a start, and keeps the log that followers may need.</summary>
     private bool _keepsLog;
+    private volatile bool _mustTruncateLog;
     /// <summary>The number of steps that the wanted checkpoint has taken to empty the tombstone backlog.</summary>
     private long _cutSteps;
     private bool _isBacklogStepPosted;
@@ -354,6 +355,9 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
         services.Maintenance.WantCheckpoint(this);
     }
 
+    /// <summary>Makes the next checkpoint truncate the log, whatever has caused it. Thread-safe.</summary>
+    public void RequireTruncation() => _mustTruncateLog = true;
+
     private void Cut()
     {
         // A checkpoint would write the whole backlog at once, so the job takes a step and queues again instead. The
@@ -364,8 +368,9 @@ internal sealed class ReplicaApplier(GroupReplica replica, GroupStore store, Gro
             Replica.ApplyWorker.Post(ApplyJob.Cut(this));
             return;
         }
-        var (truncatesUpTo, keptBytes) = _keepsLog ? (LogIndex.None, _trigger.LogBytes) : (_machine.Applied, 0);
-        (_checkpointWanted, _keepsLog, _cutSteps) = (false, false, 0);
+        var (truncatesUpTo, keptBytes) =
+            _keepsLog && !_mustTruncateLog ? (LogIndex.None, _trigger.LogBytes) : (_machine.Applied, 0);
+        (_checkpointWanted, _keepsLog, _mustTruncateLog, _cutSteps) = (false, false, false, 0);
         // A checkpoint must not include entries that are missing from the local WAL. This happens only while the log
         // reset after an installed snapshot is still being written.
         if (_machine.Applied > Replica.Durable)

@@ -25,7 +25,9 @@ internal sealed class ReplicaCheckpoints(
             NodeLog.LogOfStopped(logger, group, stopped.Id);
             return false;
         }
-        if (registry.View.FindApplier(group) is { } applier) maintenance.WantCheckpoint(applier);
+        if (registry.View.FindApplier(group) is not { } applier) return true;
+        applier.RequireTruncation();
+        maintenance.WantCheckpoint(applier);
         return true;
     }
 

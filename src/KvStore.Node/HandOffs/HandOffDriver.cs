@@ -198,7 +198,8 @@ internal sealed class HandOffDriver(GroupReplica replica, HandOff begun, HandOff
         var keys = begun.Sources.Sum(source => replica.Machine?.Owned.Find(source.Id)?.Store.Keys ?? 0);
         if (replica.DeletableKeys is not LargeDeletions.NoLimit and var deletable && 2 * keys > deletable)
             throw new StepFailedException(StepFailure.Refused,
-                $"a node of group {replica.Group} has too little free memory to merge {keys} keys");
+                $"a node of group {replica.Group} has too little free memory to merge {keys} keys; raise its memory "
+                + "limit, or leave the ranges apart");
     }
 
     /// <summary>Only the meta group can end the pause, so the range keeps serving while it has no leader.</summary>

@@ -41,6 +41,8 @@ internal sealed class SnapshotReceiver
     private readonly DiskRoom _room;
     private readonly ILogger _logger;
     private readonly SortedDictionary<GroupId, (IncomingSnapshot Stream, GroupReplica Replica)> _streams = [];
+    /// <summary>The streams that wait for their turn. They get no answer, so their senders repeat them.</summary>
+    private readonly Dictionary<GroupId, ulong> _waiting = [];
 
     private enum Verdict { Taken, Refused, Held }
 
@@ -79,7 +81,7 @@ internal sealed class SnapshotReceiver
                 && (stream.Node == from
                     ? stream.Term.Value > chunk.Term : _time.Now - stream.LastChunkAt < SilentAfter))
                 return;
-            if (MustWaitForOthers(group, chunk)) return;
+            if (!IsHeld(chunk, applier) && MustWaitForOthers(group, chunk)) return;
             stream = Begin(chunk, applier, from);
             if (stream is null)
             {
@@ -133,12 +135,15 @@ internal sealed class SnapshotReceiver
     /// Each new store has its own index beside the old one. If they might not fit together, the streams take turns,
     /// because each would otherwise be dropped before its end.
     /// </summary>
-    private bool MustWaitForOthers(GroupId group, SnapshotChunk first)
+    private bool MustWaitForOthers(GroupId group, SnapshotChunk chunk)
     {
+        if (chunk.Number > 0) return _waiting.TryGetValue(group, out var waiting) && waiting == chunk.StreamId;
+        _waiting.Remove(group);
         var others = _streams.Where(each => each.Key != group).Select(each => each.Value.Stream)
-            .Where(other => other.IsInstalling || _time.Now - other.LastChunkAt < SilentAfter).ToList();
-        var recordBytes = (long)first.RecordBytes + others.Sum(other => other.BytesLeft);
-        return group != GroupId.Meta && others.Count > 0 && recordBytes / RecordBytesPerIndexByte > Memory.FreeBytes;
+            .Where(other => other.IsInstalling || _time.Now - other.LastChunkAt < SnapshotSender.StalledAfter).ToList();
+        var recordBytes = (long)chunk.RecordBytes + others.Sum(other => other.BytesLeft);
+        return group != GroupId.Meta && others.Count > 0 && recordBytes / RecordBytesPerIndexByte > Memory.FreeBytes
+            && _waiting.TryAdd(group, chunk.StreamId);
     }
 
     /// <summary>The new store lies beside the old one until it is whole.</summary>

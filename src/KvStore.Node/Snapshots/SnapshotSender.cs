@@ -20,6 +20,9 @@ namespace KvStore.Node.Snapshots;
 /// </summary>
 internal sealed class SnapshotSender
 {
+    /// <summary>A stream that has not moved for this long no longer keeps others waiting for memory.</summary>
+    public static readonly TimeSpan StalledAfter = TimeSpan.FromMinutes(1);
+
     private static readonly TimeSpan SendAgainAfter = TimeSpan.FromMilliseconds(500);
     /// <summary>History is pinned for a follower that may come back, but not for ever.</summary>
     private static readonly TimeSpan FailAfter = TimeSpan.FromMinutes(5);
@@ -42,7 +45,7 @@ internal sealed class SnapshotSender
     private readonly SortedDictionary<(GroupId, ReplicaId),
         (OutgoingSnapshot Stream, ReplicaApplier Applier)> _streams = [];
     private readonly Dictionary<GroupId, MonotonicTime> _pausedUntil = [];
-    private readonly Queue<Request> _waiting = new();
+    private readonly List<Request> _waiting = [];
     /// <summary>Requests whose state is being pinned.</summary>
     private readonly Dictionary<(GroupId, ReplicaId), ReplicaApplier> _beginning = [];
 
@@ -72,17 +75,17 @@ internal sealed class SnapshotSender
         if (_streams.ContainsKey(request.Key) || _beginning.ContainsKey(request.Key)
             || _waiting.Any(other => other.Key == request.Key))
             return;
-        _waiting.Enqueue(request);
+        _waiting.Add(request);
         BeginWaiting(_time.Now);
     });
 
     private void BeginWaiting(MonotonicTime now)
     {
-        while (_waiting.TryPeek(out var next) && HasMemoryFor(next)
+        while (_waiting.Find(HasMemoryFor) is { } request
             && _beginning.Count
                 + _streams.Values.Count(each => now - each.Stream.LastProgress < MovingWithin) < MovingMax)
         {
-            var request = _waiting.Dequeue();
+            _waiting.Remove(request);
             if (!request.Applier.Replica.View.IsLeader || IsPaused(request.Applier.Replica, now))
                 Report(request.Applier.Replica, request.To, SnapshotOutcome.Failed, LogIndex.None);
             else if (_beginning.TryAdd(request.Key, request.Applier))
@@ -221,6 +224,8 @@ internal sealed class SnapshotSender
             if (applier.Replica.StoppedReason is not null) End(key, SnapshotOutcome.Failed, "this replica has stopped");
             else if (now - stream.LastProgress >= FailAfter)
                 End(key, SnapshotOutcome.Failed, $"the follower has not answered for {FailAfter.TotalMinutes} minutes");
+            else if (now - stream.LastProgress >= StalledAfter && !_waiting.TrueForAll(HasMemoryFor))
+                End(key, SnapshotOutcome.Failed, "the follower does not answer, and another snapshot needs the memory");
             else if (now - stream.LastProgress >= patience && now - stream.LastSent >= patience) stream.PresumeLoss();
         }
         BeginWaiting(now);

@@ -24,10 +24,15 @@ public sealed class TransferMemoryTests
             for (var i = 0; i < 16; i++) world.Put($"{key}{i}", new string('x', 128 << 10));
             cluster.Lead(world.RangeOf(key).Group, node: 0);
         }
-        if (shortNode != "neither") (shortNode == "sender" ? sender : receiver).Node.Memory.FreeBytes = 100;
-        List<ulong> acknowledged = [];
-        world.Network.Sent = (_, _, frame) => acknowledged.AddRange(
-            frame.Acknowledgements.Where(each => each.Number > 0).Select(each => each.GroupId));
+        if (shortNode == "sender") sender.Node.Memory.FreeBytes = 100;
+        // The receiver has room for one of the snapshots.
+        if (shortNode == "receiver") receiver.Node.Memory.FreeBytes = 1100 << 10;
+        var (acknowledged, refusals) = (new List<ulong>(), 0);
+        world.Network.Sent = (_, _, frame) =>
+        {
+            acknowledged.AddRange(frame.Acknowledgements.Where(each => each.Number > 0).Select(each => each.GroupId));
+            refusals += frame.Acknowledgements.Count(each => each is { Failed: true, Held: false });
+        };
 
         var old = ranges.Select(key => world.Map.Find(world.RangeOf(key).Group)!)
             .ToDictionary(group => group.Id, group => group.Replicas.Single(each => each.Node == receiver.Id).Id);
@@ -39,6 +44,7 @@ public sealed class TransferMemoryTests
             MovingCluster.Enough);
 
         Assert.Equal(takeTurns, acknowledged.Zip(acknowledged.Skip(1)).Count(pair => pair.First != pair.Second) == 1);
+        Assert.Equal(0, refusals);
     }
 
     [Fact]
