@@ -17,6 +17,9 @@ internal sealed class Scrubber : NodeWorker
     private const int AttemptsMax = 3;
     private const string UnreadableRemedy = "Check the disk, the permissions and the limit on open files.";
 
+    /// <summary>A scrub is not urgent, so it gets only this part of the minimum rate that copies need.</summary>
+    private const long BudgetFactor = 5;
+
     private static readonly TimeSpan StartDelay = TimeSpan.FromSeconds(5), SaveInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10), StepPause = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan ScheduleCheckInterval = TimeSpan.FromMinutes(1);
@@ -157,7 +160,7 @@ internal sealed class Scrubber : NodeWorker
         };
         if (now >= _nextSave) Save(Progress with { Position = item.Target.ResumePoint(at) });
         var withinLimit = TimeSpan.FromSeconds((double)step.Bytes / Options.BytesPerSecondMax);
-        return new[] { StepPause, withinLimit, _admission.Charge(step.Bytes, now) - now }.Max();
+        return new[] { StepPause, withinLimit, _admission.Charge(BudgetFactor * step.Bytes, now) - now }.Max();
     }
 
     private void CompletePass()

@@ -42,8 +42,8 @@ public sealed class ScrubberTests : IDisposable
     }
 
     [Theory]
-    [InlineData(false, 0, 0.4)]
-    [InlineData(true, 0.5, 10)]
+    [InlineData(false, 0, 1)]
+    [InlineData(true, 1.5, 10)]
     public void A_pass_gives_way_to_slow_writes(bool hasSlowWrites, double secondsMin, double secondsMax)
     {
         Start(new ScrubOptions(TimeSpan.Zero, long.MaxValue));
