@@ -31,7 +31,10 @@ internal sealed class ReplicaCheckpoints(
         return true;
     }
 
-    /// <summary>The log may then be truncated up to <paramref name="index"/>, unless that is none.</summary>
+    /// <summary>
+    /// Handles the outcome of a checkpoint. After a success, the log may be truncated up to <paramref name="index"/>.
+    /// <see cref="LogIndex.None"/> keeps the whole log.
+    /// </summary>
     public void Completed(ReplicaApplier applier, GroupStore store, LogIndex index, Exception? failure) =>
         background.Post(() => Handle(applier.Replica, store, index, failure));
 

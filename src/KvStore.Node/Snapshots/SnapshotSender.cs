@@ -20,7 +20,7 @@ namespace KvStore.Node.Snapshots;
 /// </summary>
 internal sealed class SnapshotSender
 {
-    /// <summary>A stream that has not moved for this long no longer keeps others waiting for memory.</summary>
+    /// <summary>After this time without progress, a stream gives way to others that wait for memory.</summary>
     public static readonly TimeSpan StalledAfter = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan SendAgainAfter = TimeSpan.FromMilliseconds(500);

@@ -14,7 +14,7 @@ internal sealed class KvctlLife
     /// <summary>It does nothing more until <see cref="Revive"/>.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>The number of steps so far.</summary>
+    /// <summary>The number of completed steps.</summary>
     public int Steps { get; private set; }
 
     public void FailAfter(int steps, Exception failure) => (_stepsLeft, _failure) = (steps, failure);
