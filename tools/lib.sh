@@ -124,18 +124,27 @@ rebuild_product() {
   touch "$server" "$kvctl"
 }
 
-has_commit() { git -C "$root" cat-file -e "$1^{commit}" 2>/dev/null; }
+previous_release=$(awk 'END { print $1 }' "$root/tests/releases/commits")
 
-# check_out_release COMMIT: extracts the sources of an earlier release once, and sets release_root.
-check_out_release() {
-  has_commit "$1" || { echo "This clone has no commit $1. If it is shallow, run: git fetch --unshallow" >&2; exit 1; }
-  release_root=$root/artifacts/releases/$(git -C "$root" rev-parse --short=8 "$1^{commit}")
-  [ ! -d "$release_root" ] || return 0
-  mkdir -p "$release_root.partial"
-  git -C "$root" archive "$1" | tar x -C "$release_root.partial" && mv "$release_root.partial" "$release_root"
+# commit_of RELEASE: prints the commit of a version number. Any other Git revision is accepted too.
+commit_of() {
+  local revision
+  revision=$(awk -v name="$1" '$1 == name { name = $2 } END { print name }' "$root/tests/releases/commits")
+  git -C "$root" rev-parse --quiet --verify --short=8 "$revision^{commit}" 2>/dev/null
 }
 
-# build_release COMMIT: builds the programs of an earlier release once for the .NET runtime, and sets release_server and
+has_commit() { commit_of "$1" >/dev/null; }
+
+# check_out_release RELEASE: extracts the sources of an earlier release once, and sets release_root.
+check_out_release() {
+  has_commit "$1" || { echo "This clone has no commit for $1. If it is shallow, run: git fetch --unshallow" >&2; exit 1; }
+  release_root=$root/artifacts/releases/$(commit_of "$1")
+  [ ! -d "$release_root" ] || return 0
+  mkdir -p "$release_root.partial"
+  git -C "$root" archive "$(commit_of "$1")" | tar x -C "$release_root.partial" && mv "$release_root.partial" "$release_root"
+}
+
+# build_release RELEASE: builds the programs of an earlier release once for the .NET runtime, and sets release_server and
 # release_kvctl.
 build_release() {
   check_out_release "$1"

@@ -115,7 +115,7 @@ stop
 
 # The volume of the first release's image.
 find "$image/data" -mindepth 1 -delete
-tar xJf "$root/tests/releases/d5f1329/volume.tar.xz" -C "$image/data"
+tar xJf "$root/tests/releases/0.1.0/volume.tar.xz" -C "$image/data"
 chown -R "$user" "$image/data"
 run
 ready

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# A cluster of release 0.3.0 is upgraded node by node under load, faults and range moves, and its history is checked.
+# A cluster of the previous release is upgraded node by node under load, faults and range moves, and its history is checked.
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
-has_commit 26b9a1a9 || { echo "skipped the upgrade: this clone lacks commit 26b9a1a9"; exit 0; }
-build_release 26b9a1a9
+has_commit "$previous_release" || { echo "skipped the upgrade: this clone lacks the commit of $previous_release"; exit 0; }
+build_release "$previous_release"
 out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
 if ! "$root/tools/jepsen" run --workload cross-append --nemesis kill,move --upgrade-from "$release_server" \

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Opens the data of each earlier release, and runs the programs that were written for it (tests/releases).
-# usage: tests/scripts/releases.sh [COMMIT...]    default: all releases
+# usage: tests/scripts/releases.sh [VERSION...]    default: all releases
 set -euo pipefail
 . "$(dirname "$0")/../../tools/lib.sh"
 command -v xz >/dev/null || { echo "skipped the data of earlier releases: xz is not installed"; exit 0; }

@@ -144,7 +144,7 @@ public sealed class LoadTests(SingleNode node) : IClassFixture<SingleNode>, IDis
     {
         var old = new SingleNode();
         var data = Directory.CreateDirectory(old.Options.DataDirectory).FullName;
-        var archive = Path.Combine(TestPaths.Root, "tests", "releases", "d5f1329", "volume.tar.xz");
+        var archive = Path.Combine(TestPaths.Root, "tests", "releases", "0.1.0", "volume.tar.xz");
         using (var tar = Process.Start("tar", ["--no-same-owner", "-xJf", archive, "-C", data]))
             await tar.WaitForExitAsync();
         await old.InitializeAsync();

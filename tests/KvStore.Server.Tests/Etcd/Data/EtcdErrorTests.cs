@@ -189,7 +189,7 @@ public sealed class EtcdErrorTests(EtcdNode node) : IClassFixture<EtcdNode>
     {
         var old = new EtcdNode();
         var data = Directory.CreateDirectory(old.Node.Options.DataDirectory).FullName;
-        var archive = Path.Combine(TestPaths.Root, "tests", "releases", "d5f1329", "volume.tar.xz");
+        var archive = Path.Combine(TestPaths.Root, "tests", "releases", "0.1.0", "volume.tar.xz");
         using (var tar = Process.Start("tar", ["--no-same-owner", "-xJf", archive, "-C", data]))
             await tar.WaitForExitAsync();
         await old.InitializeAsync();

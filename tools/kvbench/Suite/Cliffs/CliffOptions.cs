@@ -10,7 +10,7 @@ internal sealed record CliffOptions(int Rounds, double Seconds, int Groups, int 
           --rows "counters queue"         the rows to measure (default all): counters, stream, queue, scheduler,
                                           limiter, semaphore, ranges, puts, cpu, deleted and pauses
           --groups N, --ranges N          ranges: the size of the large cluster (default 16 and 1024)
-          --against DIR|COMMIT            cpu: the baseline (default b5cf28b)
+          --against DIR|RELEASE           cpu: the baseline (default 0.2.0)
           --pairs N                       cpu: pairs of measurements (default 11)
           --deleted-keys N                deleted: the keys before the first live key (default 300000)
           --gigabytes N                   pauses: the data on each node (default 10)

@@ -13,7 +13,7 @@ internal sealed record LargeOptions(int Rounds, double Seconds, int FittingKeys,
           --keys N                        keys: the number of keys (default 100000000)
           --memory-mebibytes N            keys: the node's memory limit (default 4096)
           --gigabytes N                   restart: the size of the values (default 10)
-          --against DIR|COMMIT            cpu and bulk: the baseline (default 26b9a1a9)
+          --against DIR|RELEASE           cpu and bulk: the baseline (default 0.3.0)
           --pairs N                       cpu: pairs of measurements (default 11)
           --mebibytes N                   bulk: the data that is copied, moved and restored (default 128)
         """;

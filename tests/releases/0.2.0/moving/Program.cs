@@ -1,4 +1,4 @@
-// Runs the SDK and the kvctl of release b5cf28b against a new cluster of the current build, while the current kvctl
+// Runs the SDK and the kvctl of release 0.2.0 against a new cluster of the current build, while the current kvctl
 // ($KVCTL) splits, moves and merges the ranges of their keys. It prints one line per check.
 using KvStore.Client;
 using KvStore.Client.Locks;

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The commands, flags, JSON fields and exit codes that kvctl has gained since d5f1329: later releases must pass it without a change.
+# The commands, flags, JSON fields and exit codes that kvctl has gained since 0.1.0: later releases must pass it without a change.
 #   KVCTL=/path/to/kvctl KVSTORE_SERVER=/path/to/KvStore.Server ./kvctl.sh
 # It starts clusters of its own, one after the other, on five ports from KVCOMPAT_PORT (default 14800; peers +100, HTTP +200), and uses no other.
 # One line a check; ends with 1 if one failed.
