@@ -67,7 +67,10 @@ public static class KvStoreAspireHosting
         return builder.WithCommand(command);
     }
 
-    /// <summary>Clients connect to the address that a node advertises, so a proxy would be bypassed.</summary>
+    /// <summary>
+    /// Adds an endpoint without an Aspire proxy. Clients connect to the address that a node advertises, so they would
+    /// bypass a proxy.
+    /// </summary>
     private static IResourceBuilder<KvStoreResource> WithAddress(this IResourceBuilder<KvStoreResource> builder,
         string setting, string endpointName, string scheme, int? port)
     {

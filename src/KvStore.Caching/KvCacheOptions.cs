@@ -10,9 +10,9 @@ public sealed class KvCacheOptions
     public string? ClientName { get; set; }
 
     /// <summary>
-    /// The fraction of its sliding expiration by which an entry may outlive it, from 0 to 1. The default is 0.05.
-    /// Extending an entry is a replicated write, and a read skips that write while the extra time lasts. With 0, every
-    /// read of a sliding entry writes.
+    /// How long an entry may outlive its sliding expiration, as a fraction of that expiration from 0 to 1. The default
+    /// is 0.05. Extending an entry is a replicated write, and a read skips that write while the extra time lasts. With
+    /// 0, every read of a sliding entry causes a write.
     /// </summary>
     public double SlidingExpirationTolerance { get; set; } = 0.05;
 

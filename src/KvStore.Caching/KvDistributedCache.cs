@@ -121,7 +121,8 @@ public sealed class KvDistributedCache : IBufferDistributedCache
         if (await _keys.GetAsync(StoredKey(key), null, token).ConfigureAwait(false) is not { } found) return null;
         var entry = StoredEntry.Decode(found);
         var now = _time.GetUtcNow();
-        // A TTL pauses while the cluster is down and in a backup, so it alone cannot enforce an absolute expiration.
+        // A TTL does not count down while the cluster is down or while the key is in a backup, so the TTL alone cannot
+        // enforce an absolute expiration.
         if (found.TimeToLive <= Overdue || entry.Expiration.Absolute <= now) return null;
         if (entry.Expiration.Sliding is not null && found.TimeToLive < entry.Expiration.Lifetime(now))
         {

@@ -145,7 +145,7 @@ public sealed class KvClientOptions
     /// <summary>Maps a node's URL to the URL that is dialled. Tests use it to make addresses unreachable.</summary>
     internal Func<string, string> DialAddress { get; set; } = static url => url;
 
-    /// <summary>The scheme of endpoints that name none.</summary>
+    /// <summary>The URL scheme for endpoints that do not specify a scheme.</summary>
     internal string Scheme => HasCertificates || !string.IsNullOrEmpty(User) ? "https" : "http";
 
     private bool HasCertificates => !string.IsNullOrEmpty(AuthorityFile) || !string.IsNullOrEmpty(CertificateFile)
@@ -170,8 +170,8 @@ public sealed class KvClientOptions
         return copy;
     }
 
-    /// <summary>Null when no certificates are given.</summary>
-    /// <exception cref="KvInvalidArgumentException">They cannot be used.</exception>
+    /// <summary>Loads the configured certificates, or returns null if there are none.</summary>
+    /// <exception cref="KvInvalidArgumentException">The certificates cannot be used.</exception>
     internal CredentialSource? OpenCredentials(ILogger log)
     {
         CheckCertificates();

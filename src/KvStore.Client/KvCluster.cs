@@ -412,7 +412,7 @@ public sealed class KvCluster : IKvCluster
             .ConfigureAwait(false);
 
     /// <summary>
-    /// Returns one node's cluster map and the ranges that its replicas have applied, however old both are. A recovery
+    /// Returns one node's cluster map and the ranges that its replicas have applied, even if both are stale. A recovery
     /// compares them to find the ranges that lose data. The ranges are null if the node runs an earlier release.
     /// </summary>
     /// <param name="endpoint">The node's client address.</param>
@@ -429,7 +429,8 @@ public sealed class KvCluster : IKvCluster
     /// repair of corrupt files by itself. The client's timeout applies to each poll, not to the whole verification.
     /// </summary>
     /// <param name="endpoint">The node's client address.</param>
-    /// <param name="cancellationToken">Cancels the waiting. The node continues, and another call joins it.</param>
+    /// <param name="cancellationToken">Cancels the wait. The verification continues, and a later call waits for the
+    /// same verification.</param>
     /// <exception cref="KvPreconditionFailedException">The node runs a release without this feature.</exception>
     /// <exception cref="KvUnavailableException">The node does not respond.</exception>
     public async Task<KvVerification> VerifyAsync(string endpoint, CancellationToken cancellationToken = default)
@@ -462,7 +463,9 @@ public sealed class KvCluster : IKvCluster
         }
     }
 
-    /// <summary>Each of these may be made again: what is so already stays so.</summary>
+    /// <summary>
+    /// Sends a membership call with retries, which is safe because every membership call is idempotent.
+    /// </summary>
     private Task<T> CallAsync<T>(string operation, string what,
         Func<Members.MembersClient, CallOptions, AsyncUnaryCall<T>> send, CancellationToken cancellationToken) =>
         _calls.CallAsync($"cluster.{operation}", what, group: 0, _client.Options.Timeout,

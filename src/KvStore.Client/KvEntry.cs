@@ -18,8 +18,8 @@ public readonly record struct KvEntry(KvBytes Key, KvBytes Value, ulong CreateRe
 {
     /// <summary>
     /// The key's remaining TTL when it was read, at least 1 ms, or null if the key has no TTL. It is always null in
-    /// watch events, and it does not reflect a lease. Only the calls for backups also report the remaining TTL of a
-    /// lease that ends with its key.
+    /// watch events, and it does not reflect a lease. As an exception, the backup calls also report the remaining TTL
+    /// of a lease that is revoked when its key is overwritten or deleted.
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 

@@ -17,7 +17,10 @@ public abstract class KvException : Exception
     /// </summary>
     public abstract bool IsTransient { get; }
 
-    /// <summary>The cause, where the exception's type covers several. A timeout has that of its last error.</summary>
+    /// <summary>
+    /// The specific cause, for exception types that cover several causes. After a timeout, it is the cause of the last
+    /// failed attempt.
+    /// </summary>
     public KvErrorReason Reason { get; init; }
 
     /// <summary>Whether the failed write may have taken effect.</summary>

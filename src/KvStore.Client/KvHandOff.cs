@@ -7,7 +7,7 @@ namespace KvStore.Client;
 /// <param name="Kind">What happens to the range.</param>
 /// <param name="SourceGroup">The group that owned the range at the beginning.</param>
 /// <param name="TargetGroup">The group that receives the range or one of its parts.</param>
-/// <param name="Stage">How far the hand-off has come.</param>
+/// <param name="Stage">The current stage of the hand-off.</param>
 public sealed record KvHandOff(ulong Id, KvHandOffKind Kind, ulong SourceGroup, ulong TargetGroup, KvHandOffStage Stage)
 {
     /// <summary>The bytes that the source group's current leader has copied, including history.</summary>

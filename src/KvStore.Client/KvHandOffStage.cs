@@ -1,13 +1,13 @@
 namespace KvStore.Client;
 
-/// <summary>How far a hand-off has come.</summary>
+/// <summary>The stage of a hand-off.</summary>
 public enum KvHandOffStage
 {
     /// <summary>The node did not report the stage.</summary>
     Unknown,
     /// <summary>The source group serves the range and copies it.</summary>
     Copying,
-    /// <summary>Calls to the range wait while the rest is copied.</summary>
+    /// <summary>Calls to the range wait while the remaining data is copied.</summary>
     Closed,
     /// <summary>The new ranges are in the cluster map, and the groups are cleaning up.</summary>
     Committed,

@@ -30,7 +30,9 @@ public sealed class KvKeyspace : IKvKeyspace
     private const int FenceNameBytesMax = 4096;
 
     private readonly KvClient _client;
-    /// <summary>The public methods apply it. The internal and private ones take stored keys.</summary>
+    /// <summary>
+    /// The key prefix, which the public methods add. Internal and private methods take keys that already include it.
+    /// </summary>
     private readonly KeyPrefix _prefix;
 
     internal KvKeyspace(KvClient client, string name, KeyPrefix prefix) =>
@@ -60,7 +62,9 @@ public sealed class KvKeyspace : IKvKeyspace
         return _prefix.Strip(new ValueTask<KvEntry?>(operation, version));
     }
 
-    /// <summary>A linearizable get for a transaction, whose keyspace has no prefix.</summary>
+    /// <summary>
+    /// Performs a linearizable get for a transaction. The keyspace of a transaction has no key prefix.
+    /// </summary>
     internal ValueTask<TransactionRead> ReadAsync(KvBytes key, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var operation = Begin(OperationKind.Get, key, timeout, cancellationToken);
@@ -271,7 +275,8 @@ public sealed class KvKeyspace : IKvKeyspace
     /// <param name="options">The options, or null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call. A commit that was already sent may still take effect.</param>
     /// <exception cref="KvConflictException">All attempts conflicted.</exception>
-    /// <exception cref="KvTimeoutException">A turn on a contended key did not come within the timeout.</exception>
+    /// <exception cref="KvTimeoutException">The transaction timed out waiting for its turn on a contended
+    /// key.</exception>
     /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     /// <exception cref="KvException">The commit failed as described for <see cref="KvTransaction.CommitAsync"/>. If
     /// <see cref="KvException.OutcomeUnknown"/> is true, the transaction may have been applied.</exception>
@@ -312,7 +317,10 @@ public sealed class KvKeyspace : IKvKeyspace
             cancellationToken);
     }
 
-    /// <summary>Whether the cached map shows a sharding mode or a spread prefix that allows cuts here.</summary>
+    /// <summary>
+    /// Whether the interval may be split across ranges, according to the sharding mode and the spread prefixes in the
+    /// cached cluster map.
+    /// </summary>
     internal bool IsDivisible(KvRange range) => ColocationUnits.WhyDivisible(
         _client.Dispatcher.Topology.Current.RangesOf(Name), _prefix.Add(range)) is not null;
 
@@ -324,7 +332,8 @@ public sealed class KvKeyspace : IKvKeyspace
         KvWriteOptions? options, CancellationToken cancellationToken)
     {
         RefuseTtl(options, "The options of a transaction cannot have a TTL. Use KvOperation.WithTimeToLive on a put.");
-        // An interval of the whole keyspace begins with no key; any node finds the range.
+        // An interval that covers the whole keyspace has an empty start key, so the smallest valid key is used to route
+        // the transaction.
         var operation =
             BeginWrite(OperationKind.Transaction, key.IsEmpty ? new byte[1] : key.Memory, options, cancellationToken);
         operation.Value = transaction;
@@ -353,8 +362,8 @@ public sealed class KvKeyspace : IKvKeyspace
     }
 
     /// <summary>
-    /// The limits that can be checked without a new map. The dispatcher checks those that a setting or the cluster
-    /// version decides.
+    /// The size limits that can be checked without fetching a new cluster map. The dispatcher checks the limits that
+    /// depend on a node setting or on the cluster version.
     /// </summary>
     internal SizeLimits Limits =>
         _client.Dispatcher.Topology.LimitsOf(Name) is { IsEtcd: false } ? SizeLimits.Ordinary : SizeLimits.Highest;

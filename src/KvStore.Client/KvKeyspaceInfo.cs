@@ -5,7 +5,7 @@ namespace KvStore.Client;
 /// <summary>The definition of a keyspace.</summary>
 /// <param name="Id">The keyspace's id, which is never reused, even if the name is.</param>
 /// <param name="Name">The keyspace's name.</param>
-/// <param name="Sharding">Where the keyspace may be cut into ranges.</param>
+/// <param name="Sharding">Where the keyspace may be split into ranges.</param>
 public sealed record KvKeyspaceInfo(ulong Id, string Name, KvSharding Sharding)
 {
     /// <summary>The limit on the size of all keys and values, or null if there is none.</summary>
@@ -23,7 +23,7 @@ public sealed record KvKeyspaceInfo(ulong Id, string Name, KvSharding Sharding)
     /// <summary>When the keyspace was created, or null for a built-in keyspace.</summary>
     public DateTimeOffset? Created { get; init; }
 
-    /// <summary>The prefixes inside which the keyspace may be cut, in key order.</summary>
+    /// <summary>The prefixes inside which the keyspace may be split, in key order.</summary>
     public IReadOnlyList<KvBytes> SpreadPrefixes { get; init; } = [];
 
     /// <summary>

@@ -3,7 +3,7 @@ namespace KvStore.Client;
 /// <summary>The options of <see cref="IKvKeyspaces.CreateAsync"/>.</summary>
 public sealed record KvKeyspaceOptions
 {
-    /// <summary>Where the keyspace may be cut into ranges. It cannot be changed later.</summary>
+    /// <summary>Where the keyspace may be split into ranges. It cannot be changed later.</summary>
     public KvSharding Sharding { get; init; } = KvSharding.Anywhere;
 
     /// <summary>
@@ -16,7 +16,8 @@ public sealed record KvKeyspaceOptions
     public long? QuotaBytes { get; init; }
 
     /// <summary>
-    /// Whether to accept an existing keyspace with this name and sharding mode instead of failing. It keeps its quota.
+    /// Whether to accept an existing keyspace with this name and sharding mode instead of failing. The existing
+    /// keyspace keeps its quota.
     /// </summary>
     public bool IfNotExists { get; init; }
 }

@@ -6,7 +6,8 @@ namespace KvStore.Client;
 /// <param name="Keyspace">The definition of the keyspace.</param>
 /// <param name="Ranges">The number of its ranges.</param>
 /// <param name="Keys">The number of keys, or null while some range has not reported it.</param>
-/// <param name="Bytes">The size of the keys and values in one replica, or null if it is not known either.</param>
+/// <param name="Bytes">The size of the keys and values in one replica, or null while some range has not reported
+/// it.</param>
 public sealed record KvKeyspaceStatus(KvKeyspaceInfo Keyspace, int Ranges, long? Keys, long? Bytes)
 {
     /// <summary>

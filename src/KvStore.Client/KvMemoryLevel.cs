@@ -1,6 +1,6 @@
 namespace KvStore.Client;
 
-/// <summary>How short a node is of memory. Each level includes the measures of the lower ones.</summary>
+/// <summary>The memory pressure of a node. Each level also applies the measures of the lower levels.</summary>
 public enum KvMemoryLevel
 {
     /// <summary>The node has enough memory.</summary>

@@ -10,16 +10,17 @@ public sealed class KvMemoryStatus
     public long LimitBytes { get; init; }
 
     /// <summary>
-    /// The resident memory of the node's process. An embedded node with its own limit reports the sum of its uses.
+    /// The resident memory of the node's process. An embedded node with its own limit reports the sum of the estimates
+    /// in <see cref="BytesByUse"/>.
     /// </summary>
     public long UsedBytes { get; init; }
 
-    /// <summary>How short the node is of memory.</summary>
+    /// <summary>The node's memory pressure.</summary>
     public KvMemoryLevel Level { get; init; }
 
     /// <summary>
     /// Estimates in bytes for <c>records</c>, <c>index</c>, <c>watches</c>, <c>sessions</c>, <c>leases</c> (with
-    /// locks), <c>transactions</c>, <c>queues</c> and <c>other</c>. Later releases may add uses.
+    /// locks), <c>transactions</c>, <c>queues</c> and <c>other</c>. Later releases may add categories.
     /// </summary>
     public IReadOnlyDictionary<string, long> BytesByUse { get; init; } = ReadOnlyDictionary<string, long>.Empty;
 

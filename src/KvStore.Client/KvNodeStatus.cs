@@ -92,8 +92,8 @@ public sealed record KvReplicaStatus(ulong Group, ulong Id, string Role, ulong T
     public string Reconciliation { get; init; } = "";
 
     /// <summary>
-    /// One sentence for each transaction across ranges that a recovery may have left partly applied. The node lists
-    /// those that it has settled as the group's leader since it started.
+    /// A description of each transaction across ranges that a recovery may have left partly applied. The list contains
+    /// the transactions that this node has resolved as the group's leader since it started.
     /// </summary>
     public IReadOnlyList<string> TornTransactions { get; init; } = [];
 

@@ -13,8 +13,8 @@ namespace KvStore.Client;
 /// </summary>
 public static class KvOperationsExtensions
 {
-    // A call with `new() { … }` means options. The overloads with a token alone would take it, too, and so they are
-    // asked last.
+    // A target-typed `new() { … }` argument is meant as options, but it would also match a cancellation token. The
+    // overloads that take only a token therefore have a lower priority.
     private const int Last = -1;
 
     // A value that converts to KvBytes must bind to an untyped write. Priorities apply only within one class, which is

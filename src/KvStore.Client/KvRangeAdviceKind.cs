@@ -5,12 +5,12 @@ public enum KvRangeAdviceKind
 {
     /// <summary>The node did not report the kind.</summary>
     Unknown,
-    /// <summary>One prefix that may not be cut holds more than a group's share of the data.</summary>
+    /// <summary>One prefix that cannot be split holds more data than a group's target size.</summary>
     LargePrefix,
-    /// <summary>One prefix that may not be cut receives most of a busy range's requests.</summary>
+    /// <summary>One prefix that cannot be split receives most of a busy range's requests.</summary>
     BusyPrefix,
-    /// <summary>One key receives most of a busy range's requests, so no cut can help.</summary>
+    /// <summary>One key receives most of a busy range's requests, so a split would not help.</summary>
     HotKey,
-    /// <summary>A busy range's requests follow the key order, as timestamps do, so no cut can help.</summary>
+    /// <summary>A busy range is accessed in key order, as with timestamp keys, so a split would not help.</summary>
     SequentialKeys,
 }

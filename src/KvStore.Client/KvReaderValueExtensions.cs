@@ -9,7 +9,8 @@ namespace KvStore.Client;
 /// <summary>Typed values in snapshots and in the body of <c>RunAsync</c>.</summary>
 public static class KvReaderValueExtensions
 {
-    // A target-typed `new()` means options, although a cancellation token would accept it too.
+    // A target-typed `new()` is meant as options but also matches a cancellation token, so the overloads that take only
+    // a token have a lower priority.
     private const int Last = -1;
 
     /// <inheritdoc cref="KvValueExtensions.GetAsync{T}(IKvOperations, KvBytes, KvReadOptions?, CancellationToken)"/>

@@ -1,11 +1,11 @@
 namespace KvStore.Client;
 
-/// <summary>Specifies where a keyspace may be cut into ranges.</summary>
+/// <summary>Specifies where a keyspace may be split into ranges.</summary>
 public enum KvSharding
 {
     /// <summary>
-    /// The keyspace may be cut at any key, and every transaction may cross ranges. Revisions of different keys are not
-    /// comparable, and a watch of an interval has no order across keys.
+    /// The keyspace may be split at any key, and every transaction may cross ranges. Revisions of different keys are
+    /// not comparable, and a watch of an interval has no order across keys.
     /// </summary>
     Anywhere = 0,
 

@@ -11,6 +11,9 @@ public enum KvSortTarget
     CreateRevision = 2,
     /// <summary>The revision of the key's last write.</summary>
     ModRevision = 3,
-    /// <summary>The value, in unsigned byte order. The node reads all values of the interval for each 1 MiB.</summary>
+    /// <summary>
+    /// The value, in unsigned byte order. The node reads all values of the interval again for each 1 MiB page of
+    /// results.
+    /// </summary>
     Value = 4,
 }

@@ -12,6 +12,9 @@ public sealed record KvSplitOptions
     /// <summary>The group that receives one part. With 0, the cluster chooses a group with few ranges.</summary>
     public ulong TargetGroup { get; init; }
 
-    /// <summary>Whether the keys below the split key go to the target group, instead of those from it on.</summary>
+    /// <summary>
+    /// Whether the lower part moves to the target group. By default the upper part moves, which starts at the split
+    /// key.
+    /// </summary>
     public bool MoveLower { get; init; }
 }

@@ -11,8 +11,8 @@ public sealed class KvUnavailableException : KvException
         : base(message, outcome, inner) { }
 
     /// <summary>
-    /// Whether the call named a range that has been split or merged. Repeat it for the ranges of a new cluster map.
-    /// Only the calls on which backups are built name a range.
+    /// Whether the call specified a range that has since been split or merged. Fetch a new cluster map and repeat the
+    /// call for the new ranges. Only the calls that backups use specify a range.
     /// </summary>
     public bool IsRangeReplaced { get; init; }
 

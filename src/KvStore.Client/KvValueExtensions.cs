@@ -10,7 +10,8 @@ namespace KvStore.Client;
 /// </summary>
 public static class KvValueExtensions
 {
-    // A target-typed `new()` means options, although a cancellation token would accept it too.
+    // A target-typed `new()` is meant as options but also matches a cancellation token, so the overloads that take only
+    // a token have a lower priority.
     private const int Last = -1;
 
     /// <summary>Reads a key and deserializes its value.</summary>

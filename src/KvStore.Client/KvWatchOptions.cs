@@ -12,8 +12,9 @@ public sealed class KvWatchOptions
     public ulong FromRevision { get; set; }
 
     /// <summary>
-    /// Whether the watch may start at a revision that the range has not reached. It then delivers nothing earlier, and
-    /// its bookmarks have the revision before the first one. Nodes of earlier releases ignore this option.
+    /// Whether the watch may start at a revision that the range has not reached. The watch then delivers no earlier
+    /// events, and until then its bookmarks report <see cref="FromRevision"/> minus 1. Nodes of earlier releases ignore
+    /// this option.
     /// </summary>
     public bool AllowFutureRevision { get; set; }
 

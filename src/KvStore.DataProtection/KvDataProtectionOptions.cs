@@ -4,8 +4,8 @@ namespace KvStore.DataProtection;
 public sealed class KvDataProtectionOptions
 {
     /// <summary>
-    /// The prefix of the key ring, which must end with <c>/</c>. The default is <c>dataprotection/</c>. Keys below a
-    /// further <c>/</c> belong to another key ring.
+    /// The prefix of the key ring, which must end with <c>/</c>. The default is <c>dataprotection/</c>. Keys with
+    /// another <c>/</c> after the prefix belong to a different key ring.
     /// </summary>
     public string Prefix { get; set; } = "dataprotection/";
 

@@ -1,29 +1,34 @@
 namespace KvStore.Protocol;
 
 /// <summary>
-/// The connections to one node. A call goes to the first on which fewer than a hundred wait for their answers to begin:
-/// a server may allow a thousand streams on a connection and still keep no more than a hundred of them for reuse, as
-/// Kestrel does, and every further call then makes a stream and drops it.
+/// A pool of connections to one node. A call uses the first connection on which fewer than 100 calls are waiting for
+/// response headers. A server such as Kestrel may allow 1,000 streams per connection but pools only 100 of them, so
+/// each additional call would make it allocate and discard a stream.
 /// </summary>
-/// <param name="open">Makes a connection.</param>
-/// <param name="credentials">What connections are opened with: once that is another, so are they.</param>
-/// <param name="observer">Learns whether requests reach the node.</param>
+/// <param name="open">Creates a connection.</param>
+/// <param name="credentials">Returns the current credentials. When they change, the connections are replaced.</param>
+/// <param name="observer">Is notified whether requests reach the node.</param>
 internal sealed class ConnectionSpread(Func<HttpMessageHandler> open, Func<object?>? credentials = null,
     IConnectionObserver? observer = null) : HttpMessageHandler
 {
     internal const int CallsPerConnection = 100;
 
-    /// <summary>Beyond so many, calls go to the connection on which the fewest wait.</summary>
+    /// <summary>
+    /// When this many connections exist and all are busy, a call uses the connection with the fewest waiting calls.
+    /// </summary>
     internal const int ConnectionsMax = 8;
 
     private readonly Lock _growing = new();
 
-    /// <summary>Never changed in place.</summary>
+    /// <summary>The array is copy-on-write, so readers need no lock.</summary>
     private Connection[] _connections = [new Connection(open())];
 
     private object? _openedWith = credentials?.Invoke();
 
-    /// <summary>Those of the credentials before: a call may still be on its way to one.</summary>
+    /// <summary>
+    /// The connections for the previous credentials. They stay open, because a call may already have selected one of
+    /// them.
+    /// </summary>
     private Connection[] _former = [];
 
     private bool _disposed;
@@ -54,7 +59,9 @@ internal sealed class ConnectionSpread(Func<HttpMessageHandler> open, Func<objec
         return TryGrow(connections.Length) ?? connections.MinBy(static connection => connection.Waiting)!;
     }
 
-    /// <summary>Calls that are under way stay where they are.</summary>
+    /// <summary>
+    /// Replaces the connections after the credentials have changed. Running calls keep their connections.
+    /// </summary>
     private void OpenAnew()
     {
         lock (_growing)
@@ -69,7 +76,8 @@ internal sealed class ConnectionSpread(Func<HttpMessageHandler> open, Func<objec
     }
 
     /// <summary>
-    /// Another connection, or the one that another thread has just added; null when there may be no more.
+    /// Adds a connection, or returns the connection that another thread has just added. Returns null if the pool is
+    /// full or disposed.
     /// </summary>
     private Connection? TryGrow(int seen)
     {
@@ -83,7 +91,9 @@ internal sealed class ConnectionSpread(Func<HttpMessageHandler> open, Func<objec
         }
     }
 
-    /// <summary>A handler that keeps to one connection as long as the server has streams for it.</summary>
+    /// <summary>
+    /// Wraps a handler that uses a single connection as long as the server allows more streams on it.
+    /// </summary>
     private sealed class Connection(HttpMessageHandler handler) : IDisposable
     {
         private readonly HttpMessageInvoker _http = new(handler);

@@ -3,8 +3,8 @@ using KvStore.Protocol.V1;
 namespace KvStore.Protocol;
 
 /// <summary>
-/// Reads the reason of an error. Nodes of release 0.3.0 and earlier send none, so theirs is derived from the message.
-/// The texts below are those of these releases, and must not follow later changes of wording.
+/// Reads the reason of an error. Nodes of release 0.3.0 and earlier send no reason, so it is derived from their error
+/// message. The strings below are the messages of those releases, and must not be updated when the wording changes.
 /// </summary>
 internal static class ErrorReasons
 {

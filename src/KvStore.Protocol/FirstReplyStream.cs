@@ -3,8 +3,8 @@ using System.Net.Sockets;
 namespace KvStore.Protocol;
 
 /// <summary>
-/// A connection that fails if the other side sends nothing in time. A proxy without a backend accepts connections and
-/// then stays silent, whereas a node answers the TLS handshake or the HTTP/2 preface at once.
+/// A connection that fails if the peer's first bytes do not arrive in time. A proxy without a backend accepts
+/// connections but never responds, whereas a node answers the TLS handshake or the HTTP/2 preface at once.
 /// </summary>
 internal sealed class FirstReplyStream(Socket socket, TimeSpan limit) : NetworkStream(socket, ownsSocket: true)
 {

@@ -1,6 +1,8 @@
 namespace KvStore.Protocol;
 
-/// <summary>Learns whether the requests of a channel reach a node, and limits how long they wait to connect.</summary>
+/// <summary>
+/// Is notified whether the requests of a channel reach a node, and supplies their connection timeouts.
+/// </summary>
 internal interface IConnectionObserver
 {
     /// <summary>The time allowed for a connection that this request opens; null selects the default.</summary>

@@ -5,16 +5,17 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Protocol;
 
 /// <summary>
-/// Writes a warning or an error that comes again and again once, and then once a minute with how often it came: what is
-/// down for an hour is tried many times a second. Lines are the same when all that they name is, but for counts.
-/// Control characters are escaped, because messages quote names that clients choose. Thread-safe.
+/// Rate-limits repeated warnings and errors, because a failing operation may be retried many times per second for
+/// hours. A message is logged the first time, and then once per minute with its repeat count. Two messages are equal if
+/// their event ids and all their arguments except counts are equal. Control characters are escaped, because messages
+/// quote names that clients choose. Thread-safe.
 /// </summary>
 internal sealed class PacedLogger(ILogger logger, TimeProvider time) : ILogger
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMinutes(1);
-    /// <summary>Beyond it all are forgotten, and begin anew.</summary>
+    /// <summary>The maximum number of distinct messages to track. At this limit, the table is cleared.</summary>
     private const int LinesMax = 1000;
-    /// <summary>A value with such a name differs from line to line.</summary>
+    /// <summary>Arguments whose names end with this suffix are ignored when messages are compared.</summary>
     private const string Count = "Count";
 
     private readonly Lock _lock = new();
@@ -38,7 +39,8 @@ internal sealed class PacedLogger(ILogger logger, TimeProvider time) : ILogger
             && !MayWrite(KeyOf(eventId, values), out withheld))
             return;
         var suffix = withheld == 0 ? "" : $" (repeated {withheld} times since it was last logged)";
-        // Providers print an exception themselves, so one with control characters goes into the message instead.
+        // Log providers print exceptions unescaped, so an exception with control characters is appended to the message
+        // instead.
         var inlined = HasControlCharacters(exception) ? $" {exception}" : "";
         logger.Log(logLevel, eventId, state, inlined.Length == 0 ? exception : null,
             (said, _) => ControlCharacters.Escape(formatter(said, exception) + suffix + inlined));

@@ -3,29 +3,30 @@ using System.Net.Sockets;
 namespace KvStore.Protocol;
 
 /// <summary>
-/// Makes a connection end by itself when its other side is silent. Without it TCP waits longer and longer before it
-/// sends again, so that a connection is dead for as long again after the network works, and one with nothing to send
-/// never learns that the other machine has gone.
+/// Makes a TCP connection close automatically when its peer is unresponsive. Otherwise TCP's exponential retransmission
+/// backoff can stall a connection after an outage for as long as the outage itself lasted, and an idle connection never
+/// detects that the peer's machine is gone.
 /// </summary>
 internal static class SilenceLimit
 {
     private const int LevelTcp = 6;
     /// <summary>
-    /// TCP_USER_TIMEOUT of Linux, milliseconds: the longest that sent bytes may stay unacknowledged, or unread by a
-    /// partner whose buffers are full.
+    /// Linux's TCP_USER_TIMEOUT option: the maximum time in milliseconds that sent bytes may stay unacknowledged, or
+    /// stay queued because the peer's receive buffer is full.
     /// </summary>
     private const int LinuxUserTimeout = 18;
-    /// <summary>TCP_INFO of Linux, and where its tcpi_unacked and tcpi_notsent_bytes stand.</summary>
+    /// <summary>Linux's TCP_INFO option, and the offsets of its fields tcpi_unacked and tcpi_notsent_bytes.</summary>
     private const int LinuxInfo = 11, UnacknowledgedOffset = 24, UnsentOffset = 144;
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
-    /// <summary>A partner that reads nothing for so long is of no use to anybody.</summary>
+    /// <summary>The longer timeout for a peer that is reachable but does not read its data.</summary>
     private static readonly TimeSpan UnreadMax = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Whichever side has nothing to send asks, every second; a system without a limit for sent bytes applies its own.
+    /// Enables a keep-alive probe every second while the connection is idle. On Linux, it also sets the timeout for
+    /// unacknowledged data. Other systems use their default for that timeout.
     /// </summary>
-    /// <param name="socket">Connected or not.</param>
-    /// <param name="limit">At least 2 s: one question has to be answered.</param>
+    /// <param name="socket">The socket, which does not have to be connected.</param>
+    /// <param name="limit">The timeout. It must be at least 2 s, so that the peer has time to answer one probe.</param>
     public static void Set(Socket socket, TimeSpan limit)
     {
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
@@ -40,9 +41,9 @@ internal static class SilenceLimit
     }
 
     /// <summary>
-    /// Gives a partner time that acknowledges all it was sent but is too busy to read it: Linux ends its connection as
-    /// if it were silent. Whoever sends more than the partner's buffers take calls this at least twice within the
-    /// limit.
+    /// Extends the timeout while the peer acknowledges all sent data but is too busy to read it. Otherwise Linux would
+    /// close the connection as if the peer were unreachable. A sender that can fill the peer's receive buffer must call
+    /// this method at least twice per timeout period.
     /// </summary>
     public static void Follow(Socket socket, TimeSpan limit)
     {
@@ -52,7 +53,9 @@ internal static class SilenceLimit
             socket.SetRawSocketOption(LevelTcp, LinuxUserTimeout, BitConverter.GetBytes((int)wanted.TotalMilliseconds));
     }
 
-    /// <summary>Bytes wait here, and none are on their way: the partner's buffers are full.</summary>
+    /// <summary>
+    /// Whether bytes are queued but none are in flight, which means that the peer's receive buffer is full.
+    /// </summary>
     private static bool IsUnread(Socket socket)
     {
         Span<byte> state = stackalloc byte[UnsentOffset + sizeof(int)];
@@ -61,7 +64,7 @@ internal static class SilenceLimit
             && BitConverter.ToInt32(state[UnsentOffset..]) != 0;
     }
 
-    /// <summary>The limit for sent bytes that a socket has; zero: the system's own.</summary>
+    /// <summary>Returns the socket's timeout for unacknowledged data, or zero if the system default applies.</summary>
     public static TimeSpan Of(Socket socket)
     {
         if (!OperatingSystem.IsLinux()) return TimeSpan.Zero;

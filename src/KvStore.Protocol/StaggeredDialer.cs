@@ -57,7 +57,9 @@ internal static class StaggeredDialer
         }
     }
 
-    /// <summary>The same on the calling thread alone, for callers that must not depend on the thread pool.</summary>
+    /// <summary>
+    /// Connects synchronously on the calling thread, for callers that must not depend on the thread pool.
+    /// </summary>
     /// <param name="endPoints">The addresses in the order of their attempts.</param>
     /// <param name="timeout">How long to wait after the last attempt has started.</param>
     /// <param name="configure">Sets the options of each socket before it connects.</param>
@@ -138,7 +140,10 @@ internal static class StaggeredDialer
         }
     }
 
-    /// <summary>Closes an attempt that lost. Its failure is irrelevant, because another attempt decides.</summary>
+    /// <summary>
+    /// Closes a connection attempt that lost the race. Its errors are ignored, because another attempt determines the
+    /// result.
+    /// </summary>
     private static async Task DiscardAsync(Task<Socket> attempt)
     {
         await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

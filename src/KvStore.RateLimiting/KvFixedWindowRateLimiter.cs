@@ -87,7 +87,10 @@ public sealed partial class KvFixedWindowRateLimiter : RateLimiter
         return decision;
     }
 
-    /// <summary>Permits never return within a window, so a flood of rejected requests needs no calls.</summary>
+    /// <summary>
+    /// Rejects a request from the cached count if possible. Permits are never returned within a window, so a flood of
+    /// rejected requests needs no calls to the cluster.
+    /// </summary>
     private Decision? KnownRejection(int permits)
     {
         var latest = _latest;

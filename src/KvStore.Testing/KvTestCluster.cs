@@ -82,8 +82,8 @@ public sealed class KvTestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Creates another client with its own connections, for example to play a second instance of an application. It is
-    /// disposed with the cluster.
+    /// Creates another client with its own connections, for example to simulate a second instance of an application. It
+    /// is disposed with the cluster.
     /// </summary>
     /// <param name="configure">Changes the options, after <see cref="KvTestClusterOptions.ConfigureClient"/>.</param>
     public KvClient CreateClient(Action<KvClientOptions>? configure = null)
@@ -168,7 +168,7 @@ public sealed class KvTestCluster : IAsyncDisposable
             WalSegmentMebibytes = 4,
             DiskReserveMebibytes = 1,
         };
-        // A single node has no leader to suspect wrongly, so it can hold its elections sooner.
+        // A single node cannot start an unnecessary election against a healthy leader, so its timeouts can be short.
         if (founders.Length == 1)
             settings = settings with
             {

@@ -12,7 +12,9 @@ internal static class BundledServer
 {
     private const string DependenciesSuffix = ".deps.json";
 
-    /// <summary>The dotnet command of the running runtime, which is three levels above its directory.</summary>
+    /// <summary>
+    /// The path of the dotnet executable, which is three levels above the current runtime's directory.
+    /// </summary>
     public static string Command => Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(),
         "..", "..", "..", OperatingSystem.IsWindows() ? "dotnet.exe" : "dotnet"));
 

@@ -4,13 +4,18 @@ using Microsoft.Extensions.Logging;
 
 namespace KvStore.Caching.Internal;
 
-/// <summary>Extends sliding entries without letting reads depend on that write. Thread-safe.</summary>
+/// <summary>
+/// Extends the TTL of cache entries with a sliding expiration. A read does not fail if the extension fails.
+/// Thread-safe.
+/// </summary>
 internal sealed partial class SlidingExtensions(IKvOperations keys, TimeSpan timeout, ILogger logger)
 {
     private readonly KvWriteOptions _brief = new() { Timeout = timeout };
     private volatile bool _isFailing;
 
-    /// <summary>Extends an entry for a read. While extensions fail, the write runs in the background.</summary>
+    /// <summary>
+    /// Extends an entry that was read. If the previous extension failed, the write runs in the background.
+    /// </summary>
     public Task TryExtendAsync(KvEntry entry, TimeSpan? timeToLive, CancellationToken token)
     {
         if (!_isFailing) return ExtendOrLogAsync(entry, timeToLive, token);
@@ -18,7 +23,9 @@ internal sealed partial class SlidingExtensions(IKvOperations keys, TimeSpan tim
         return Task.CompletedTask;
     }
 
-    /// <summary>Extends an entry for a refresh, which session state requests at the end of every request.</summary>
+    /// <summary>
+    /// Extends an entry for a refresh call, which ASP.NET Core session state makes after every request.
+    /// </summary>
     /// <exception cref="KvException">The write failed.</exception>
     public Task ExtendAsync(KvEntry entry, TimeSpan? timeToLive, CancellationToken token) =>
         WriteAsync(entry, timeToLive, _isFailing ? _brief : null, token);
@@ -38,7 +45,7 @@ internal sealed partial class SlidingExtensions(IKvOperations keys, TimeSpan tim
 
     private async Task WriteAsync(KvEntry entry, TimeSpan? timeToLive, KvWriteOptions? options, CancellationToken token)
     {
-        // If the comparison fails, a later call has replaced, extended or removed the entry, and its result stays.
+        // If the comparison fails, a later call has replaced, extended or removed the entry, and that change is kept.
         await keys.Transaction().When(KvCompare.ModRevision(entry.Key).EqualTo(entry.ModRevision))
             .Then(KvOperation.SetTimeToLive(entry.Key, timeToLive)).CommitAsync(options, token).ConfigureAwait(false);
         _isFailing = false;

@@ -82,10 +82,10 @@ public sealed class KvDiagnostics
     }
 
     /// <summary>
-    /// Returns recent slow calls with their stages and causes, slow disks, and locks that are held for long. It
-    /// requires an admin permission, and hides the keys that the caller may not read.
+    /// Returns recent slow calls with their stages and causes, slow disks, and long-held locks. It requires an admin
+    /// permission, and hides the keys that the caller may not read.
     /// </summary>
-    /// <param name="since">Omits calls and syncs that ended longer ago. Null omits none.</param>
+    /// <param name="since">The maximum age of the calls and syncs to report, or null for no limit.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvPermissionDeniedException">The caller may not see metrics.</exception>
     public async Task<KvSlowReport> SlowAsync(TimeSpan? since = null, CancellationToken cancellationToken = default) =>
@@ -93,7 +93,9 @@ public sealed class KvDiagnostics
             (nodes, timeout) => SlowSurvey.ReadAsync(nodes, since ?? TimeSpan.MaxValue, timeout, cancellationToken),
             cancellationToken).ConfigureAwait(false));
 
-    /// <summary>Runs a survey with the client's timeout, and translates the refusal of all nodes.</summary>
+    /// <summary>
+    /// Queries all nodes with the client's timeout, and converts a gRPC error into a <see cref="KvException"/>.
+    /// </summary>
     internal async Task<T> SurveyAsync<T>(string what, Func<AllNodes, TimeSpan, Task<T>> survey,
         CancellationToken cancellationToken)
     {

@@ -13,7 +13,7 @@ public enum KvEventKind
     Membership = 3,
     /// <summary>Corruption or loss of data was found or repaired.</summary>
     Repair = 4,
-    /// <summary>A worker or a transaction was held up.</summary>
+    /// <summary>A worker or a transaction stalled.</summary>
     Stall = 5,
     /// <summary>A node started, stopped, failed, installed a snapshot or ran short of disk space or memory.</summary>
     Node = 6,

@@ -18,7 +18,9 @@ public sealed class KvLockHolder
     /// <summary>The key that a call waited for, or the first key of a lock that is still held.</summary>
     public KvReportedKey Key => KvReportedKey.From(_lock.Key);
 
-    /// <summary>The holder's user. It is empty for an anonymous one, and null if no node knows the holder.</summary>
+    /// <summary>
+    /// The holder's user name. It is empty for an anonymous user, and null if no node knows the holder.
+    /// </summary>
     public string? User => _lock.Owner?.User;
 
     /// <summary>The holder's IP address, or null if no node knows the holder.</summary>

@@ -39,10 +39,10 @@ public sealed class KvSlowCall
     /// <summary>The time from the call's arrival at the node until its response.</summary>
     public TimeSpan Duration => _call.Duration;
 
-    /// <summary>The wait for a place in the log, or for a range that was moving.</summary>
+    /// <summary>The time spent waiting to be appended to the log, or waiting for a range that was moving.</summary>
     public TimeSpan Queue => TimeSpan.FromMicroseconds((double)_call.Record.QueueUs);
 
-    /// <summary>The wait for key locks or for a turn.</summary>
+    /// <summary>The time spent waiting for key locks or for a turn on a contended key.</summary>
     public TimeSpan LockWait => TimeSpan.FromMicroseconds((double)_call.Record.LockWaitUs);
 
     /// <summary>The wait for the leader's own disk.</summary>
@@ -63,6 +63,8 @@ public sealed class KvSlowCall
     /// <summary>The nodes whose slow disks explain the longest stage.</summary>
     public IReadOnlyList<ulong> SlowDisks => _call.SlowDisks;
 
-    /// <summary>Describes the likely cause of the longest stage for a person. The wording may change.</summary>
+    /// <summary>
+    /// A human-readable description of the likely cause of the longest stage. The wording may change.
+    /// </summary>
     public string Cause => _call.Cause;
 }

@@ -23,15 +23,20 @@ public sealed class KvSlowReport
     }
 
     /// <summary>
-    /// The calls that have ended, oldest first. A node keeps about 4 calls per second and 64 in all for each stage that
-    /// can be the longest. It forgets them when it restarts.
+    /// The completed slow calls, oldest first. A node groups calls by their longest stage, and keeps about 4 calls per
+    /// second and 64 in total for each stage. It discards them when it restarts.
     /// </summary>
     public IReadOnlyList<KvSlowCall> Calls { get; }
 
-    /// <summary>The nodes with slow disks, the slowest first. A follower's disk need not have delayed a call.</summary>
+    /// <summary>
+    /// The nodes with slow disks, slowest first. A follower's slow disk has not necessarily delayed any call.
+    /// </summary>
     public IReadOnlyList<KvSlowDisk> SlowDisks { get; }
 
-    /// <summary>The key locks that are still held after longer than the threshold, once for each group.</summary>
+    /// <summary>
+    /// The key locks that have been held for longer than the threshold and are still held. A lock is listed once per
+    /// group.
+    /// </summary>
     public IReadOnlyList<(KvLockHolder Holder, TimeSpan Held)> HeldLocks { get; }
 
     /// <summary>
@@ -40,6 +45,6 @@ public sealed class KvSlowReport
     /// </summary>
     public IReadOnlyList<(ulong Node, TimeSpan Threshold, long SlowCalls)> Nodes { get; }
 
-    /// <summary>The nodes that the report lacks.</summary>
+    /// <summary>The nodes that are missing from the report.</summary>
     public IReadOnlyList<KvMissingNode> Missing { get; }
 }

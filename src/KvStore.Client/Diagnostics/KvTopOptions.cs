@@ -21,7 +21,8 @@ public sealed record KvTopOptions
     public KvBytes Prefix { get; init; }
 
     /// <summary>
-    /// The listed prefixes end at this slash after <see cref="Prefix"/>, from 1 to 16. The default is the first.
+    /// The number of slash-separated segments after <see cref="Prefix"/> that the listed prefixes include, from 1 to
+    /// 16. The default is 1.
     /// </summary>
     public int Depth { get; init; } = 1;
 }

@@ -3,7 +3,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Client.Diagnostics;
 
-/// <summary>The result of <see cref="KvDiagnostics.TopAsync"/>. Each list begins with its greatest row.</summary>
+/// <summary>The result of <see cref="KvDiagnostics.TopAsync"/>. Each list is sorted in descending order.</summary>
 public sealed class KvTopReport
 {
     internal KvTopReport(TopSurvey survey)
@@ -21,7 +21,9 @@ public sealed class KvTopReport
     /// <summary>The load of all nodes that answered.</summary>
     public KvRates Total { get; }
 
-    /// <summary>The hottest keys. It is empty if no key stands out. A scan counts for its first key.</summary>
+    /// <summary>
+    /// The hottest keys. The list is empty if no key stands out. A scan is attributed to its first key.
+    /// </summary>
     public IReadOnlyList<(KvReportedKey Key, KvRates Rates)> Keys { get; }
 
     /// <summary>The hottest prefixes.</summary>
@@ -45,7 +47,7 @@ public sealed class KvTopReport
     /// <summary>The load of each node that answered.</summary>
     public IReadOnlyList<(ulong Node, KvRates Rates)> Nodes { get; }
 
-    /// <summary>The nodes whose load and sizes the report lacks.</summary>
+    /// <summary>The nodes whose load and sizes are missing from the report.</summary>
     public IReadOnlyList<KvMissingNode> Missing { get; }
 
     private static List<(KvReportedKey, KvRates)> From(IEnumerable<KeyRates> rows) =>

@@ -52,14 +52,15 @@ public interface IKvHistory
         CancellationToken cancellationToken = default) => throw NoSnapshots();
 
     /// <summary>
-    /// Keeps the current and all later revisions of the scope's ranges readable for a time. A call with the id of an
-    /// existing hold renews it, and a time of zero releases it. <see cref="KvSnapshotHold"/> does both.
+    /// Keeps the current and all later revisions of the scope's ranges readable for the given time. A call with the id
+    /// of an existing hold renews it, and a time of zero releases it. <see cref="KvSnapshotHold"/> manages the renewal
+    /// and the release.
     /// </summary>
     /// <exception cref="KvPreconditionFailedException">The cluster version is below 3.</exception>
     Task HoldSnapshotAsync(KvSnapshotScope scope, ulong id, TimeSpan timeToLive,
         CancellationToken cancellationToken = default) => throw NoSnapshots();
 
-    /// <summary>Reads those of the given keys that lie in one range of a snapshot, in key order.</summary>
+    /// <summary>Reads the part of an interval that lies in one range of a snapshot, in key order.</summary>
     /// <exception cref="KvCompactedException">The revision has been compacted.</exception>
     IAsyncEnumerable<KvEntry> ScanAsync(KvRangeRevision snapshot, KvRange keys,
         CancellationToken cancellationToken = default) => throw NoSnapshots();

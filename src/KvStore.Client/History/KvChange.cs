@@ -10,13 +10,14 @@ namespace KvStore.Client.History;
 public readonly record struct KvChange(KvEntry Entry, long Second)
 {
     /// <summary>
-    /// If the write set a TTL that had elapsed when the change was read: how long ago it elapsed. Otherwise zero.
+    /// The time since the write's TTL expired, measured when the change was read. It is zero if the write set no TTL or
+    /// the TTL had not expired.
     /// </summary>
     public TimeSpan Overdue { get; init; }
 
     /// <summary>
-    /// The lowest <see cref="Second"/> of this write and the later writes that were requested with it. It is 0 if the
-    /// node predates transactions across ranges, in which case no later write has a lower time than this one.
+    /// The lowest <see cref="Second"/> among this write and all later writes of the same read. It is 0 if the node's
+    /// release predates transactions across ranges, in which case no later write has an earlier time than this write.
     /// </summary>
     public long EarliestSecond { get; init; }
 

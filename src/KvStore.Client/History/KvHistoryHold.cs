@@ -5,14 +5,14 @@ namespace KvStore.Client.History;
 /// <summary>Identifies a retention hold and its owner.</summary>
 /// <param name="Name">The backup's name: 1 to 64 letters, digits, <c>-</c> and <c>_</c>.</param>
 /// <param name="Log">The id of one unbroken chain of saved writes.</param>
-/// <param name="Run">The number of the backup process. After a greater number has used the hold, smaller numbers are
-/// rejected.</param>
+/// <param name="Run">The sequence number of the backup process. Once a process with a greater number has used the hold,
+/// calls with smaller numbers are rejected.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KvHistoryHold(string Name, ulong Log, ulong Run)
 {
     /// <summary>
-    /// Whether the owner continues with the new ranges after a split or a merge. They inherit the hold and the
-    /// revisions. Otherwise the cluster does not split, move or merge a range while the hold exists.
+    /// Whether the backup continues with the new ranges after a split or a merge. The new ranges inherit the hold and
+    /// the revisions. If false, the cluster does not split, move or merge a range while the hold exists.
     /// </summary>
     public bool FollowsMoves { get; init; }
 

@@ -16,7 +16,7 @@ public readonly record struct KvHistoryMark(ulong Revision, long Second)
     public long LatestSecond { get; init; }
 
     /// <summary>
-    /// Whether splits and merges may have left revisions without a write. Otherwise every revision has one.
+    /// Whether splits and merges may have left revisions without a write. If false, every revision has a write.
     /// </summary>
     public bool MaySkipRevisions { get; init; }
 }

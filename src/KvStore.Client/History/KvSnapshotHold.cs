@@ -9,7 +9,7 @@ namespace KvStore.Client.History;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class KvSnapshotHold : IAsyncDisposable
 {
-    /// <summary>Several renewals in a row can fail before the hold expires.</summary>
+    /// <summary>The hold is renewed this often per TTL, so that it survives several failed renewals in a row.</summary>
     private const int RenewalsPerTimeToLive = 6;
 
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(5);

@@ -10,7 +10,8 @@ namespace KvStore.Client.History;
 /// already commit transactions across ranges.
 /// </summary>
 /// <param name="Version">The highest version that a node has reported.</param>
-/// <param name="IsComplete">Whether every node has answered, so that none can know a higher version.</param>
+/// <param name="IsComplete">Whether every node has answered, which rules out that a node knows a higher
+/// version.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KvVersionSurvey(int Version, bool IsComplete)
 {
@@ -23,8 +24,8 @@ public sealed record KvVersionSurvey(int Version, bool IsComplete)
     public KvClusterMap? NewerMap { get; init; }
 
     /// <summary>Asks each node of the map for its own map, and waits up to 3 s for the answers.</summary>
-    /// <param name="client">The client. Other implementations than <see cref="KvClient"/> ask no node.</param>
-    /// <param name="map">Lists the nodes.</param>
+    /// <param name="client">The client. If it is not a <see cref="KvClient"/>, no node is queried.</param>
+    /// <param name="map">The cluster map that lists the nodes to query.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     public static async Task<KvVersionSurvey> TakeAsync(IKvClient client, KvClusterMap map,
         CancellationToken cancellationToken = default)

@@ -60,9 +60,11 @@ public sealed class KvLease : IAsyncDisposable
     /// TTL.</exception>
     public ValueTask DisposeAsync() => _term.DisposeAsync();
 
-    /// <summary>It is left to end by itself. <see cref="Lost"/> goes on to tell when.</summary>
+    /// <summary>
+    /// Stops the renewal without revoking the lease, so that it expires. <see cref="Lost"/> still signals the expiry.
+    /// </summary>
     internal void StopRenewal() => _term.StopRenewal();
 
-    /// <summary>The cluster says that it has ended.</summary>
+    /// <summary>Marks the lease as lost because the cluster has reported that it no longer exists.</summary>
     internal void End() => _term.End();
 }

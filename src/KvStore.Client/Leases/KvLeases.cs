@@ -29,7 +29,9 @@ public sealed class KvLeases : IKvLeases
         _keepers = new LeaseKeepers(client, _calls);
     }
 
-    /// <summary>Creates the leases of a view, which are renewed together with those of its origin.</summary>
+    /// <summary>
+    /// Creates the lease API for a view of a client. The view and the original client share the lease renewal.
+    /// </summary>
     internal KvLeases(KvClient view, KvLeases origin) =>
         (_client, _calls, _keepers) = (view, origin._calls, origin._keepers);
 
@@ -129,7 +131,7 @@ public sealed class KvLeases : IKvLeases
 
     internal Task RevokeIfThereAsync(KvLeaseId lease) => _calls.RevokeAsync(lease, CancellationToken.None);
 
-    /// <returns>The id, and when the successful request was sent.</returns>
+    /// <returns>The lease id, and the timestamp at which the successful request was sent.</returns>
     private async Task<(KvLeaseId Id, long Sent)> SendGrantAsync(TimeSpan timeToLive, KvLeaseOptions options,
         CancellationToken cancellationToken)
     {

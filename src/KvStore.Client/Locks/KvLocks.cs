@@ -100,8 +100,8 @@ public sealed class KvLocks : IKvLocks
             catch (Exception e) when (e is KvLeaseNotFoundException or OperationCanceledException
                 && !cancellationToken.IsCancellationRequested)
             {
-                // The lease ended while its claim waited, which a cluster out of reach can cause: the next claim stands
-                // at the end of the queue.
+                // The lease expired while the claim was queued, for example because the cluster was unreachable. The
+                // retry uses a new lease and joins the end of the queue.
                 Log.LeaseLeft(_client.Dispatcher.Log, name, e.Message);
             }
             finally
@@ -111,7 +111,7 @@ public sealed class KvLocks : IKvLocks
         }
     }
 
-    /// <summary>With the lease goes its claim.</summary>
+    /// <summary>Revokes the lease, which also removes its claim on the lock.</summary>
     internal Task LetGoAsync(KvLease lease, string name) => new RecipeEnvironment(_client).LetGoAsync(lease, name);
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;

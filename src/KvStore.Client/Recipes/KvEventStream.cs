@@ -25,7 +25,9 @@ public sealed class KvEventStream
     private const int BatchSizeDefault = 100;
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>Each event has a key of its own and no revision, so readers cannot tell that a commit was shared.
+    /// <summary>
+    /// Appends can share a commit, because each event has its own key and exposes no revision, so readers cannot
+    /// observe the sharing.
     /// </summary>
     private static readonly KvRunOptions AppendOptions = new() { ShareCommit = true };
 
@@ -95,7 +97,8 @@ public sealed class KvEventStream
     {
         if (afterVersion < 0)
             throw new KvInvalidArgumentException($"afterVersion is {afterVersion}; it must not be negative.");
-        // Ranges that were read at different moments could show an event without the one before it.
+        // Without a snapshot, ranges are read at different times, so the scan could return an event but miss its
+        // predecessor.
         var scan = new KvScanOptions { Isolation = KvScanIsolation.Snapshot };
         await foreach (var entry in _client.ScanAsync(Events(afterVersion, long.MaxValue), scan, cancellationToken)
             .ConfigureAwait(false))
@@ -210,7 +213,8 @@ public sealed class KvEventStream
                 return (await _client.RunAsync(HandleAsync, new KvRunOptions { Fence = fence }, cancellationToken)
                     .ConfigureAwait(false), batchSize);
             }
-            // If the size was not the cause, the batch shrinks until the event that is the cause fails alone.
+            // The batch may exceed a transaction limit. If a single event is the cause instead, the batch is halved
+            // until that event fails on its own.
             catch (KvInvalidArgumentException e) when (submitted > 1 && !e.OutcomeUnknown)
             {
                 (batchSize, submitted) = (submitted / 2, 0);

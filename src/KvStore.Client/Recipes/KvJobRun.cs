@@ -47,7 +47,8 @@ public sealed class KvJobRun : IAsyncDisposable
     public async Task CompleteAsync(CancellationToken cancellationToken = default)
     {
         _held.ThrowIfReleased();
-        // The stored job contains this attempt's token. Unless it was defined again, it does not have to be read.
+        // The stored job contains this attempt's token. Unless the job was redefined, its value is known, so a
+        // comparison replaces the read.
         var next = _claimed.Finish();
         var result = await _client.Transaction().AcrossRanges()
             .When(KvCompare.Value(_table.KeyOf(Job)).EqualTo(JobTable.ValueOf(_claimed)))
@@ -62,8 +63,8 @@ public sealed class KvJobRun : IAsyncDisposable
     /// take effect exactly once. It runs again after a conflict.</param>
     /// <param name="cancellationToken">Cancels the call. The transaction may still take effect.</param>
     /// <exception cref="KvFencedException">The caller no longer holds the job. Nothing was changed.</exception>
-    /// <exception cref="KvNotFoundException">The job was deleted or given other times, or an earlier call with an
-    /// unknown outcome has ended the run. This call changed nothing.</exception>
+    /// <exception cref="KvNotFoundException">The job was deleted or rescheduled, or an earlier call with an unknown
+    /// outcome has already finished the run. This call changed nothing.</exception>
     public Task CompleteAsync(Func<IKvTransactionContext, Task> effects, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(effects);
@@ -81,8 +82,8 @@ public sealed class KvJobRun : IAsyncDisposable
     /// <param name="reason">The cause, of which the first 4,000 characters are kept.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KvFencedException">The caller no longer holds the job. Nothing was changed.</exception>
-    /// <exception cref="KvNotFoundException">The job was deleted or given other times, or an earlier call with an
-    /// unknown outcome has ended the run. This call changed nothing.</exception>
+    /// <exception cref="KvNotFoundException">The job was deleted or rescheduled, or an earlier call with an unknown
+    /// outcome has already finished the run. This call changed nothing.</exception>
     public Task FailAsync(string reason, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(reason);
@@ -92,7 +93,9 @@ public sealed class KvJobRun : IAsyncDisposable
             cancellationToken);
     }
 
-    /// <summary>Releases the job. An unfinished attempt is retried one delay after its start.</summary>
+    /// <summary>
+    /// Releases the job. An unfinished attempt is retried when the retry delay has passed since the attempt started.
+    /// </summary>
     public ValueTask DisposeAsync() => new(_held.ReleaseAsync(JobLockEnd.Returned));
 
     private static JobLockEnd EndOf(ScheduledJob? next) => next is null ? JobLockEnd.Deleted : JobLockEnd.Kept;

@@ -98,7 +98,7 @@ public sealed class KvRateLimiter
         {
             var limit = await TryAcquireAsync(permits, cancellationToken).ConfigureAwait(false);
             if (limit.Granted) return;
-            // Not all at the same moment.
+            // The added jitter keeps the waiters from all retrying at the same time.
             await Task.Delay(limit.RetryAfter + _environment.Pause(refusals), _environment.Time,
                 cancellationToken).ConfigureAwait(false);
         }
@@ -131,7 +131,7 @@ public sealed class KvRateLimiter
             }
             if (await RemainingAsync(count.Window).ConfigureAwait(false) is { } remaining)
             {
-                // Only the current state justifies a refusal.
+                // The cached count may be stale, so the key is read again before any request is refused.
                 _seen = await _client.GetAsync(_key).ConfigureAwait(false);
                 if (_seen?.ModRevision != entry.ModRevision) return;
                 foreach (var request in requests)
@@ -139,7 +139,8 @@ public sealed class KvRateLimiter
                 return;
             }
         }
-        // The next window's lease is granted after the last one has expired, and has no effect until it is stored.
+        // The next window's lease is granted only after the previous lease has expired. It has no effect until its id
+        // is stored in the key.
         var window = await _client.Leases.GrantUnattendedAsync(Window, new KvLeaseOptions { NearKey = _key })
             .ConfigureAwait(false);
         await GrantAsync(requests, new WindowCount(window, 0)).ConfigureAwait(false);
@@ -163,7 +164,7 @@ public sealed class KvRateLimiter
         foreach (var (request, left) in granted) request.Answer(new(true, left, default));
     }
 
-    /// <returns>The rest of the window, or null if it is over.</returns>
+    /// <returns>The remaining time of the window, or null if the window has closed.</returns>
     private async Task<TimeSpan?> RemainingAsync(KvLeaseId window)
     {
         try

@@ -84,7 +84,8 @@ public sealed class KvSemaphore
         if (await HasSparePermitAsync(cancellationToken).ConfigureAwait(false)
             && await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false) is { } permit)
             return permit;
-        // The gate's holder waits at all slots, and the others wait here. Losing the gate affects only their order.
+        // Waiters queue on the gate lock, and only its holder waits for the slots. Losing the gate lock affects only
+        // the order of the waiters.
         await using var gate =
             await _client.Locks.AcquireAsync(GateName, Left(options, started), cancellationToken).ConfigureAwait(false);
         return await TryAcquireAsync(options, cancellationToken).ConfigureAwait(false)
@@ -135,8 +136,9 @@ public sealed class KvSemaphore
         (await _client.Locks.DescribeAsync(SlotName(slot), 1, cancellationToken).ConfigureAwait(false)).Holder is null;
 
     /// <summary>
-    /// Whether a caller can skip the gate, which admits one caller at a time, without taking a waiter's permit. If only
-    /// an empty gate allowed that, the gate would never become empty again under load.
+    /// Whether there are more free permits than waiters, so that a caller can bypass the gate lock without taking a
+    /// waiter's permit. The gate admits one caller at a time. If a bypass required an empty queue at the gate, that
+    /// queue would never drain under load.
     /// </summary>
     private async Task<bool> HasSparePermitAsync(CancellationToken cancellationToken)
     {
@@ -152,7 +154,7 @@ public sealed class KvSemaphore
         return options with { Wait = left > TimeSpan.Zero ? left : TimeSpan.Zero };
     }
 
-    /// <summary>Waits at all slots, and takes the first that is granted.</summary>
+    /// <summary>Waits for the locks of all slots, and keeps the first lock that is granted.</summary>
     private async Task<KvLock> FirstAsync(KvLockOptions options, CancellationToken cancellationToken)
     {
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -12,7 +12,7 @@ public sealed record KvServiceInstance(string Service, string Instance, string A
 {
     private const string ServingWord = "serving", NotServingWord = "not-serving";
 
-    /// <summary>The stored form: a word for the health, a space, the address.</summary>
+    /// <summary>Returns the stored value, which consists of the health status, a space and the address.</summary>
     internal static string ValueOf(KvServiceHealth health, string address) => health switch
     {
         KvServiceHealth.Serving => $"{ServingWord} {address}",

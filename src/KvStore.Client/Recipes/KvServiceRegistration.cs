@@ -15,7 +15,7 @@ public sealed class KvServiceRegistration : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     /// <summary>The health that was last set, which the next write publishes.</summary>
     private volatile KvServiceHealth _health;
-    /// <summary>The key's lease, which is replaced under the gate when it is lost.</summary>
+    /// <summary>The key's lease. A lost lease is replaced while <see cref="_gate"/> is held.</summary>
     private KvLease? _lease;
     private Task _keeping = Task.CompletedTask;
     private int _disposed;
@@ -106,8 +106,8 @@ public sealed class KvServiceRegistration : IAsyncDisposable
     }
 
     /// <summary>
-    /// Writes the key under a lease that is alive. The put takes the key off an older lease, whose end no longer
-    /// deletes it.
+    /// Writes the key with a live lease. The put detaches the key from any older lease, so the expiry of that lease no
+    /// longer deletes the key.
     /// </summary>
     private async Task PublishAsync(CancellationToken cancellationToken)
     {

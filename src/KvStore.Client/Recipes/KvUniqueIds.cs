@@ -36,12 +36,13 @@ public sealed class KvUniqueIds : IAsyncDisposable
     public const int WorkersMax = 1 << IdClock.WorkerBits;
 
     /// <summary>
-    /// One write of the store is needed for each such time. So much is left out when a number changes its owner.
+    /// The length of a timestamp reservation. Each reservation costs one write, and up to this many timestamps remain
+    /// unused when a worker number changes its owner.
     /// </summary>
     private const long ReservedMilliseconds = 10_000;
 
     /// <summary>
-    /// How long a number that nobody holds may still be about to become free, before another one is tried.
+    /// How long to wait for a released worker number to become available before another number is tried.
     /// </summary>
     private static readonly TimeSpan RemovalWait = TimeSpan.FromSeconds(5);
 
@@ -55,9 +56,12 @@ public sealed class KvUniqueIds : IAsyncDisposable
     private readonly int _workers;
     private readonly CallGate _reserving = new();
     private readonly Lock _gate = new();
-    /// <summary>Used under the gate.</summary>
+    /// <summary>Guarded by <see cref="_gate"/>.</summary>
     private readonly IdClock _clock = new();
-    /// <summary>The lock of the worker's number. Changed while reserving, read under the gate.</summary>
+    /// <summary>
+    /// The lock on the worker number. It is replaced only while <see cref="_reserving"/> is held, and is guarded by
+    /// <see cref="_gate"/>.
+    /// </summary>
     private KvLock? _held;
     private int _worker;
     private bool _disposed;
@@ -138,7 +142,8 @@ public sealed class KvUniqueIds : IAsyncDisposable
             await TakeWorkerAsync(cancellationToken).ConfigureAwait(false);
         var key = NameOf(_worker);
         var stored = await _client.GetAsync(key, cancellationToken: cancellationToken).ConfigureAwait(false);
-        // What this generator still has left is behind it as well: the reserved times of a number never overlap.
+        // The new reservation starts after the stored reservation, even if this generator has not used all of it, so
+        // the reservations of a worker number never overlap.
         var start = Math.Max(EndOf(stored), NowMilliseconds);
         var end = start + ReservedMilliseconds;
         if (end > IdClock.MillisecondsEnd)
@@ -166,16 +171,16 @@ public sealed class KvUniqueIds : IAsyncDisposable
         var (others, first) = (_workers - 1, Random.Shared.Next(_workers));
         for (var i = 0; i < _workers; i++)
         {
-            // The number that it had comes last.
+            // The generator's previous worker number is tried last.
             var worker = i == others ? _worker : (_worker + 1 + ((first + i) % others)) % _workers;
             var number = await _client.Locks.DescribeAsync(NameOf(worker), 1, cancellationToken).ConfigureAwait(false);
             if (number.Holder is not null) continue;
-            // A number that somebody has just lost or given back is free as soon as his last token is refused
-            // everywhere.
+            // A number that was just lost or released becomes available once all groups reject the previous holder's
+            // fencing token.
             var wait = number.PendingGroups.Count > 0 ? RemovalWait : TimeSpan.Zero;
             if (await ClaimAsync(NameOf(worker), wait, cancellationToken).ConfigureAwait(false) is not { } held)
                 continue;
-            // No time of another number is left to be used with this one.
+            // Discard the timestamps that were reserved for the previous worker number.
             lock (_gate)
             {
                 _clock.Reserve(worker, 0, 0);
@@ -198,7 +203,7 @@ public sealed class KvUniqueIds : IAsyncDisposable
         }
         catch (KvTimeoutException)
         {
-            // The interface reports a lock that stays held in the same way as a cluster that does not respond.
+            // The interface throws the same exception if the lock stays held and if the cluster does not respond.
             return null;
         }
     }

@@ -139,9 +139,9 @@ public sealed class KvWorkItem : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the job to the queue unless it was completed or failed. After the first attempt, another worker can take
-    /// it immediately. Any later or last attempt counts as failed, as with <see cref="FailAsync"/>, so a job that
-    /// always throws does not keep the workers busy.
+    /// Returns the job to the queue unless it was completed or failed. If this is the first attempt and more are
+    /// allowed, another worker can take the job immediately. Otherwise the attempt counts as failed, as with
+    /// <see cref="FailAsync"/>, so a job that always throws does not keep the workers busy.
     /// </summary>
     public ValueTask DisposeAsync() =>
         new(Attempt == 1 && _table.Options.MaxAttempts > 1 ? ReturnAsync() : TryGiveUpAsync(Attempt, NoResult));

@@ -100,8 +100,9 @@ public sealed class KvWorkQueue
     }
 
     /// <summary>
-    /// Adds a job as part of a transaction, so that it exists only if the transaction commits. The id is drawn outside
-    /// the transaction, so concurrent transactions do not conflict, and an attempt that does not commit skips an id.
+    /// Adds a job as part of a transaction, so that it exists only if the transaction commits. The id is allocated
+    /// outside the transaction, so concurrent transactions do not conflict, and an attempt that does not commit skips
+    /// an id.
     /// </summary>
     /// <param name="transaction">A transaction of the client, or of the prefix view, that this queue uses.</param>
     /// <param name="payload">The job's data, which has the size limit of a value.</param>

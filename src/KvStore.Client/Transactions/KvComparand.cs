@@ -3,7 +3,7 @@ namespace KvStore.Client.Transactions;
 /// <summary>The property of a key that a condition tests. Its methods supply the comparison and the target.</summary>
 public sealed class KvComparand<T>
 {
-    /// <summary>Numbers are those of kvstore.v1 CompareRelation.</summary>
+    /// <summary>The numeric values match those of <c>kvstore.v1.CompareRelation</c>.</summary>
     internal enum Relation
     {
         Equal,

@@ -102,7 +102,10 @@ public sealed class KvTransaction
         return this;
     }
 
-    /// <summary>Hands on a turn at the leader of the first condition's key. 0 means no turn.</summary>
+    /// <summary>
+    /// Sets the turn that the transaction holds on the key of its first condition. The commit ends the turn, so that
+    /// the leader can grant the next turn. 0 means no turn.
+    /// </summary>
     internal KvTransaction InTurn(ulong turn)
     {
         _request.Turn = turn;

@@ -110,7 +110,7 @@ public sealed class KvUsers : IKvUsers
         }
         catch (KvException e) when (e.InnerException is RpcException { StatusCode: StatusCode.Unimplemented })
         {
-            // A cluster with a node of a release without users has none.
+            // The node's release does not support users, so the cluster cannot have any.
             return [];
         }
     }

@@ -14,7 +14,10 @@ internal sealed class StoredElement(KvBytes key, XElement element) : IDeletableE
 
     public int? DeletionOrder { get; set; }
 
-    /// <summary>An unreadable element may be a revocation, so skipping it could make a revoked key valid.</summary>
+    /// <summary>
+    /// Parses an element. An unreadable element is an error: it may be a revocation, so skipping it could make a
+    /// revoked key valid again.
+    /// </summary>
     /// <exception cref="KvPreconditionFailedException">The value is not XML.</exception>
     public static StoredElement Parse(KvEntry entry)
     {

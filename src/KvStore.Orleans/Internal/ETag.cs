@@ -12,7 +12,10 @@ internal static class ETag
 
     public static string Of(ulong revision) => revision.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>No ETag matches only a missing key, and an ETag of another provider matches nothing.</summary>
+    /// <summary>
+    /// Returns the condition for an ETag. A null or empty ETag matches only a missing key, and an ETag from another
+    /// provider never matches.
+    /// </summary>
     public static KvCompare Matches(KvBytes key, string? etag) => KvCompare.ModRevision(key).EqualTo(RevisionOf(etag));
 
     private static ulong RevisionOf(string? etag)

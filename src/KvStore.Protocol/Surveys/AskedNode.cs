@@ -4,7 +4,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Protocol.Surveys;
 
-/// <summary>One node while <see cref="AllNodes"/> asks it. All its calls share one deadline.</summary>
+/// <summary>One node that <see cref="AllNodes"/> is querying. All calls to the node share one deadline.</summary>
 internal sealed class AskedNode(AllNodes nodes, ulong id, string address, CallOptions options)
 {
     private const int ClockReadings = 3;

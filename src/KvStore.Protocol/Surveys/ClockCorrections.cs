@@ -5,14 +5,15 @@ internal static class ClockCorrections
 {
     /// <summary>
     /// Returns the amount to add to each node's times. The reference is the median of the nodes' clocks, so the
-    /// caller's clock does not matter. A clock that may be right is not corrected, because clock synchronization is
-    /// usually more precise than this measurement.
+    /// caller's clock does not matter. An offset within the measurement error is not corrected, because clock
+    /// synchronization is usually more precise than this measurement.
     /// </summary>
     public static Dictionary<ulong, TimeSpan> Of(IEnumerable<(ulong Node, ClockReading Clock)> readings)
     {
         var sorted = readings.DistinctBy(each => each.Node).OrderBy(each => each.Clock.Ahead).ToList();
         if (sorted.Count == 0) return [];
-        // Of two clocks in the middle, the one that agrees better with the caller's is more likely to be right.
+        // With an even number of nodes there are two median clocks. The clock that is closer to the caller's is more
+        // likely to be right.
         var (lower, upper) = (sorted[(sorted.Count - 1) / 2].Clock, sorted[sorted.Count / 2].Clock);
         var reference = lower.Ahead.Duration() <= upper.Ahead.Duration() ? lower : upper;
         return sorted.ToDictionary(each => each.Node, each =>

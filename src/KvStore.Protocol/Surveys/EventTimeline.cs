@@ -2,7 +2,7 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Protocol.Surveys;
 
-/// <summary>The events of a cluster in one order.</summary>
+/// <summary>The events of all nodes, merged into one timeline.</summary>
 /// <param name="Events">Oldest first, with times that are corrected for clock skew.</param>
 /// <param name="Omitted">The number of older events that the limit excludes.</param>
 /// <param name="Missing">The nodes whose events are not included.</param>
@@ -22,7 +22,7 @@ internal sealed record EventTimeline(IReadOnlyList<ClusterEvent> Events, int Omi
         return Merge(answers, query);
     }
 
-    /// <summary>Takes ownership of the responses, whose times it changes.</summary>
+    /// <summary>Merges the events of all nodes. It modifies the timestamps in the responses in place.</summary>
     public static EventTimeline Merge(NodeAnswers<(EventsResponse Response, ClockReading Clock)> answers,
         EventQuery query)
     {
@@ -45,7 +45,8 @@ internal sealed record EventTimeline(IReadOnlyList<ClusterEvent> Events, int Omi
 
     /// <summary>
     /// Keeps one report of each change. No node can observe a change before it happens, so the change gets the earliest
-    /// time at which any node observed it or a later one. The sequence is then in order, whatever the clocks do.
+    /// time at which any node observed this change or a later change. The sequence is then in order, regardless of
+    /// clock skew.
     /// </summary>
     private static IEnumerable<ClusterEvent> Reconcile(IEnumerable<ClusterEvent> sequence)
     {

@@ -10,7 +10,10 @@ namespace KvStore.Protocol.Surveys;
 internal sealed record ExplainedCall(ulong Node, DateTimeOffset Time, TimeSpan Duration, SlowCallRecord Record,
     string Stage, IReadOnlyList<ulong> SlowDisks)
 {
-    /// <summary>A write may wait for several syncs, so a sync explains a stage that is this much longer.</summary>
+    /// <summary>
+    /// A write may wait for several syncs, so a slow sync counts as the cause of a stage that took up to this many
+    /// times as long.
+    /// </summary>
     private const int SyncsPerStage = 4;
 
     /// <summary>Describes the cause in a clause. It may contain control characters of a key.</summary>

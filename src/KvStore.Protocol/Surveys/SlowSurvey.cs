@@ -3,17 +3,17 @@ using KvStore.Protocol.V1;
 
 namespace KvStore.Protocol.Surveys;
 
-/// <summary>The recent slow calls of a cluster, and what explains them.</summary>
+/// <summary>The recent slow calls of a cluster and their likely causes.</summary>
 /// <param name="Calls">Oldest first.</param>
 /// <param name="Disks">One summary for each node whose disk was slow, the slowest first.</param>
-/// <param name="HeldLocks">The locks that have been held for long and still are, the oldest first.</param>
+/// <param name="HeldLocks">The long-held locks that have not been released, oldest first.</param>
 /// <param name="Nodes">The threshold of each node that answered, and its slow calls since it started.</param>
-/// <param name="Missing">The other nodes.</param>
+/// <param name="Missing">The nodes that did not answer.</param>
 internal sealed record SlowSurvey(IReadOnlyList<ExplainedCall> Calls, IReadOnlyList<SlowDisk> Disks,
     IReadOnlyList<ReportedLock> HeldLocks, IReadOnlyList<(ulong Node, TimeSpan Threshold, ulong SlowCalls)> Nodes,
     IReadOnlyList<MissingNode> Missing)
 {
-    /// <param name="since">Omits calls and syncs that ended longer ago.</param>
+    /// <param name="since">The maximum age of the calls and syncs to report.</param>
     /// <exception cref="RpcException">No node answered, and one refused the caller.</exception>
     public static async Task<SlowSurvey> ReadAsync(AllNodes nodes, TimeSpan since, TimeSpan timeout,
         CancellationToken cancellationToken)

@@ -9,7 +9,7 @@ internal static class TopLists
 
     public static CallRates Sum(IEnumerable<CallRates> parts) => parts.Aggregate(new CallRates(), Add);
 
-    /// <summary>Changes and returns <paramref name="sum"/>.</summary>
+    /// <summary>Adds <paramref name="part"/> to <paramref name="sum"/> in place, and returns the sum.</summary>
     public static CallRates Add(CallRates sum, CallRates part)
     {
         sum.Operations += part.Operations;
@@ -19,7 +19,9 @@ internal static class TopLists
         return sum;
     }
 
-    /// <summary>Returns the greatest rows, and omits those that have nothing of the chosen measure.</summary>
+    /// <summary>
+    /// Returns the rows with the highest values of the chosen measure, and omits rows in which it is zero.
+    /// </summary>
     public static IEnumerable<T> Greatest<T>(IEnumerable<T> rows, Func<T, CallRates> ratesOf, TopOrder order,
         int limit) => rows.Where(row => Measure(ratesOf(row), order) > 0)
             .OrderByDescending(row => Measure(ratesOf(row), order)).Take(limit);

@@ -6,11 +6,14 @@ namespace KvStore.Protocol.Surveys;
 /// <summary>The load of a cluster, added up over the nodes that answered.</summary>
 /// <param name="Top">The sums, in the form of one node's response.</param>
 /// <param name="Nodes">The total of each node that answered.</param>
-/// <param name="Missing">The other nodes.</param>
+/// <param name="Missing">The nodes that did not answer.</param>
 internal sealed record TopSurvey(TopResponse Top, IReadOnlyList<(ulong Node, CallRates Rates)> Nodes,
     IReadOnlyList<MissingNode> Missing)
 {
-    /// <summary>A row that leads in the cluster need not lead on each node, so nodes return longer lists.</summary>
+    /// <summary>
+    /// Each node is asked for more rows than the limit, because a top row of the cluster may rank lower on a single
+    /// node.
+    /// </summary>
     private const int RowsPerRow = 5, RowsMin = 50;
 
     /// <param name="request">Its limit must be at least 1.</param>
@@ -71,7 +74,7 @@ internal sealed record TopSurvey(TopResponse Top, IReadOnlyList<(ulong Node, Cal
                 new CallerRates { Name = rows.Key, Rates = TopLists.Sum(rows.Select(row => row.Rates)) }),
             row => row.Rates, order, limit);
 
-    /// <summary>Hidden keys look alike, so each of them stays a row of its own.</summary>
+    /// <summary>Groups rows by key. Hidden keys cannot be distinguished, so their rows are never merged.</summary>
     private static IEnumerable<IEnumerable<T>> ByKey<T>(IEnumerable<T> rows, Func<T, ReportedKey> keyOf) =>
         rows.Index().GroupBy(
             row => keyOf(row.Item) is { Hidden: false } key ? key : (object)row.Index, row => row.Item);

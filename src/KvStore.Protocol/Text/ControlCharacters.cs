@@ -17,10 +17,10 @@ internal static class ControlCharacters
     private static readonly SearchValues<char> ExceptLayout =
         SearchValues.Create([.. Controls.Where(control => control is not ('\n' or '\t'))]);
 
-    /// <summary>For a field or a message that has to stay on one line.</summary>
+    /// <summary>Escapes all control characters, for a field or a message that must stay on one line.</summary>
     public static string Escape(string text) => Escape(text, All);
 
-    /// <summary>For text whose line feeds and tabs are its layout.</summary>
+    /// <summary>Escapes all control characters except line feeds and tabs, for multi-line text.</summary>
     public static string EscapeKeepingLayout(string text) => Escape(text, ExceptLayout);
 
     private static string Escape(string text, SearchValues<char> escaped)

@@ -20,7 +20,9 @@ internal static partial class Redaction
     /// <summary>Keeps only the scheme, the host and the port, because any other part can hold a credential.</summary>
     public static string OfUrls(string text) => UrlPath().Replace(UrlUser().Replace(text, $"{Mask}@"), $"$1/{Mask}");
 
-    /// <summary>A setting is hidden by the end of its name, which also covers future settings.</summary>
+    /// <summary>
+    /// Whether a setting's value is redacted. Names are matched by suffix, so future settings are covered too.
+    /// </summary>
     public static bool HidesSetting(string name) =>
         HiddenSettings.Any(end => name.EndsWith(end, StringComparison.OrdinalIgnoreCase));
 

@@ -20,7 +20,9 @@ internal static class TextDecoding
         Utf8,
     ];
 
-    /// <summary>The encoding that a byte order mark declares, or null. It throws on invalid bytes.</summary>
+    /// <summary>
+    /// Returns the encoding that a byte order mark declares, or null. The encoding throws on invalid bytes.
+    /// </summary>
     public static Encoding? DeclaredBy(ReadOnlySpan<byte> start)
     {
         foreach (var encoding in Marked)

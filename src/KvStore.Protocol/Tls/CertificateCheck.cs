@@ -22,14 +22,18 @@ internal static class CertificateCheck
             ? $"its certificate ({certificate.Subject}) is not valid for this address" : null;
     }
 
-    /// <summary>Why a valid chain is not covered by the CA file that it was built with, or null if it is.</summary>
+    /// <summary>
+    /// Checks a valid chain against the CA file that it was built with. Returns the reason to refuse it, or null if it
+    /// is trusted.
+    /// </summary>
     public static string? RefusalOfValid(X509Chain chain) =>
         new TrustedAuthorities(chain.ChainPolicy.CustomTrustStore).Refusal(ChainLink.Of(chain));
 
     /// <summary>
-    /// The platform trusts only self-signed roots. This method returns null if the lack of one is the chain's only
-    /// fault, and the chain passes through an intermediate CA of the CA file. The platform has then verified all
-    /// signatures, but perhaps not the validity period of the last certificate.
+    /// Returns the reason to refuse a chain that the platform has rejected, or null to accept it. The platform trusts
+    /// only self-signed roots, so a chain is accepted if its only fault is the lack of such a root and it passes
+    /// through an intermediate CA of the CA file. The platform has then verified all signatures, but perhaps not the
+    /// validity period of the last certificate.
     /// </summary>
     public static string? RefusalOfInvalid(X509Chain chain)
     {

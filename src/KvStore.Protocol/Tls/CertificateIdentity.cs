@@ -4,18 +4,21 @@ using System.Security.Cryptography.X509Certificates;
 namespace KvStore.Protocol.Tls;
 
 /// <summary>
-/// What a certificate stands for, as a URI among its names tells it: <c>kvstore://CLUSTER/ROLE/NAME</c>.
+/// The identity in a certificate's subject alternative name (SAN), which is a URI of the form
+/// <c>kvstore://CLUSTER/ROLE/NAME</c>.
 /// </summary>
 internal sealed record CertificateIdentity(string Cluster, string Role, string Name)
 {
-    /// <summary>A node; its name is its id.</summary>
+    /// <summary>The role of a node certificate, in which the name is the node id.</summary>
     public const string NodeRole = "node";
     private const string Scheme = "kvstore";
     private const string AlternativeNames = "2.5.29.17";
-    /// <summary>uniformResourceIdentifier of RFC 5280.</summary>
+    /// <summary>The ASN.1 tag of uniformResourceIdentifier in RFC 5280.</summary>
     private static readonly Asn1Tag Uris = new(TagClass.ContextSpecific, 6);
 
-    /// <summary>Null for a certificate without such a name, as another authority makes it for a client.</summary>
+    /// <summary>
+    /// Returns null if the certificate has no such URI, as with a client certificate from an external CA.
+    /// </summary>
     public static CertificateIdentity? Of(X509Certificate2 certificate)
     {
         foreach (var extension in certificate.Extensions)

@@ -3,16 +3,19 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace KvStore.Protocol.Tls;
 
-/// <summary>The calling side of TLS.</summary>
-/// <param name="source">Own credentials; null: none, and the authorities of the system.</param>
-/// <param name="refuse">
-/// Says why a certificate that leads to an authority is not the one meant, or null; without it the address decides.
-/// </param>
-/// <param name="refused">Told why a certificate is refused.</param>
+/// <summary>The TLS settings of the side that opens a connection.</summary>
+/// <param name="source">The caller's credentials, or null to present no certificate and use the system's trust
+/// store.</param>
+/// <param name="refuse">Checks the identity in a certificate from a trusted CA, and returns the reason to refuse it or
+/// null. Without this callback, the certificate must match the host name.</param>
+/// <param name="refused">Receives the reason when a certificate is refused.</param>
 internal sealed class ClientTls(CredentialSource? source, Func<X509Certificate2, string?>? refuse = null,
     Action<string>? refused = null)
 {
-    /// <summary>Long, on both sides: among many at once, one that is given up and begun anew delays all.</summary>
+    /// <summary>
+    /// The handshake timeout of both clients and servers. It is long because, when many handshakes run at once, each
+    /// one that times out and restarts delays all the others.
+    /// </summary>
     public static readonly TimeSpan HandshakeMax = TimeSpan.FromMinutes(1);
 
     public static ClientTls OfSystem { get; } = new(null);
@@ -26,12 +29,15 @@ internal sealed class ClientTls(CredentialSource? source, Func<X509Certificate2,
         {
             RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true,
         },
-        // A resumed connection would not show anew who is on it.
+        // A resumed TLS session would skip the verification of the peer's certificate.
         AllowTlsResume = false,
         RemoteCertificateValidationCallback = refuse is null ? MustFitAddress : Accepts,
     };
 
-    /// <summary>Throws, since that alone carries the reason to the call that fails.</summary>
+    /// <summary>
+    /// Validates the certificate and its host name. It throws instead of returning false, because only an exception
+    /// passes the reason to the failing call.
+    /// </summary>
     private static bool MustFitAddress(object sender, X509Certificate? certificate, X509Chain? chain,
         SslPolicyErrors errors) => CertificateCheck.Refusal(certificate, chain, errors) is { } refusal
         ? throw new UntrustedNodeException(refusal) : true;

@@ -3,21 +3,23 @@ using KvStore.Protocol.Text;
 
 namespace KvStore.Protocol.Tls;
 
-/// <summary>Where a program's credentials are, in PEM. Empty: none of that kind.</summary>
-/// <param name="Authority">Whom it trusts; several certificates while one authority follows another.</param>
-/// <param name="Certificate">Its own certificate, and behind it those between that and the authority.</param>
-/// <param name="Key">The certificate's key; empty: it stands in the same file.</param>
+/// <summary>The paths of a program's PEM files. An empty path means that the file is not configured.</summary>
+/// <param name="Authority">The file with the trusted CAs. It contains several certificates during a CA
+/// rotation.</param>
+/// <param name="Certificate">The file with the program's own certificate, followed by any intermediate
+/// certificates.</param>
+/// <param name="Key">The file with the private key, or empty if the key is in the certificate file.</param>
 internal sealed record CredentialFiles(string Authority, string Certificate, string Key)
 {
-    /// <summary>Certificates that take the place of files, or null.</summary>
+    /// <summary>In-memory certificates that are used instead of files, or null.</summary>
     public LoadedCertificates? Loaded { get; init; }
 
-    /// <summary>What messages call the certificate.</summary>
+    /// <summary>The name of the certificate in error and log messages.</summary>
     public string CertificateName => Loaded?.Certificate is { } own ? $"The certificate '{own.Subject}'" : Certificate;
 
     public string KeyOrCertificate => Key.Length > 0 ? Key : Certificate;
 
-    /// <exception cref="UnreadableException">One cannot be read.</exception>
+    /// <exception cref="UnreadableException">A file cannot be read.</exception>
     public CredentialTexts Read() => new(Read(Authority), Read(Certificate), Read(KeyOrCertificate));
 
     private static string Read(string file)
@@ -34,17 +36,17 @@ internal sealed record CredentialFiles(string Authority, string Certificate, str
     }
 }
 
-/// <summary>What stood in the files at one time.</summary>
+/// <summary>The contents of the credential files at one point in time.</summary>
 internal sealed record CredentialTexts(string Authority, string Certificate, string Key)
 {
-    /// <summary>To tell whether they have changed; the key itself is not kept.</summary>
+    /// <summary>Returns a hash of the contents, which detects changes without keeping the private key.</summary>
     public string Digest() =>
         string.Concat(((string[])[Authority, Certificate, Key]).Select(
             text => Convert.ToHexString(SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(text)))));
 }
 
-/// <summary>Credentials that cannot be used: one line that names the file and why.</summary>
+/// <summary>The credentials cannot be used. The message is one line with the file name and the cause.</summary>
 internal class CredentialException(string message) : Exception(message);
 
-/// <summary>A file that is not there, or that may not be read.</summary>
+/// <summary>A credential file is missing or cannot be read.</summary>
 internal sealed class UnreadableException(string message) : CredentialException(message);

@@ -3,13 +3,17 @@ using Microsoft.Extensions.Logging;
 namespace KvStore.Protocol.Tls;
 
 /// <summary>
-/// The credentials in files, read anew when their content has changed: a link that leads elsewhere counts, as
-/// Kubernetes replaces secrets. What cannot be used is told, and what was there before goes on. Thread-safe.
+/// Loads credentials from files, and reloads them when the content changes. That includes a retargeted symbolic link,
+/// which is how Kubernetes updates secrets. If the new files are unusable, the problem is logged and the previous
+/// credentials stay in use. Thread-safe.
 /// </summary>
 internal sealed class CredentialSource : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
-    /// <summary>Of its time, and at most so long before its end a certificate is warned of, once a day.</summary>
+    /// <summary>
+    /// An expiry warning is logged once per day during this final fraction of a certificate's lifetime, but no earlier
+    /// than <see cref="WarningMax"/> before the expiry.
+    /// </summary>
     private const double LastPart = 0.25;
     private static readonly TimeSpan WarningMax = TimeSpan.FromDays(30);
     private readonly CredentialFiles _files;
@@ -20,17 +24,20 @@ internal sealed class CredentialSource : IDisposable
     private readonly ITimer _timer;
     private readonly Lock _lock = new();
     private volatile Credentials _current;
-    /// <summary>Guarded by _lock: what was last taken or refused, and what is new since the last look.</summary>
+    /// <summary>
+    /// The state of the files that was last loaded or rejected. The next field holds the state at the previous poll.
+    /// Both are guarded by <see cref="_lock"/>.
+    /// </summary>
     private string _judged;
     private string? _seen;
     private DateTimeOffset _warnedAt;
 
-    /// <param name="files">Where they are.</param>
-    /// <param name="use">What they must be good for.</param>
-    /// <param name="refuse">Why the owner cannot use them; null: it can.</param>
-    /// <param name="logger">Told of each change.</param>
-    /// <param name="time">The clock that certificates are compared with.</param>
-    /// <exception cref="CredentialException">The first ones cannot be used.</exception>
+    /// <param name="files">The paths of the credential files.</param>
+    /// <param name="use">The key usages that the certificate must allow.</param>
+    /// <param name="refuse">Returns the reason why the owner cannot use the credentials, or null if it can.</param>
+    /// <param name="logger">Receives a message for each change.</param>
+    /// <param name="time">The clock against which validity periods are checked.</param>
+    /// <exception cref="CredentialException">The initial credentials cannot be used.</exception>
     public CredentialSource(CredentialFiles files, CredentialUse use, Func<Credentials, string?> refuse,
         ILogger logger, TimeProvider? time = null)
     {
@@ -42,13 +49,14 @@ internal sealed class CredentialSource : IDisposable
         _timer = _time.CreateTimer(_ => Look(), null, Interval, Interval);
     }
 
-    /// <summary>Raised when <see cref="Current"/> has become another.</summary>
+    /// <summary>Raised after <see cref="Current"/> has been replaced.</summary>
     public event Action? Changed;
 
     public Credentials Current => _current;
 
     /// <summary>
-    /// Takes what is new once it has held still from one look to the next: files are written one after the other.
+    /// Polls the files. New content is loaded only when it is the same in two consecutive polls, because the files are
+    /// not all replaced at the same instant.
     /// </summary>
     internal void Look()
     {
@@ -76,7 +84,9 @@ internal sealed class CredentialSource : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
-    /// <summary>True once for each new state of the files.</summary>
+    /// <summary>
+    /// Returns true exactly once for each new state of the files, when a second consecutive poll sees it.
+    /// </summary>
     private bool HeldStill(string state)
     {
         if (state == _judged || state != _seen)

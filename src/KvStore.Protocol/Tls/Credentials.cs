@@ -6,13 +6,13 @@ using KvStore.Protocol.Text;
 namespace KvStore.Protocol.Tls;
 
 /// <summary>
-/// Certificate, key and trusted authorities, checked together. Never changed: new files give new credentials. Nothing
-/// is ever fetched for a certificate.
+/// A certificate, its private key and the trusted CAs, validated together. The object is immutable, so changed files
+/// produce a new instance. Validation never downloads certificates or revocation lists.
 /// </summary>
 internal sealed class Credentials
 {
     private static readonly Oid ServerUsage = new("1.3.6.1.5.5.7.3.1"), ClientUsage = new("1.3.6.1.5.5.7.3.2");
-    /// <summary>Empty: those that the system trusts.</summary>
+    /// <summary>The trusted CAs. If the collection is empty, the system's trust store is used.</summary>
     private readonly X509Certificate2Collection _authorities = [];
     private TrustedAuthorities? _trusted;
 
@@ -34,7 +34,8 @@ internal sealed class Credentials
         }
         Identity = CertificateIdentity.Of(Certificate);
         Check(Certificate, files.CertificateName, use, now);
-        // A client's may come from another authority than the nodes'.
+        // Only a node's chain is validated here, because a client's certificate may come from a different CA than the
+        // nodes' certificates.
         FirstToEnd = use.HasFlag(CredentialUse.Server) && _authorities.Count > 0
             ? WayToAuthority(Certificate, chain, files).MinBy(link => link.NotAfter) : Certificate;
         Context = SslStreamCertificateContext.Create(Certificate, chain, offline: true);
@@ -42,23 +43,31 @@ internal sealed class Credentials
 
     public X509Certificate2? Certificate { get; }
 
-    /// <summary>What a handshake shows; null: nothing.</summary>
+    /// <summary>The certificate chain to present in a handshake, or null if there is no certificate.</summary>
     public SslStreamCertificateContext? Context { get; }
 
     public CertificateIdentity? Identity { get; }
 
-    /// <summary>Of the certificate and, for a node, those that it rests on: with that one it is of no use.</summary>
+    /// <summary>
+    /// The certificate whose expiry makes these credentials unusable. For a node with a CA file, it is the first
+    /// certificate in the chain to expire. Otherwise it is the program's own certificate.
+    /// </summary>
     public X509Certificate2? FirstToEnd { get; }
 
-    /// <summary>When the certificate's use ends, or the authority's last one when there is no other.</summary>
+    /// <summary>
+    /// The time at which the credentials expire. Without a certificate, it is the latest expiry among the trusted CAs.
+    /// </summary>
     public DateTimeOffset? Ends => FirstToEnd?.NotAfter
         ?? (_authorities.Count > 0 ? _authorities.Max(authority => authority.NotAfter) : null);
 
-    /// <exception cref="CredentialException">They cannot be used.</exception>
+    /// <exception cref="CredentialException">The credentials cannot be used.</exception>
     public static Credentials Load(CredentialFiles files, CredentialTexts texts, CredentialUse use,
         DateTimeOffset now) => new(files, texts, use, now);
 
-    /// <summary>How the other side's certificate is judged; one for each connection, which adds to it.</summary>
+    /// <summary>
+    /// Creates the policy that validates the peer's certificate. Each connection needs its own policy, because the
+    /// handshake modifies it.
+    /// </summary>
     public X509ChainPolicy NewPolicy()
     {
         var policy = new X509ChainPolicy
@@ -101,7 +110,7 @@ internal sealed class Credentials
         return [.. chain.ChainElements.Select(link => link.Certificate)];
     }
 
-    /// <summary>A certificate that names no usages has all.</summary>
+    /// <summary>Checks the extended key usage. A certificate without that extension is valid for all usages.</summary>
     private static void MustAllow(X509Certificate2 certificate, Oid usage, string whose, string file)
     {
         var usages = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().FirstOrDefault();
@@ -115,7 +124,7 @@ internal sealed class Credentials
         try
         {
             using var certificate = X509Certificate2.CreateFromPem(texts.Certificate, texts.Key);
-            // On Windows TLS takes no key that lives in memory alone.
+            // On Windows, TLS does not accept an ephemeral (in-memory) private key.
             return OperatingSystem.IsWindows()
                 ? X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null)
                 : new X509Certificate2(certificate);
@@ -144,7 +153,7 @@ internal sealed class Credentials
     }
 }
 
-/// <summary>What the owner of credentials does with them.</summary>
+/// <summary>The TLS roles in which credentials are used.</summary>
 [Flags]
 internal enum CredentialUse
 {

@@ -7,7 +7,10 @@ namespace KvStore.Protocol.Tls;
 /// a root, but a file that lists intermediates means only those intermediates, and not their siblings. The file
 /// need not list their root.
 /// </summary>
-/// <remarks>Each root is judged separately, so that a root without intermediates can be rotated to one with.</remarks>
+/// <remarks>
+/// Each root is evaluated separately, so that a rotation can replace a root that has no intermediates with a root that
+/// has some.
+/// </remarks>
 internal sealed class TrustedAuthorities
 {
     private readonly HashSet<string> _certificates = [];

@@ -2,5 +2,5 @@ using System.Security.Authentication;
 
 namespace KvStore.Protocol.Tls;
 
-/// <summary>A client does not accept a node's certificate; the message says why.</summary>
+/// <summary>The client has rejected a node's certificate. The message gives the reason.</summary>
 internal sealed class UntrustedNodeException(string message) : AuthenticationException(message);

@@ -1,6 +1,8 @@
 namespace KvStore.Protocol.Wire;
 
-/// <summary>What kvstore.v1 Operation holds. The numbers are those of its fields.</summary>
+/// <summary>
+/// The kind of request in a <c>kvstore.v1.Operation</c>. The values are that message's field numbers.
+/// </summary>
 internal enum OperationKind : byte
 {
     None = 0,

@@ -7,10 +7,12 @@ internal static class WireSize
 {
     public static int Varint(ulong value) => (BitOperations.Log2(value | 1) * 9 + 73) / 64;
 
-    /// <summary>Of a tag (one byte for field numbers up to 15) and a varint.</summary>
+    /// <summary>The size of a varint field, including its tag (one byte for field numbers up to 15).</summary>
     public static int Field(ulong value) => value == 0 ? 0 : 1 + Varint(value);
 
-    /// <summary>Of a tag, a length and so many bytes, present even when there are none.</summary>
+    /// <summary>
+    /// The size of a length-delimited field, including its tag and length, even if the content is empty.
+    /// </summary>
     public static int Delimited(int length) => 1 + Varint((ulong)length) + length;
 
     public static int DelimitedUnlessEmpty(int length) => length == 0 ? 0 : Delimited(length);

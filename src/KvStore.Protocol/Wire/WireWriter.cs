@@ -10,7 +10,7 @@ internal ref struct WireWriter(Span<byte> buffer)
 
     public readonly int Length => _length;
 
-    /// <summary>Nothing when it is 0, the default of every field.</summary>
+    /// <summary>Writes a varint field, unless its value is the protobuf default of 0.</summary>
     public void Field(int number, ulong value)
     {
         if (value != 0) FieldEvenIfZero(number, value);
@@ -34,14 +34,16 @@ internal ref struct WireWriter(Span<byte> buffer)
         _length += bytes.Length;
     }
 
-    /// <summary>The content of a message that is serialized already.</summary>
+    /// <summary>Copies bytes that are already serialized.</summary>
     public void Raw(ReadOnlySpan<byte> bytes)
     {
         bytes.CopyTo(_buffer[_length..]);
         _length += bytes.Length;
     }
 
-    /// <summary>Begins a message of so many bytes, which the caller writes next.</summary>
+    /// <summary>
+    /// Writes the tag and the length of a length-delimited field. The caller writes the content next.
+    /// </summary>
     public void Begin(int number, int length)
     {
         _buffer[_length++] = (byte)((number << 3) | DelimitedType);

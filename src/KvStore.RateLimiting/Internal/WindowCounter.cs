@@ -55,7 +55,9 @@ internal sealed class WindowCounter(IKvOperations keys, string name, string part
             : throw new KvPreconditionFailedException(
                 $"The key '{entry.KeyText}' contains no counter. Delete it, or give the rate limiter another prefix.");
 
-    /// <summary>A partition often comes from a request, so no text may produce an invalid key.</summary>
+    /// <summary>
+    /// Returns a valid key for any partition text, because the text often comes from an untrusted request.
+    /// </summary>
     private static byte[] KeyOf(string limiter, string partition) => Encoding.UTF8.GetBytes(
         Encoding.UTF8.GetByteCount(partition) <= PartitionBytesMax
             ? $"{limiter}/{partition}"

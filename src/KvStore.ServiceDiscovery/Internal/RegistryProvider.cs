@@ -81,7 +81,9 @@ internal sealed class RegistryProvider(ServiceAddresses registry, string service
         }
     }
 
-    /// <summary>An address without a scheme suits every scheme.</summary>
+    /// <summary>
+    /// Selects the endpoints with the preferred scheme. An address without a scheme matches every scheme.
+    /// </summary>
     private IEnumerable<ServiceEndpoint> WithPreferredScheme(ServiceEndpoint[] endpoints)
     {
         if (schemes.Count == 0) return endpoints;

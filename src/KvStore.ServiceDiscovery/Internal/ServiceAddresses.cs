@@ -12,7 +12,10 @@ namespace KvStore.ServiceDiscovery.Internal;
 /// </summary>
 internal sealed class ServiceAddresses(KvServiceRegistry registry, TimeSpan lookupTimeout, ILogger logger)
 {
-    /// <summary>Empty lists are not stored, so requests for arbitrary names cannot make it grow.</summary>
+    /// <summary>
+    /// The last list of each service. Empty lists are not stored, so requests for arbitrary names cannot make the
+    /// dictionary grow.
+    /// </summary>
     private readonly ConcurrentDictionary<string, string[]> _lastKnown = new(StringComparer.Ordinal);
 
     private readonly TimeSpan _lookupTimeout = lookupTimeout > TimeSpan.Zero ? lookupTimeout
@@ -44,7 +47,7 @@ internal sealed class ServiceAddresses(KvServiceRegistry registry, TimeSpan look
 
     private string[] Remember(string service, IEnumerable<KvServiceInstance> instances)
     {
-        // A crashed instance and its successor can be listed with the same address for one lease.
+        // A crashed instance and its replacement can both be listed with the same address until the old lease expires.
         string[] addresses =
         [
             .. instances.Where(instance => instance.Health == KvServiceHealth.Serving)

@@ -23,7 +23,7 @@ internal sealed class MembershipTable(ServiceKeys service, string clusterId) : I
 
     public async Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken = default)
     {
-        // The rows must belong to the version, even if the table has been split over several ranges.
+        // The rows must be consistent with the table version, even if the table has been split over several ranges.
         var scan = new KvScanOptions { Isolation = KvScanIsolation.Snapshot };
         var entries = new Dictionary<string, KvEntry?>(StringComparer.Ordinal);
         await foreach (var entry in service.Keys.ScanAsync(KvRange.Prefix(_prefix), scan, cancellationToken))
@@ -35,7 +35,10 @@ internal sealed class MembershipTable(ServiceKeys service, string clusterId) : I
         return new MembershipTableData([.. rows], VersionOf(entries.GetValueOrDefault(VersionKey)));
     }
 
-    /// <summary>The table is small, and a scan needs no log entry, so it also works on a full disk.</summary>
+    /// <summary>
+    /// Reads one row by scanning the whole table, which is small. A scan writes no log entry, so it also works when a
+    /// disk is full.
+    /// </summary>
     public async Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken = default)
     {
         var table = await ReadAllAsync(cancellationToken);
@@ -50,7 +53,9 @@ internal sealed class MembershipTable(ServiceKeys service, string clusterId) : I
         CancellationToken cancellationToken = default) =>
         WriteAsync(entry, tableVersion, key => [KvCompare.Exists(key), ETag.Matches(key, etag)], cancellationToken);
 
-    /// <summary>The heartbeat of a silo whose row was removed is dropped, because nothing would delete it.</summary>
+    /// <summary>
+    /// Stores a heartbeat only if the silo's row exists. Otherwise nothing would ever delete the heartbeat key.
+    /// </summary>
     public async Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken = default)
     {
         var silo = entry.SiloAddress.ToParsableString();
@@ -114,7 +119,10 @@ internal sealed class MembershipTable(ServiceKeys service, string clusterId) : I
         return result.Succeeded;
     }
 
-    /// <summary>Votes count, so a silo that was only just declared dead stays visible to the others.</summary>
+    /// <summary>
+    /// Returns the time of the entry's last change. It includes the suspicion votes, so a silo that was just declared
+    /// dead stays visible to the other silos.
+    /// </summary>
     private static DateTime LastUpdateOf(MembershipEntry entry) =>
         (entry.SuspectTimes ?? []).Select(vote => vote.Item2).Append(entry.StartTime).Append(entry.IAmAliveTime).Max();
 
