@@ -1,20 +1,20 @@
 namespace KvStore.Linearizability;
 
-/// <summary>What a completed compare-and-swap or delete told its client.</summary>
+/// <summary>The result that a completed compare-and-swap or delete returned to its client.</summary>
 public enum Answer
 {
-    /// <summary>Nothing: the operation has no such answer, or did not report it.</summary>
+    /// <summary>The operation has no such result, or did not report it.</summary>
     None,
 
-    /// <summary>Compare-and-swap: the key held the expected value and was changed.</summary>
+    /// <summary>A compare-and-swap found the expected value and changed the key.</summary>
     Swapped,
 
-    /// <summary>Compare-and-swap: the key held another value and was left alone.</summary>
+    /// <summary>A compare-and-swap found a different value and left the key unchanged.</summary>
     Mismatched,
 
-    /// <summary>Delete: the key existed until then.</summary>
+    /// <summary>A delete found the key and removed it.</summary>
     Existed,
 
-    /// <summary>Delete: the key did not exist.</summary>
+    /// <summary>A delete found that the key did not exist.</summary>
     Missing,
 }

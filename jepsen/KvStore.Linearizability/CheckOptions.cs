@@ -1,17 +1,18 @@
 namespace KvStore.Linearizability;
 
 /// <summary>
-/// Limits of a check. Whatever reaches one of them is undecided and makes the verdict <see cref="Verdict.Unknown"/>
-/// unless something else is illegal.
+/// The resource limits of a check. If a limit is reached, the affected keys remain undecided, and the verdict is
+/// <see cref="Verdict.Unknown"/> unless a violation is found on other keys.
 /// </summary>
 public sealed record CheckOptions
 {
     private const long MebiByte = 1 << 20;
 
     /// <summary>
-    /// Memory that the search may hold, in bytes, beside the history itself: 1 MiB to 3 GiB, by default 1 GiB.
+    /// The memory that the search may use, in bytes, excluding the history itself. The range is 1 MiB to 3 GiB, and the
+    /// default is 1 GiB.
     /// </summary>
-    /// <exception cref="ArgumentOutOfRangeException">Another value.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The value is outside this range.</exception>
     public long MemoryBytesMax
     {
         get;
@@ -21,11 +22,13 @@ public sealed record CheckOptions
     } = 1024 * MebiByte;
 
     /// <summary>
-    /// Transitions to try, over all components and the explaining of a violation; by default no limit. The same history
-    /// and limit give the same result on every machine.
+    /// The maximum number of state transitions to try, for all keys together and including the search that explains a
+    /// violation. The default is unlimited. The same history and limit give the same result on every machine.
     /// </summary>
     public long StepsMax { get; init; } = long.MaxValue;
 
-    /// <summary>Time to spend, looked at between slices of well under a second; by default no limit.</summary>
+    /// <summary>
+    /// The time limit, which is checked at intervals of well under a second. The default is unlimited.
+    /// </summary>
     public TimeSpan? TimeMax { get; init; }
 }

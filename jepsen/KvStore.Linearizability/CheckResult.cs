@@ -2,25 +2,25 @@ using KvStore.Linearizability.Anomalies;
 
 namespace KvStore.Linearizability;
 
-/// <summary>What a check found, and the evidence. <see cref="ToString"/> tells it in words.</summary>
+/// <summary>The verdict of a check and its evidence. <see cref="ToString"/> formats them as a report.</summary>
 public sealed record CheckResult
 {
     public required Verdict Verdict { get; init; }
 
     public required History History { get; init; }
 
-    /// <summary>Set if and only if the history is not linearizable.</summary>
+    /// <summary>The evidence of the violation, which is set if and only if the history is not linearizable.</summary>
     public Violation? Violation { get; init; }
 
-    /// <summary>The key of the first operation that cannot be placed, if there is one.</summary>
+    /// <summary>The key of the first operation that cannot be linearized, or null if there is none.</summary>
     public string? Key => Violation?.Key;
 
-    /// <summary>The first operation that cannot be placed, if there is one.</summary>
+    /// <summary>The first operation that cannot be linearized, or null if there is none.</summary>
     public Operation? Operation => Violation?.Operation;
 
     /// <summary>
-    /// What is wrong with the transactions, by name, if the history is not linearizable, has transactions on these
-    /// keys, and the values can be traced. Computed by each call.
+    /// Classifies the violation as isolation anomalies. The result is empty unless the violation's keys are used by
+    /// transactions and their values can be traced to their writers. The result is not cached.
     /// </summary>
     public IReadOnlyList<Anomaly> FindAnomalies()
     {
@@ -33,20 +33,23 @@ public sealed record CheckResult
         return involved.Exists(o => o.Transaction is not null) ? AnomalyFinder.Find(involved) : [];
     }
 
-    /// <summary>What was given up. Empty for a linearizable history.</summary>
+    /// <summary>The keys on which the check gave up. The list is empty for a linearizable history.</summary>
     public required IReadOnlyList<Unresolved> Unresolved { get; init; }
 
-    /// <summary>Keys, or sets of keys that transactions connect, that were checked apart.</summary>
+    /// <summary>
+    /// The number of components that were checked independently. A component is a single key, or a set of keys that
+    /// transactions connect.
+    /// </summary>
     public required int ComponentCount { get; init; }
 
-    /// <summary>Transitions tried.</summary>
+    /// <summary>The number of state transitions that were tried.</summary>
     public required long Steps { get; init; }
 
-    /// <summary>The most memory that the search held.</summary>
+    /// <summary>The peak memory use of the search.</summary>
     public required long PeakMemoryBytes { get; init; }
 
     /// <summary>
-    /// The verdict in words: one line, followed by the evidence when it is not <see cref="Verdict.Linearizable"/>.
+    /// Returns a summary line, followed by the evidence unless the verdict is <see cref="Verdict.Linearizable"/>.
     /// </summary>
     public override string ToString() => ResultText.Describe(this);
 }

@@ -1,30 +1,34 @@
 namespace KvStore.Linearizability;
 
 /// <summary>
-/// Operations of many clients on many keys, validated: each is complete in itself, and no client overlaps itself.
+/// A validated history of operations by many clients on many keys. Every operation is well formed, and the operations
+/// of one client do not overlap in time.
 /// </summary>
 public sealed class History
 {
-    /// <summary>More operations do not fit the memory that a check may use (about 250 bytes each).</summary>
+    /// <summary>
+    /// The size limit of a history. At about 250 bytes per operation, a larger history would not fit in the memory that
+    /// a check may use.
+    /// </summary>
     public const int OperationsMax = 5_000_000;
 
     private History(IReadOnlyList<Operation> operations) => Operations = operations;
 
-    /// <summary>In the order in which they were given, which means nothing.</summary>
+    /// <summary>The operations in input order. The order does not affect the verdict.</summary>
     public IReadOnlyList<Operation> Operations { get; }
 
     /// <summary>
-    /// How many completed. A run in which nothing completed shows nothing, although it is linearizable.
+    /// The number of completed operations. A history without any is trivially linearizable and proves nothing.
     /// </summary>
     public int CompletedCount => Operations.Count(o => o.Outcome is Outcome.Completed);
 
-    /// <summary>Takes operations made in memory, in any order. The list is kept, not copied.</summary>
-    /// <exception cref="HistoryFormatException">An operation is broken, or overlaps another one of its
+    /// <summary>Creates a history from operations in any order. The list is not copied.</summary>
+    /// <exception cref="HistoryFormatException">An operation is malformed, or overlaps another operation of the same
     /// client.</exception>
     public static History Of(IReadOnlyList<Operation> operations) => Validated(operations, source: null);
 
     /// <summary>Reads a file in the format of <c>docs/internals/formats/history.md</c>.</summary>
-    /// <exception cref="HistoryFormatException">A line is broken.</exception>
+    /// <exception cref="HistoryFormatException">A line is invalid.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static History Read(string path)
     {
@@ -32,8 +36,8 @@ public sealed class History
         return Read(file, path);
     }
 
-    /// <summary>Reads JSON lines from a stream; <paramref name="name"/> stands for it in error messages.</summary>
-    /// <exception cref="HistoryFormatException">A line is broken.</exception>
+    /// <summary>Reads JSON lines from a stream, which error messages refer to as <paramref name="name"/>.</summary>
+    /// <exception cref="HistoryFormatException">A line is invalid.</exception>
     public static History Read(Stream stream, string name) =>
         Validated(new HistoryReader(stream, name).ReadAll(), name);
 

@@ -1,8 +1,8 @@
 namespace KvStore.Linearizability;
 
 /// <summary>
-/// A history that cannot be checked because it is broken. Its message names the file and line, or the position in
-/// memory, and what is wrong.
+/// Thrown when a history is malformed and cannot be checked. The message gives the reason and the location, which is a
+/// file and line or an operation's position in the list.
 /// </summary>
 public sealed class HistoryFormatException : Exception
 {
@@ -13,9 +13,11 @@ public sealed class HistoryFormatException : Exception
         Reason = reason;
     }
 
-    /// <summary><c>file:line</c>, or <c>operation N</c> (from 0) of a history made in memory.</summary>
+    /// <summary>
+    /// The location: <c>file:line</c>, or <c>operation N</c> (0-based) for a history built in memory.
+    /// </summary>
     public string Where { get; }
 
-    /// <summary>What is wrong there.</summary>
+    /// <summary>The description of the error.</summary>
     public string Reason { get; }
 }

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace KvStore.Linearizability;
 
-/// <summary>Cuts a stream of JSON lines into operations. Holds one line at a time.</summary>
+/// <summary>Parses a stream of JSON lines into operations, one line at a time.</summary>
 internal sealed class HistoryReader(Stream stream, string name)
 {
     private const int LineBytesMax = 64 << 20;

@@ -1,9 +1,9 @@
 namespace KvStore.Linearizability;
 
-/// <summary>What makes a history fit to be checked. A broken one must not reach the search, which trusts it.</summary>
+/// <summary>Validates a history. The search assumes valid input, so a malformed history must never reach it.</summary>
 internal static class HistoryRules
 {
-    /// <exception cref="HistoryFormatException">A rule is broken; the message says where.</exception>
+    /// <exception cref="HistoryFormatException">The history is invalid. The message gives the location.</exception>
     public static void Check(IReadOnlyList<Operation> operations, string? source)
     {
         if (operations.Count > History.OperationsMax)

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace KvStore.Linearizability;
 
 /// <summary>
-/// Writes operations as JSON lines, as <see cref="History.Read(string)"/> reads them. Not safe for several threads at
-/// once. It leaves the stream open.
+/// Writes operations as JSON lines, in the format that <see cref="History.Read(string)"/> reads. The writer is not
+/// thread-safe, and it leaves the stream open.
 /// </summary>
 public sealed class HistoryWriter(Stream stream) : IDisposable
 {

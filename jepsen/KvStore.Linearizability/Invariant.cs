@@ -4,8 +4,8 @@ using System.Runtime.CompilerServices;
 namespace KvStore.Linearizability;
 
 /// <summary>
-/// Assertions that stay on in Release: a checker that went wrong must not give a verdict. This library references
-/// nothing, so it has its own.
+/// Assertions that stay enabled in release builds, because a checker with an internal error must not return a verdict.
+/// This library has its own copy of the class because it references no other project.
 /// </summary>
 internal static class Invariant
 {

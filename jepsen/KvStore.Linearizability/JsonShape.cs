@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace KvStore.Linearizability;
 
-/// <summary>Expectations on the token under a reader; each failure says what stands there and what should.</summary>
+/// <summary>Checks the type of a JSON reader's current token. Errors name the expected and the actual type.</summary>
 internal static class JsonShape
 {
     public static void Null(ref Utf8JsonReader reader, string what) =>

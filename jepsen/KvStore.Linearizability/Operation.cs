@@ -4,10 +4,10 @@ using System.Text;
 namespace KvStore.Linearizability;
 
 /// <summary>
-/// One call of one client. It begins in doubt, by one of the static methods, and becomes certain by one of the others,
-/// which give a changed copy: <c>Operation.Get(client: 3, "k", call: 10).ReturnedValue("v", at: 25)</c>.
-/// Times are nanoseconds of one monotonic clock for all clients; an operation spans the closed interval from call to
-/// return.
+/// One call by one client. A static factory method creates an operation of unknown outcome, and an instance method
+/// returns a copy with the outcome recorded: <c>Operation.Get(client: 3, "k", call: 10).ReturnedValue("v", at: 25)</c>.
+/// Times are in nanoseconds on a monotonic clock that all clients share. An operation spans the closed interval from
+/// its call to its return.
 /// </summary>
 public sealed record Operation
 {
@@ -15,40 +15,47 @@ public sealed record Operation
     {
     }
 
-    /// <summary>One sequential client: its operations do not overlap.</summary>
+    /// <summary>The id of the client. The operations of one client never overlap.</summary>
     public required int Client { get; init; }
 
     public required OperationKind Kind { get; init; }
 
-    /// <summary>The key; of no meaning for a transaction.</summary>
+    /// <summary>The key, which is unused for a transaction.</summary>
     public required string Key { get; init; }
 
-    /// <summary>What a put writes, an append adds, a compare-and-swap swaps in (absent: it deletes).</summary>
+    /// <summary>
+    /// The value that a put, append or compare-and-swap writes. A compare-and-swap with an absent value deletes the
+    /// key.
+    /// </summary>
     public Value Argument { get; init; }
 
-    /// <summary>What a compare-and-swap expects (absent: that the key does not exist).</summary>
+    /// <summary>
+    /// The value that a compare-and-swap expects. An absent value requires that the key does not exist.
+    /// </summary>
     public Value Expected { get; init; }
 
-    /// <summary>What a transaction does; null for every other kind.</summary>
+    /// <summary>The conditions and steps of a transaction, or null for any other kind of operation.</summary>
     public Transaction? Transaction { get; init; }
 
     public required long Call { get; init; }
 
-    /// <summary>When the client had its answer or gave up; null when that was not recorded.</summary>
+    /// <summary>
+    /// The time at which the client received the response or gave up, or null if it was not recorded.
+    /// </summary>
     public long? Return { get; init; }
 
     public Outcome Outcome { get; init; }
 
-    /// <summary>What a completed get found.</summary>
+    /// <summary>The value that a completed get returned.</summary>
     public Value Result { get; init; }
 
-    /// <summary>What a completed compare-and-swap or delete answered.</summary>
+    /// <summary>The result of a completed compare-and-swap or delete.</summary>
     public Answer Answer { get; init; }
 
-    /// <summary>What a completed transaction answered.</summary>
+    /// <summary>The result of a completed transaction.</summary>
     public TransactionResult? TransactionResult { get; init; }
 
-    /// <summary>Its line in the file that it was read from, from 1; 0 when it was made in memory.</summary>
+    /// <summary>The 1-based line number in the history file, or 0 if the operation was created in memory.</summary>
     public int Line { get; init; }
 
     public static Operation Get(int client, string key, long call) => New(client, OperationKind.Get, key, call);
@@ -61,47 +68,48 @@ public sealed record Operation
     public static Operation CompareAndSwap(int client, string key, Value expected, Value replacement, long call) =>
         New(client, OperationKind.CompareAndSwap, key, call, replacement, expected);
 
-    /// <summary>Adds text to what the key holds; an absent key counts as empty.</summary>
+    /// <summary>Creates an operation that appends text to the key's value. An absent key counts as empty.</summary>
     public static Operation Append(int client, string key, string text, long call) =>
         New(client, OperationKind.Append, key, call, text);
 
     public static Operation Transact(int client, Transaction transaction, long call) =>
         New(client, OperationKind.Transaction, "", call) with { Transaction = transaction };
 
-    /// <summary>A get that found this value.</summary>
+    /// <summary>Records that this get returned the given value.</summary>
     public Operation ReturnedValue(Value value, long at) => Completed(OperationKind.Get, at) with { Result = value };
 
     /// <summary>
-    /// A put or an append that was done, or a delete that was done and did not say whether the key existed.
+    /// Records that this put or append succeeded, or that this delete succeeded without reporting whether the key
+    /// existed.
     /// </summary>
     public Operation Returned(long at) =>
         Kind is OperationKind.Put or OperationKind.Append or OperationKind.Delete
             ? Completed(Kind, at) : throw Mismatch("plain");
 
-    /// <summary>A compare-and-swap that swapped.</summary>
+    /// <summary>Records that this compare-and-swap found the expected value and replaced it.</summary>
     public Operation Swapped(long at) => Completed(OperationKind.CompareAndSwap, at) with { Answer = Answer.Swapped };
 
-    /// <summary>A compare-and-swap that found another value.</summary>
+    /// <summary>Records that this compare-and-swap found a different value.</summary>
     public Operation Mismatched(long at) =>
         Completed(OperationKind.CompareAndSwap, at) with { Answer = Answer.Mismatched };
 
-    /// <summary>A delete of a key that existed.</summary>
+    /// <summary>Records that this delete removed an existing key.</summary>
     public Operation Existed(long at) => Completed(OperationKind.Delete, at) with { Answer = Answer.Existed };
 
-    /// <summary>A delete of a key that did not exist.</summary>
+    /// <summary>Records that this delete found no key.</summary>
     public Operation Missing(long at) => Completed(OperationKind.Delete, at) with { Answer = Answer.Missing };
 
-    /// <summary>A transaction with this result.</summary>
+    /// <summary>Records that this transaction completed with the given result.</summary>
     public Operation ReturnedResult(TransactionResult result, long at) =>
         Completed(OperationKind.Transaction, at) with { TransactionResult = result };
 
-    /// <summary>It certainly had no effect.</summary>
+    /// <summary>Records that this operation failed and definitely had no effect.</summary>
     public Operation Failed(long at) => this with { Outcome = Outcome.Failed, Return = at };
 
-    /// <summary>The client gave up and does not know what happened.</summary>
+    /// <summary>Records that the client stopped waiting, so the outcome is unknown.</summary>
     public Operation Abandoned(long at) => this with { Outcome = Outcome.Unknown, Return = at };
 
-    /// <summary>For people: client, request, answer and times on one line.</summary>
+    /// <summary>Formats the client, request, response and times as one readable line.</summary>
     public override string ToString()
     {
         var text = new StringBuilder().Append(CultureInfo.InvariantCulture, $"client {Client}: {Describe()} [{Call}, ");
@@ -110,7 +118,7 @@ public sealed record Operation
         return text.ToString();
     }
 
-    /// <summary>Request and answer without client and times, such as <c>get "k" = 4</c>.</summary>
+    /// <summary>Formats only the request and the response, such as <c>get "k" = 4</c>.</summary>
     public string Describe() => OperationText.Describe(this);
 
     private static Operation New(int client, OperationKind kind, string key, long call, Value argument = default,

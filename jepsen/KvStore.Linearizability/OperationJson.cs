@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace KvStore.Linearizability;
 
 /// <summary>
-/// One line of a history file to an operation. Members come in any order, so that the request and the answer are parsed
-/// after the kind is known.
+/// Parses one line of a history file. JSON members may appear in any order, so the request and the response are parsed
+/// last, when the kind of operation is known.
 /// </summary>
 internal static class OperationJson
 {
@@ -30,8 +30,8 @@ internal static class OperationJson
         ("out", Members.Out), ("call", Members.Call), ("return", Members.Return), ("ok", Members.Ok),
     ];
 
-    /// <exception cref="JsonException">Not JSON.</exception>
-    /// <exception cref="OperationSyntaxException">JSON, but no operation.</exception>
+    /// <exception cref="JsonException">The line is not valid JSON.</exception>
+    /// <exception cref="OperationSyntaxException">The line is valid JSON, but not a valid operation.</exception>
     public static Operation Parse(ReadOnlySpan<byte> line)
     {
         var reader = new Utf8JsonReader(line);
@@ -62,7 +62,7 @@ internal static class OperationJson
                 default: reader.Skip(); break;
             }
         }
-        // Reads past the object: anything but white space there is a JsonException.
+        // Read past the object, which throws a JsonException if anything but white space follows it.
         reader.Read();
         if (seen != Members.All)
             throw new OperationSyntaxException($"member \"{NameOf(Members.All & ~seen)}\" is missing");

@@ -1,6 +1,6 @@
 namespace KvStore.Linearizability;
 
-/// <summary>What a client asked for.</summary>
+/// <summary>The type of a client's request.</summary>
 public enum OperationKind
 {
     Get,

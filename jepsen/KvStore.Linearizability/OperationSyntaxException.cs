@@ -1,4 +1,7 @@
 namespace KvStore.Linearizability;
 
-/// <summary>One line is valid JSON but no operation. The reader adds file and line.</summary>
+/// <summary>
+/// Thrown when a line is valid JSON but not a valid operation. <see cref="HistoryReader"/> adds the file name and line
+/// number.
+/// </summary>
 internal sealed class OperationSyntaxException(string message) : Exception(message);

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace KvStore.Linearizability;
 
-/// <summary>Operations in words, for messages and the timeline.</summary>
+/// <summary>Formats operations as text for messages and the timeline.</summary>
 internal static class OperationText
 {
     public static string Describe(Operation operation) => $"{Request(operation)}{Reply(operation)}";

@@ -1,14 +1,18 @@
 namespace KvStore.Linearizability;
 
-/// <summary>How an operation ended, as its client knows it. A client in doubt says <see cref="Unknown"/>.</summary>
+/// <summary>
+/// The outcome of an operation as its client saw it. If in doubt, a client records <see cref="Unknown"/>.
+/// </summary>
 public enum Outcome
 {
-    /// <summary>It may take effect at any time after its call, once, or never.</summary>
+    /// <summary>The operation may take effect once, at any time after its call, or never.</summary>
     Unknown,
 
-    /// <summary>It took effect, once, between its call and its return, and gave the recorded answer.</summary>
+    /// <summary>
+    /// The operation took effect exactly once, between its call and its return, with the recorded result.
+    /// </summary>
     Completed,
 
-    /// <summary>It certainly had no effect and never will.</summary>
+    /// <summary>The operation definitely had no effect and never will.</summary>
     Failed,
 }

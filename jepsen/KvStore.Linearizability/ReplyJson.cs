@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace KvStore.Linearizability;
 
-/// <summary>The member <c>out</c> of a completed operation, by kind.</summary>
+/// <summary>Parses the JSON member <c>out</c>, which holds the response of a completed operation.</summary>
 internal static class ReplyJson
 {
     public static Operation Parse(Operation operation, ReadOnlySpan<byte> json)

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace KvStore.Linearizability;
 
-/// <summary>The member <c>in</c>, by kind of operation.</summary>
+/// <summary>Parses the JSON member <c>in</c>, which holds the arguments of an operation.</summary>
 internal static class RequestJson
 {
     public static Operation Parse(OperationKind kind, int client, string key, long call, ReadOnlySpan<byte> json)

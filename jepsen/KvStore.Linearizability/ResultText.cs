@@ -3,7 +3,7 @@ using System.Text;
 
 namespace KvStore.Linearizability;
 
-/// <summary>A result in words.</summary>
+/// <summary>Formats the result of a check as text.</summary>
 internal static class ResultText
 {
     private const int PrefixShown = 10;

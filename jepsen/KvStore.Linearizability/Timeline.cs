@@ -3,17 +3,17 @@ using KvStore.Linearizability.Drawing;
 namespace KvStore.Linearizability;
 
 /// <summary>
-/// Draws a result as one HTML page that needs nothing else: a row for each client, a bar for each operation.
+/// Draws the result of a check as a self-contained HTML page, with a row per client and a bar per operation.
 /// </summary>
 public static class Timeline
 {
     /// <summary>
-    /// Writes the page. Of an illegal history it draws the keys in question around the operation that cannot be placed,
-    /// of an undecided one the first undecided keys, of a legal one its beginning; at most about 600 operations, and it
-    /// says how many were left out.
+    /// Writes the page. For a violation, it shows the operations on the affected keys around the offending operation.
+    /// For an undecided history, it shows the first undecided keys, and for a linearizable history, the first
+    /// operations. The page shows at most about 600 operations and states how many were omitted.
     /// </summary>
-    /// <param name="result">What to draw.</param>
-    /// <param name="writer">Takes the page; to be encoded in UTF-8. It is neither flushed nor closed.</param>
+    /// <param name="result">The result to draw.</param>
+    /// <param name="writer">The destination, which must encode as UTF-8. It is neither flushed nor closed.</param>
     public static void Write(CheckResult result, TextWriter writer)
     {
         ArgumentNullException.ThrowIfNull(result);

@@ -1,9 +1,11 @@
 namespace KvStore.Linearizability;
 
-/// <summary>A condition of a transaction: the key holds exactly this value (absent: it does not exist).</summary>
+/// <summary>
+/// A transaction's condition that a key has exactly this value. An absent value requires that the key does not exist.
+/// </summary>
 public readonly record struct KeyComparison(string Key, Value Expected);
 
-/// <summary>One get, put or delete inside a transaction. It sees what the steps before it wrote.</summary>
+/// <summary>A get, put or delete inside a transaction. Each step sees the writes of the earlier steps.</summary>
 public readonly record struct TransactionStep(OperationKind Kind, string Key, Value Argument)
 {
     public static TransactionStep Get(string key) => new(OperationKind.Get, key, Value.Absent);
@@ -13,23 +15,29 @@ public readonly record struct TransactionStep(OperationKind Kind, string Key, Va
     public static TransactionStep Delete(string key) => new(OperationKind.Delete, key, Value.Absent);
 }
 
-/// <summary>If all conditions hold, the first list of steps is done, else the second; all at one instant.</summary>
+/// <summary>
+/// A transaction that atomically runs the Then steps if all conditions hold, and otherwise the Else steps.
+/// </summary>
 public sealed record Transaction(IReadOnlyList<KeyComparison> If, IReadOnlyList<TransactionStep> Then,
     IReadOnlyList<TransactionStep> Else)
 {
-    /// <summary>The keys that it may read or write, in order of appearance, with repetitions.</summary>
+    /// <summary>
+    /// The keys that the transaction may read or write, in order of appearance and including duplicates.
+    /// </summary>
     public IEnumerable<string> Keys =>
         If.Select(c => c.Key).Concat(Then.Select(s => s.Key)).Concat(Else.Select(s => s.Key));
 }
 
-/// <summary>Which list of steps a transaction did.</summary>
+/// <summary>The branch that a transaction executed.</summary>
 public enum TransactionBranch
 {
     Then,
     Else,
 }
 
-/// <summary>A step's answer: the value of a get; for a delete whether the key existed; nothing for a put.</summary>
+/// <summary>
+/// The result of a step: the value for a get, whether the key existed for a delete, and nothing for a put.
+/// </summary>
 public readonly record struct StepResult(Value Value, Answer Answer = Answer.None);
 
 /// <summary>The branch that a completed transaction took, and one result for each of its steps.</summary>

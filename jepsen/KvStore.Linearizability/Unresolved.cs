@@ -3,13 +3,13 @@ namespace KvStore.Linearizability;
 /// <summary>Why part of a history stayed undecided.</summary>
 public enum UnresolvedReason
 {
-    /// <summary><see cref="CheckOptions.MemoryBytesMax"/>.</summary>
+    /// <summary>The check reached <see cref="CheckOptions.MemoryBytesMax"/>.</summary>
     Memory,
 
-    /// <summary><see cref="CheckOptions.StepsMax"/>.</summary>
+    /// <summary>The check reached <see cref="CheckOptions.StepsMax"/>.</summary>
     Steps,
 
-    /// <summary><see cref="CheckOptions.TimeMax"/>.</summary>
+    /// <summary>The check reached <see cref="CheckOptions.TimeMax"/>.</summary>
     Time,
 
     /// <summary>More than 2,000,000 operations on one key, or on keys that transactions connect.</summary>
@@ -17,7 +17,6 @@ public enum UnresolvedReason
 }
 
 /// <summary>
-/// Keys whose operations were neither ordered nor shown to be impossible to order: one key, or several that
-/// transactions connect.
+/// A key, or a set of keys that transactions connect, for which the check found neither a valid order nor a violation.
 /// </summary>
 public sealed record Unresolved(IReadOnlyList<string> Keys, UnresolvedReason Reason);

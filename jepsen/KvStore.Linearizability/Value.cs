@@ -4,10 +4,12 @@ using System.Text.Json;
 
 namespace KvStore.Linearizability;
 
-/// <summary>What a key holds: a string, an integer, or nothing. The string "4" and the integer 4 differ.</summary>
+/// <summary>The value of a key: a string, an integer, or absent. The string "4" differs from the integer 4.</summary>
 public readonly struct Value : IEquatable<Value>
 {
-    /// <summary>Stands in <see cref="_text"/> of an integer; compared by reference only.</summary>
+    /// <summary>
+    /// A sentinel in <see cref="_text"/> that marks an integer value. It is compared by reference only.
+    /// </summary>
     private static readonly string IntegerTag = new('#', 1);
 
     private readonly string? _text;
@@ -19,20 +21,18 @@ public readonly struct Value : IEquatable<Value>
         _integer = integer;
     }
 
-    /// <summary>The key does not exist. Every key starts so.</summary>
+    /// <summary>The value of a key that does not exist. Every key is initially absent.</summary>
     public static Value Absent => default;
 
-    /// <summary>The key does not exist.</summary>
+    /// <summary>Whether this value represents a key that does not exist.</summary>
     public bool IsAbsent => _text is null;
 
-    /// <summary>It holds an integer.</summary>
     public bool IsInteger => ReferenceEquals(_text, IntegerTag);
 
-    /// <summary>The integer that it holds.</summary>
-    /// <exception cref="InvalidOperationException">It holds none.</exception>
+    /// <exception cref="InvalidOperationException">The value is not an integer.</exception>
     public long Integer => IsInteger ? _integer : throw new InvalidOperationException($"{this} is not an integer");
 
-    /// <summary>What an append sees: the string, the integer's digits, or nothing for an absent key.</summary>
+    /// <summary>The text that an append extends: the string, the integer's digits, or "" for an absent key.</summary>
     public string Text => _text is null ? "" : IsInteger ? _integer.ToString(CultureInfo.InvariantCulture) : _text;
 
     public static Value Of(string? text) => new(text, 0);
@@ -57,7 +57,9 @@ public readonly struct Value : IEquatable<Value>
     public override int GetHashCode() =>
         IsInteger ? _integer.GetHashCode() : _text is null ? 0 : _text.GetHashCode(StringComparison.Ordinal);
 
-    /// <summary>For people: <c>absent</c>, <c>42</c>, <c>"text"</c> (escaped as in JSON, not for HTML).</summary>
+    /// <summary>
+    /// Formats the value as <c>absent</c>, <c>42</c> or <c>"text"</c>. Text is escaped for JSON, but not for HTML.
+    /// </summary>
     public override string ToString() =>
         _text is null ? "absent"
             : IsInteger ? Text : $"\"{JsonEncodedText.Encode(_text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";

@@ -1,17 +1,19 @@
 namespace KvStore.Linearizability;
 
-/// <summary>What a check found. Only <see cref="Linearizable"/> is a pass.</summary>
+/// <summary>The conclusion of a check. Only <see cref="Linearizable"/> is a pass.</summary>
 public enum Verdict
 {
     /// <summary>
-    /// The check gave up on part of the history (memory, steps or time) and found nothing wrong in the rest. Never a
-    /// pass.
+    /// The check could not decide part of the history, for example because it reached a memory, step or time limit, and
+    /// found no violation in the rest. This is not a pass.
     /// </summary>
     Unknown,
 
-    /// <summary>Some order of the operations explains every answer and respects real time.</summary>
+    /// <summary>There is an order of the operations that explains every result and respects real time.</summary>
     Linearizable,
 
-    /// <summary>No such order exists: the store gave an answer that it must never give.</summary>
+    /// <summary>
+    /// No order explains every result and respects real time, so the store returned an incorrect result.
+    /// </summary>
     NotLinearizable,
 }

@@ -1,18 +1,18 @@
 namespace KvStore.Linearizability;
 
-/// <summary>An operation in its place in an order, and what the keys held after it.</summary>
+/// <summary>An operation in a valid order, and the values of the keys after it.</summary>
 public sealed record PlacedOperation(Operation Operation, string StateAfter);
 
-/// <summary>Why a history is not linearizable.</summary>
-/// <param name="Keys">The key, or the keys that transactions connect.</param>
-/// <param name="Operation">The first operation that cannot be placed: all that returned before it can be ordered, but
-/// not together with it.</param>
-/// <param name="LongestPrefix">One order of all that returned before it, with those running at that time that it
-/// needed.</param>
-/// <param name="PossibleStates">What the keys can have held when it could not be placed (some of it, when there is
-/// much).</param>
-/// <param name="Neighbours">Operations on these keys that ran at the same time or whose outcome is unknown, in no
-/// order.</param>
+/// <summary>The evidence that a history is not linearizable.</summary>
+/// <param name="Keys">The affected key, or the set of keys that transactions connect.</param>
+/// <param name="Operation">The first operation that cannot be linearized. The operations that returned before it have a
+/// valid order, but no valid order also includes this operation.</param>
+/// <param name="LongestPrefix">A valid order of the operations that returned before <paramref name="Operation"/>,
+/// including any concurrent operations that the order needs.</param>
+/// <param name="PossibleStates">The states that the keys could have had at that point, or a sample if there are
+/// many.</param>
+/// <param name="Neighbours">The operations on these keys that were concurrent with <paramref name="Operation"/> or have
+/// an unknown outcome, in no particular order.</param>
 public sealed record Violation(
     IReadOnlyList<string> Keys,
     Operation Operation,
@@ -21,13 +21,13 @@ public sealed record Violation(
     IReadOnlyList<Operation> Neighbours)
 {
     /// <summary>
-    /// The limit that ended the search for this evidence; null when it is complete. The verdict stands, but
-    /// <see cref="LongestPrefix"/> is empty, and on a key that is only appended to and read an operation after
-    /// <see cref="Operation"/> may be the first that cannot be placed.
+    /// The limit that stopped the search for this evidence, or null if the evidence is complete. If it is set, the
+    /// verdict is still valid, but <see cref="LongestPrefix"/> is empty. On a key that has only appends and reads, the
+    /// first operation that cannot be linearized may then be later than <see cref="Operation"/>.
     /// </summary>
     public UnresolvedReason? CutShort { get; init; }
 
-    /// <summary>The key of the operation; of a transaction, all its keys.</summary>
+    /// <summary>The operation's key, or a comma-separated list of all keys of a transaction.</summary>
     public string Key =>
         Operation.Transaction is { } transaction ? string.Join(", ", transaction.Keys.Distinct()) : Operation.Key;
 }

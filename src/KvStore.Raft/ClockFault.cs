@@ -1,10 +1,11 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// Two clocks differ by more than <see cref="RaftOptions.ClockDriftMax"/> allows: in the same time one has counted
-/// <paramref name="Theirs"/>, this one at most <paramref name="Ours"/>.
+/// Evidence that two clocks differ by more than <see cref="RaftOptions.ClockDriftMax"/> allows. Over the same interval,
+/// another replica's clock advanced by <paramref name="Theirs"/> and the local clock by at most
+/// <paramref name="Ours"/>.
 /// </summary>
-/// <param name="Other">Whose clock has counted more.</param>
-/// <param name="Theirs">What it has counted.</param>
-/// <param name="Ours">What this replica's clock has counted at most.</param>
+/// <param name="Other">The replica whose clock advanced further.</param>
+/// <param name="Theirs">The elapsed time on that replica's clock.</param>
+/// <param name="Ours">An upper bound on the elapsed time on the local clock.</param>
 public sealed record ClockFault(ReplicaId Other, TimeSpan Theirs, TimeSpan Ours);

@@ -3,8 +3,9 @@ using System.Diagnostics.CodeAnalysis;
 namespace KvStore.Raft;
 
 /// <summary>
-/// The members of a group (dissertation §4): voters, in a joint configuration also the outgoing voters, and learners.
-/// Immutable; the sets are sorted and without duplicates, and no replica is a learner and a voter of the same half.
+/// The members of a group (Raft dissertation §4): voters, learners and, in a joint configuration, outgoing voters.
+/// Instances are immutable. The sets are sorted and have no duplicates, and no replica is both a learner and a voter in
+/// the same half of a joint configuration.
 /// </summary>
 public sealed class Configuration(
     IReadOnlyList<ReplicaId> voters,
@@ -13,7 +14,9 @@ public sealed class Configuration(
     IReadOnlyList<ReplicaId>? learnersNext = null,
     bool autoLeave = false) : IEquatable<Configuration>
 {
-    /// <summary>No members: a replica that learns its group from the leader's first message.</summary>
+    /// <summary>
+    /// The configuration of a replica that is joining a group and will learn the members from the leader.
+    /// </summary>
     public static readonly Configuration Empty = new([]);
 
     public IReadOnlyList<ReplicaId> Voters { get; } = Sorted(voters);
@@ -22,11 +25,11 @@ public sealed class Configuration(
     public IReadOnlyList<ReplicaId> Learners { get; } = Sorted(learners);
     /// <summary>Outgoing voters that become learners when the joint configuration is left.</summary>
     public IReadOnlyList<ReplicaId> LearnersNext { get; } = Sorted(learnersNext);
-    /// <summary>The leader leaves the joint configuration by itself once it is committed.</summary>
+    /// <summary>Whether the leader leaves the joint configuration automatically once it is committed.</summary>
     public bool AutoLeave { get; } = autoLeave;
     public bool IsJoint => Outgoing.Count > 0;
 
-    /// <summary>Whether the replica's vote counts: it is a voter of either half.</summary>
+    /// <summary>Whether the replica is a voter in the new or the outgoing set, so that its vote counts.</summary>
     public bool IsVoter(ReplicaId replica) => Contains(Voters, replica) || Contains(Outgoing, replica);
 
     public bool IsLearner(ReplicaId replica) => Contains(Learners, replica);
@@ -34,15 +37,15 @@ public sealed class Configuration(
     /// <summary>Whether the replica is a member of any kind.</summary>
     public bool Contains(ReplicaId replica) => IsVoter(replica) || IsLearner(replica);
 
-    /// <summary>Whether the replica alone decides everything.</summary>
+    /// <summary>Whether the replica is the only voter and therefore a quorum by itself.</summary>
     public bool IsSoleVoter(ReplicaId replica) => !IsJoint && Voters.Count == 1 && Voters[0] == replica;
 
-    /// <summary>All members once, in order of their ids.</summary>
+    /// <summary>Returns all members, sorted by id and without duplicates.</summary>
     public IReadOnlyList<ReplicaId> Members() => Sorted([.. Voters, .. Outgoing, .. Learners]);
 
     /// <summary>
-    /// The configuration after <paramref name="change"/>, or why it cannot follow on this one. A pure function, the
-    /// same on every replica.
+    /// Computes the configuration that results from <paramref name="change"/>, or the reason why the change is invalid.
+    /// This is a pure function, so every replica gets the same result.
     /// </summary>
     public bool TryApply(ConfigurationChange change, [NotNullWhen(true)] out Configuration? next,
         [NotNullWhen(false)] out string? reason) =>
@@ -64,19 +67,21 @@ public sealed class Configuration(
         return hash.ToHashCode();
     }
 
-    /// <summary>As in etcd: <c>voters=(1 2)&amp;&amp;(2 3) learners=(4) learners_next=(3) autoleave</c>.</summary>
+    /// <summary>
+    /// Uses etcd's format: <c>voters=(1 2)&amp;&amp;(2 3) learners=(4) learners_next=(3) autoleave</c>.
+    /// </summary>
     public override string ToString() =>
         $"voters=({List(Voters)})" + (IsJoint ? $"&&({List(Outgoing)})" : "")
             + (Learners.Count > 0 ? $" learners=({List(Learners)})" : "")
         + (LearnersNext.Count > 0 ? $" learners_next=({List(LearnersNext)})" : "") + (AutoLeave ? " autoleave" : "");
 
     /// <summary>
-    /// The payload of a <see cref="EntryKind.ConfigurationChange"/> entry; see <see cref="ConfigurationEncoding"/>.
+    /// Returns the payload of a <see cref="EntryKind.ConfigurationChange"/> entry. <see cref="ConfigurationEncoding"/>
+    /// describes the format.
     /// </summary>
     public byte[] Encode() => ConfigurationEncoding.Encode(this);
 
-    /// <exception cref="FormatException">The bytes are not an encoded configuration of a version that this code
-    /// knows.</exception>
+    /// <exception cref="FormatException">The bytes are malformed or have an unsupported format version.</exception>
     public static Configuration Decode(ReadOnlySpan<byte> bytes) => ConfigurationEncoding.Decode(bytes);
 
     private static string List(IReadOnlyList<ReplicaId> ids) => string.Join(' ', ids);

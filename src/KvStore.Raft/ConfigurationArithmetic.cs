@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace KvStore.Raft;
 
 /// <summary>
-/// How a configuration follows from another one (dissertation §4.3; the rules for learners are etcd's, whose vectors
-/// the tests run).
+/// Applies a membership change to a configuration (Raft dissertation §4.3). The rules for learners are the same as in
+/// etcd, and the tests run etcd's test vectors.
 /// </summary>
 internal static class ConfigurationArithmetic
 {
@@ -32,8 +32,9 @@ internal static class ConfigurationArithmetic
     }
 
     /// <summary>
-    /// At most one voter comes or goes, so that any two majorities of old and new overlap. On "more than one"
-    /// <paramref name="next"/> is set to show that only this was wrong.
+    /// Applies a change that adds or removes at most one voter, so that any old majority overlaps any new majority. If
+    /// the only error is that several voters change, <paramref name="next"/> is still set. This tells the caller that
+    /// the change is valid as a joint configuration.
     /// </summary>
     internal static string? Simple(Configuration current, ConfigurationChange change, out Configuration? next)
     {
@@ -86,8 +87,8 @@ internal static class ConfigurationArithmetic
             learners.Remove(step.Replica);
             learnersNext.Remove(step.Replica);
             if (step.Kind == ConfigurationChange.StepKind.AddVoter) voters.Add(step.Replica);
-            // A voter of the outgoing half stays one until the joint configuration is left, so it cannot be a learner
-            // yet.
+            // An outgoing voter keeps its vote until the group leaves the joint configuration, so it cannot become a
+            // learner yet.
             else if (step.Kind == ConfigurationChange.StepKind.AddLearner)
                 (outgoing.Contains(step.Replica) ? learnersNext : learners).Add(step.Replica);
         }

@@ -1,20 +1,21 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// A change of a group's members: steps that are applied together. More than one voter changed goes through a joint
+/// A membership change, made of steps that are applied atomically. A change of more than one voter goes through a joint
 /// configuration.
 /// </summary>
 public sealed record ConfigurationChange(IReadOnlyList<ConfigurationChange.Step> Steps,
     ConfigurationTransition Transition = ConfigurationTransition.Automatic)
 {
     /// <summary>
-    /// AddLearner of a voter demotes it, AddVoter of a learner promotes it; removing what is absent changes nothing.
+    /// One step of a change. AddLearner demotes an existing voter, and AddVoter promotes an existing learner. Removing
+    /// a replica that is not a member has no effect.
     /// </summary>
     public readonly record struct Step(StepKind Kind, ReplicaId Replica);
 
-    /// <summary>Persisted numbers.</summary>
+    /// <summary>The kind of a step. The numeric values are persisted.</summary>
     public enum StepKind : byte { AddVoter = 1, AddLearner = 2, Remove = 3 }
 
-    /// <summary>Ends a joint configuration.</summary>
+    /// <summary>The change that leaves a joint configuration.</summary>
     public static readonly ConfigurationChange Leave = new([], ConfigurationTransition.LeaveJoint);
 }

@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 namespace KvStore.Raft;
 
 /// <summary>
-/// The bytes of a configuration in the log. Persisted: format version (1 byte, 1), flags (1 byte, bit 0: leaves a joint
-/// configuration by itself), then voters, outgoing voters, learners, next learners, each as a count (2 bytes) and that
-/// many replica ids (8 bytes). Numbers are little-endian.
+/// The persisted format of a configuration in the log. It starts with the format version (1 byte, value 1) and the
+/// flags (1 byte, bit 0 is auto-leave). Four lists follow: voters, outgoing voters, learners and next learners. Each
+/// list is a count (2 bytes) followed by that many replica ids (8 bytes each). Numbers are little-endian.
 /// </summary>
 internal static class ConfigurationEncoding
 {

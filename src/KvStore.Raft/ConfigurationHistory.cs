@@ -1,23 +1,28 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// The configuration as a function of the log: each change holds from its entry on, committed or not (dissertation
-/// §4.1), and goes when its entry is truncated. See docs/internals/decisions/consensus.md.
+/// Tracks the configuration at each log index. A change takes effect as soon as its entry is appended, even before it
+/// is committed (Raft dissertation §4.1), and is rolled back if the entry is truncated. See
+/// docs/internals/decisions/consensus.md.
 /// </summary>
 internal sealed class ConfigurationHistory(LogIndex start, Configuration configuration)
 {
-    /// <summary>Ascending by index, never empty: the first one is the configuration at the start of the log.</summary>
+    /// <summary>
+    /// The changes in ascending index order. The list is never empty, because its first element is the configuration at
+    /// the start of the log.
+    /// </summary>
     private readonly List<(LogIndex Index, Configuration Configuration)> _changes = [(start, configuration)];
 
     public Configuration Latest => _changes[^1].Configuration;
 
-    /// <summary>The index of the entry that made <see cref="Latest"/>.</summary>
+    /// <summary>The index of the entry that introduced <see cref="Latest"/>.</summary>
     public LogIndex LatestIndex => _changes[^1].Index;
 
     public Configuration At(LogIndex index) => ChangeAt(index).Configuration;
 
     /// <summary>
-    /// The index from which on <see cref="At"/> holds; after a restart perhaps a later one, where the log begins.
+    /// Returns the index at which the configuration that <see cref="At"/> returns took effect. After a restart, the
+    /// result may be later: the index at which the log starts.
     /// </summary>
     public LogIndex IndexAt(LogIndex index) => ChangeAt(index).Index;
 
@@ -29,7 +34,7 @@ internal sealed class ConfigurationHistory(LogIndex start, Configuration configu
     }
 
     /// <summary>
-    /// Whether the replica is a voter in the configuration at <paramref name="from"/> or in any one behind it.
+    /// Whether the replica is a voter in the configuration at <paramref name="from"/> or in any later configuration.
     /// </summary>
     public bool HasVoter(ReplicaId replica, LogIndex from)
     {
@@ -41,7 +46,9 @@ internal sealed class ConfigurationHistory(LogIndex start, Configuration configu
         return false;
     }
 
-    /// <summary>The newest configuration that has the replica holds from here on; null: none has it.</summary>
+    /// <summary>
+    /// Returns the index of the newest configuration that contains the replica, or null if there is none.
+    /// </summary>
     public LogIndex? NewestWith(ReplicaId replica)
     {
         for (var i = _changes.Count - 1; i >= 0; i--)
@@ -50,8 +57,8 @@ internal sealed class ConfigurationHistory(LogIndex start, Configuration configu
     }
 
     /// <summary>
-    /// Takes a change entry that was appended to the log. It holds the whole configuration, so that a replica which
-    /// joins late needs no history.
+    /// Records a configuration entry that was appended to the log. The entry contains the whole configuration, so a
+    /// replica that joins later does not need the earlier changes.
     /// </summary>
     public void Append(Entry entry)
     {
@@ -67,7 +74,7 @@ internal sealed class ConfigurationHistory(LogIndex start, Configuration configu
         return _changes.Count != before;
     }
 
-    /// <summary>Forgets what cannot be asked for any more when the log starts after <paramref name="index"/>.</summary>
+    /// <summary>Discards the configurations that were superseded at or before <paramref name="index"/>.</summary>
     public void Compact(LogIndex index)
     {
         while (_changes.Count > 1 && _changes[1].Index <= index) _changes.RemoveAt(0);

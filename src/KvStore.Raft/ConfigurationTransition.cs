@@ -1,12 +1,15 @@
 namespace KvStore.Raft;
 
-/// <summary>Persisted numbers.</summary>
+/// <summary>How a membership change uses joint consensus. The numeric values are persisted.</summary>
 public enum ConfigurationTransition : byte
 {
-    /// <summary>Simple when at most one voter changes, else joint with automatic leave.</summary>
+    /// <summary>
+    /// Applies the change directly if at most one voter changes. Otherwise enters a joint configuration and leaves it
+    /// automatically.
+    /// </summary>
     Automatic = 1,
     JointImplicit = 2,
     JointExplicit = 3,
-    /// <summary>Leave a joint configuration that was entered explicitly; the change has no steps.</summary>
+    /// <summary>Leaves a joint configuration. Such a change has no steps.</summary>
     LeaveJoint = 4,
 }

@@ -1,6 +1,6 @@
 namespace KvStore.Raft;
 
-/// <summary>One entry of a Raft log. Immutable; the payload must not be written to after the entry was made.</summary>
+/// <summary>An immutable entry of a Raft log. The payload must not be modified after the entry is created.</summary>
 public sealed class Entry(Term term, LogIndex index, EntryKind kind, ReadOnlyMemory<byte> payload)
 {
     public Term Term { get; } = term;
@@ -8,10 +8,10 @@ public sealed class Entry(Term term, LogIndex index, EntryKind kind, ReadOnlyMem
     public EntryKind Kind { get; } = kind;
     public ReadOnlyMemory<byte> Payload { get; } = payload;
 
-    /// <summary>Bytes that this entry counts for in limits: its payload and a fixed overhead.</summary>
+    /// <summary>The size in bytes that counts against limits: the payload plus a fixed overhead.</summary>
     public int Size => Payload.Length + OverheadBytes;
 
-    /// <summary>What an entry counts for beside its payload.</summary>
+    /// <summary>The fixed overhead per entry that is included in <see cref="Size"/>.</summary>
     public const int OverheadBytes = 32;
 
     public override string ToString() => $"{Term}/{Index} {Kind} {Payload.Length} B";

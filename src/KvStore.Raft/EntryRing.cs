@@ -1,13 +1,15 @@
 namespace KvStore.Raft;
 
-/// <summary>The part of a log that is kept in memory: contiguous entries, taken away at both ends.</summary>
+/// <summary>
+/// A ring buffer of the contiguous log entries that are in memory. Entries can be removed at both ends.
+/// </summary>
 internal sealed class EntryRing(LogIndex first)
 {
     private Entry?[] _slots = new Entry?[16];
     private int _head;
     private int _count;
 
-    /// <summary>The index of the oldest entry held; when there is none, the one that comes next.</summary>
+    /// <summary>The index of the oldest entry, or of the next entry to be added if the buffer is empty.</summary>
     public LogIndex First { get; private set; } = first;
 
     public LogIndex End => First + (ulong)_count;

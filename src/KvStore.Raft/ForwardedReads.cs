@@ -1,8 +1,8 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// Reads that a replica which does not lead forwards (dissertation §6.4): all that wait travel as one request under a
-/// fresh id, so that a late answer to an earlier one is recognised.
+/// The reads that a non-leader forwards to the leader (Raft dissertation §6.4). All waiting reads are sent as one
+/// request. Each request has a new id, so a late response to an earlier request cannot be mistaken for its response.
 /// </summary>
 internal sealed class ForwardedReads(Replica replica, ulong firstId)
 {
@@ -11,7 +11,7 @@ internal sealed class ForwardedReads(Replica replica, ulong firstId)
     private ulong _nextId = firstId;
     private int _count;
 
-    /// <summary>The strictest proof that a waiting read asks for.</summary>
+    /// <summary>The strictest proof of leadership that any waiting read requires.</summary>
     private ReadProof _proof;
 
     public bool HasWaiting => _waiting.Count > 0;
@@ -44,7 +44,7 @@ internal sealed class ForwardedReads(Replica replica, ulong firstId)
 
     public void OnResponse(RaftMessage message)
     {
-        // Requests older than the answered one may still be answered, so they stay.
+        // Keep the other requests, because even older ones may still receive a response.
         for (var i = _sent.Count; i > 0; i--)
         {
             var request = _sent.Dequeue();
@@ -53,7 +53,7 @@ internal sealed class ForwardedReads(Replica replica, ulong firstId)
         }
     }
 
-    /// <summary>Gives up on requests without an answer, so that the asker tries again.</summary>
+    /// <summary>Fails the requests that have timed out, so that their callers retry.</summary>
     public void Tick()
     {
         while (_sent.Count > 0 && replica.Now >= _sent.Peek().Since + replica.Options.ElectionTimeoutMin)

@@ -1,6 +1,6 @@
 namespace KvStore.Raft;
 
-/// <summary>One Raft group. 0 is the meta group, so there is no reserved value.</summary>
+/// <summary>Identifies a Raft group. Id 0 is the meta group, so no value means "no group".</summary>
 public readonly record struct GroupId(ulong Value) : IComparable<GroupId>
 {
     /// <summary>The group that replicates the cluster map.</summary>

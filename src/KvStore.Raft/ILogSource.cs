@@ -1,13 +1,14 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// Where the core reads entries that it no longer keeps in memory. They are durable and are never truncated behind the
-/// core's back except by <see cref="RaftNode.Compact"/>.
+/// Provides the durable log entries that the Raft core no longer keeps in memory. The host must not remove entries
+/// without telling the core through <see cref="RaftNode.Compact"/>.
 /// </summary>
 public interface ILogSource
 {
     /// <summary>
-    /// Entries [from, to) in order, as many as fit into <paramref name="bytesMax"/> but at least one.
+    /// Returns the entries in [from, to) in order, limited to <paramref name="bytesMax"/> bytes. At least one entry is
+    /// always returned.
     /// </summary>
     IReadOnlyList<Entry> Read(LogIndex from, LogIndex to, long bytesMax);
 }

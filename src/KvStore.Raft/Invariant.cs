@@ -4,8 +4,8 @@ using System.Runtime.CompilerServices;
 namespace KvStore.Raft;
 
 /// <summary>
-/// Assertions that stay on in Release. A broken invariant stops the process: nothing catches this exception but the
-/// host that exits.
+/// Assertions that stay enabled in release builds. A failed assertion stops the process: only the host catches the
+/// exception, and it then exits.
 /// </summary>
 public static class Invariant
 {

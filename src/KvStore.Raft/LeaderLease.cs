@@ -1,8 +1,8 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// A lease that holds strictly before <see cref="Until"/>: send time of the newest round that a quorum acknowledged +
-/// minimum election timeout × (1 − drift). While it holds no other replica can have been elected, so a local read of
-/// all that is committed is linearizable.
+/// A leader lease, which is valid strictly before <see cref="Until"/>. That time is the send time of the newest
+/// heartbeat round that a quorum acknowledged, plus the minimum election timeout × (1 − clock drift). No other replica
+/// can be elected while the lease is valid, so a local read of the committed state is linearizable.
 /// </summary>
 public readonly record struct LeaderLease(Term Term, MonotonicTime Until);

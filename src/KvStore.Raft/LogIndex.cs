@@ -1,7 +1,7 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// The position of an entry in one group's Raft log. The first entry has index 1; 0 is the empty log.
+/// The position of an entry in a group's Raft log. The first entry has index 1, and 0 means "no entry".
 /// </summary>
 public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
 {

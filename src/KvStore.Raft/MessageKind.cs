@@ -1,6 +1,8 @@
 namespace KvStore.Raft;
 
-/// <summary>Kinds of messages between replicas. Wire numbers: never reuse one.</summary>
+/// <summary>
+/// The kinds of Raft messages. The numeric values are part of the wire format and must never be reused.
+/// </summary>
 public enum MessageKind : byte
 {
     AppendEntries = 1,
@@ -11,15 +13,15 @@ public enum MessageKind : byte
     RequestPreVoteResponse = 6,
     Heartbeat = 7,
     HeartbeatResponse = 8,
-    /// <summary>Announces a RaftSnapshot whose data the host has already received whole and made durable.</summary>
+    /// <summary>Announces a Raft snapshot that the host has already received completely and made durable.</summary>
     InstallSnapshot = 9,
     TimeoutNow = 10,
-    /// <summary>A follower asks the leader for a read index (FOLLOWER reads).</summary>
+    /// <summary>A follower asks the leader for a read index, in order to serve a follower read.</summary>
     ReadIndex = 11,
     ReadIndexResponse = 12,
     /// <summary>
-    /// A leader tells a replica that the committed configuration is without it, when that is decided and whenever the
-    /// replica wants to be elected.
+    /// The leader tells a replica that the committed configuration excludes it. The message is sent when the change
+    /// commits, and again whenever the removed replica requests a vote or pre-vote.
     /// </summary>
     Removed = 13,
 }

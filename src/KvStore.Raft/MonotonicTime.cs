@@ -1,8 +1,8 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// Nanoseconds of a monotonic clock that keeps counting while the process or machine is stopped
-/// (CLOCK_BOOTTIME). Values of two nodes do not compare.
+/// A reading, in nanoseconds, of a monotonic clock that keeps running while the process or machine is suspended
+/// (CLOCK_BOOTTIME). Readings from different nodes are not comparable.
 /// </summary>
 public readonly record struct MonotonicTime(long Nanoseconds) : IComparable<MonotonicTime>
 {

@@ -1,6 +1,6 @@
 namespace KvStore.Raft;
 
-/// <summary>One server process of a cluster. 0 is no node.</summary>
+/// <summary>Identifies a server process in a cluster. The value 0 means "no node".</summary>
 public readonly record struct NodeId(ulong Value) : IComparable<NodeId>
 {
     public static readonly NodeId None = new(0);

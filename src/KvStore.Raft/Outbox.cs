@@ -1,6 +1,6 @@
 namespace KvStore.Raft;
 
-/// <summary>What the next <see cref="Ready"/> will carry besides entries and hard state.</summary>
+/// <summary>Collects messages, read results and snapshot events for the next <see cref="Ready"/>.</summary>
 internal sealed class Outbox
 {
     private List<RaftMessage> _messages = [];
@@ -13,14 +13,17 @@ internal sealed class Outbox
         _messages.Count == 0 && _messagesAfterSync.Count == 0 && _readStates.Count == 0 && _snapshotsToSend.Count == 0
             && _installed is null;
 
-    /// <summary>For a message that is true even if everything unsynced is lost in the next moment.</summary>
+    /// <summary>Queues a message that remains correct even if a crash loses all unsynced state.</summary>
     public void Send(RaftMessage message) => _messages.Add(message);
 
-    /// <summary>For a message that speaks for a vote, a term or entries of this replica.</summary>
+    /// <summary>
+    /// Queues a message that may be sent only after this replica's vote, term and entries are durable.
+    /// </summary>
     public void SendAfterSync(RaftMessage message) => _messagesAfterSync.Add(message);
 
     /// <summary>
-    /// As <see cref="SendAfterSync"/>; one acknowledgement of a longer log stands for the one before it.
+    /// Queues an acknowledgement like <see cref="SendAfterSync"/>. It replaces the last queued message if that message
+    /// acknowledges the same or a lower index to the same leader in the same term.
     /// </summary>
     public void AcknowledgeAfterSync(RaftMessage message)
     {

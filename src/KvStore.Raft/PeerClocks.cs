@@ -1,31 +1,33 @@
 namespace KvStore.Raft;
 
-/// <summary>
-/// Compares the clocks of other replicas with this one's. What lies between two of their readings can have taken here
-/// no longer than from the sending of the round that brought the first to the arrival of the second; if it took them
-/// longer than the drift allows, this clock stood still (a virtual machine was suspended) or runs slow, or theirs runs
-/// fast: a lease of this replica may outlast the promises that it stands on.
-/// </summary>
+/// <summary>Detects clock faults by comparing the clocks of other replicas with the local clock.</summary>
+/// <remarks>
+/// The real time between two readings of a peer's clock cannot exceed the time from sending the heartbeat that produced
+/// the first reading to receiving the second reading. If the peer's clock advanced by more than that, plus the allowed
+/// drift, then the local clock was paused (as in a suspended virtual machine) or runs slow, or the peer's clock runs
+/// fast. This replica's leader lease could then outlast the followers' promises not to vote.
+/// </remarks>
 internal sealed class PeerClocks(RaftOptions options)
 {
     private readonly Dictionary<ReplicaId, Samples> _samples = [];
 
-    /// <summary>What was seen first; it stays for as long as the process lives.</summary>
+    /// <summary>The first fault that was detected. It is never cleared while the process runs.</summary>
     public ClockFault? Fault { get; private set; }
 
-    /// <summary>A reading of another clock that was taken after <paramref name="since"/> of this one.</summary>
+    /// <summary>Records a peer's clock reading that was taken after the local time <paramref name="since"/>.</summary>
     public void Note(ReplicaId replica, ulong microseconds, MonotonicTime since)
     {
         var reading = new Reading(microseconds, since);
         if (!_samples.TryGetValue(replica, out var samples)) _samples[replica] = new Samples(reading, reading);
-        // One is always younger than a lease is long, and one older: a short stand shows against the one, a wrong rate
-        // against the other. A clock that begins anew has forgotten the old ones.
+        // Keep one sample that is younger than the lease duration and one that is older. The newer sample exposes a
+        // short pause, and the older sample exposes a wrong clock rate. If the peer's clock has restarted, discard both
+        // samples.
         else if (since >= samples.Newer.Since + options.ElectionTimeoutMin || microseconds < samples.Newer.Microseconds)
             _samples[replica] =
                 new Samples(microseconds < samples.Newer.Microseconds ? reading : samples.Newer, reading);
     }
 
-    /// <summary>A reading that has arrived by now.</summary>
+    /// <summary>Checks a peer's newly received clock reading against the recorded samples.</summary>
     public void Compare(ReplicaId replica, ulong microseconds, MonotonicTime now)
     {
         if (Fault is not null || !_samples.TryGetValue(replica, out var samples)) return;
@@ -44,7 +46,7 @@ internal sealed class PeerClocks(RaftOptions options)
         if (theirs - ours > allowed) Fault ??= new ClockFault(replica, theirs, ours);
     }
 
-    /// <summary>Readings are whole microseconds.</summary>
+    /// <summary>The tolerance for rounding, because readings are in whole microseconds.</summary>
     private static readonly TimeSpan Rounding = TimeSpan.FromMicroseconds(2);
 
     private readonly record struct Reading(ulong Microseconds, MonotonicTime Since);

@@ -1,23 +1,23 @@
 namespace KvStore.Raft;
 
-/// <summary>
-/// The batches of entries that the host was given and has not yet acknowledged, in order. A batch remembers how far the
-/// log still is what the batch wrote: an entry that was truncated and later written again with the same index and term
-/// is not durable because its first writing was (the ABA of asynchronous storage), since the writing of what replaced
-/// it lies between.
-/// </summary>
+/// <summary>The batches of entries that the host was asked to write and has not yet acknowledged, in order.</summary>
+/// <remarks>
+/// Each batch records the index up to which it still matches the log. This prevents the ABA problem of asynchronous
+/// storage, in which an entry is truncated and later appended again with the same index and term. Completion of the
+/// first write does not make that entry durable, because the pending write of its replacement will overwrite it.
+/// </remarks>
 internal sealed class PendingWrites
 {
     private readonly List<Batch> _batches = [];
 
-    /// <summary>When the oldest unacknowledged batch was given out.</summary>
+    /// <summary>The time at which the oldest unacknowledged batch was handed to the host.</summary>
     public MonotonicTime? OldestSince => _batches.Count == 0 ? null : _batches[0].Since;
 
     public void Add(LogIndex last, Term term, MonotonicTime now) => _batches.Add(new Batch(last, term, last, now));
 
     /// <summary>
-    /// The batch that ends in (index, term) and all before it are durable. Returns the index up to which that makes
-    /// today's log durable; none when there is no such batch.
+    /// Records that the batch that ends at (index, term) and all earlier batches are durable. Returns the index up to
+    /// which those batches make the current log durable, or <see cref="LogIndex.None"/> if there is no such batch.
     /// </summary>
     public LogIndex Acknowledge(LogIndex index, Term term)
     {

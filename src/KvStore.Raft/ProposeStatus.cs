@@ -1,18 +1,20 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// Whether the leader took a proposal. All but <see cref="Accepted"/> mean that it was certainly not appended.
+/// Whether the leader accepted a proposal. Any status other than <see cref="Accepted"/> guarantees that the proposal
+/// was not appended.
 /// </summary>
 public enum ProposeStatus
 {
     Accepted,
     NotLeader,
-    /// <summary>The bound on uncommitted bytes is reached.</summary>
+    /// <summary>The limit on uncommitted bytes has been reached.</summary>
     Overloaded,
     /// <summary>Leadership is being transferred.</summary>
     Transferring,
     /// <summary>
-    /// A configuration change is not yet applied, or the change is invalid (ProposeConfigurationChange only).
+    /// The configuration change is invalid, or the previous change or the first entry of the term is not yet committed.
+    /// Only ProposeConfigurationChange returns this status.
     /// </summary>
     ConfigurationChangeRefused,
 }

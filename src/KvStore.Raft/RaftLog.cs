@@ -1,8 +1,8 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// One replica's log: which entries there are, which of them were given out to be written, are durable, committed,
-/// given out to be applied, and applied. Old entries live in <see cref="ILogSource"/> only.
+/// A replica's Raft log. It tracks how far the entries have been handed to the host for writing, persisted, committed,
+/// handed to the host for applying, and applied. Old entries are available only from <see cref="ILogSource"/>.
 /// </summary>
 internal sealed class RaftLog
 {
@@ -15,8 +15,8 @@ internal sealed class RaftLog
     private long _applyBytes;
 
     /// <summary>
-    /// The entries that <see cref="Slice"/> gave out last, and for which limit; forgotten when the log changes or the
-    /// batch is taken.
+    /// The cached result of the last call to <see cref="Slice"/>, and its size limit. The cache is cleared when the log
+    /// changes or the host takes a batch of work.
     /// </summary>
     private Entry[]? _slice;
     private long _sliceBytesMax;
@@ -43,7 +43,7 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// The log starts behind this index; what came before is covered by a checkpoint. Never goes back.
+    /// The last index that a checkpoint covers. The log starts after this index, which never decreases.
     /// </summary>
     public LogIndex SnapshotIndex { get; private set; }
     public Term SnapshotTerm => TermAt(SnapshotIndex);
@@ -51,20 +51,21 @@ internal sealed class RaftLog
     public LogIndex Last { get; private set; }
     public Term LastTerm => _terms.Last;
 
-    /// <summary>Given out to the host to be written. HandedOut ≤ Last.</summary>
+    /// <summary>The last index that was handed to the host for writing. HandedOut ≤ Last.</summary>
     public LogIndex HandedOut { get; private set; }
 
-    /// <summary>Durable here. Persisted ≤ HandedOut; goes back only by truncation.</summary>
+    /// <summary>The last index that is durable locally. Persisted ≤ HandedOut, and only truncation lowers it.</summary>
     public LogIndex Persisted { get; private set; }
 
     /// <summary>
-    /// Committed as far as this replica knows. Never goes back; nothing at or below it is ever truncated.
+    /// The highest index that this replica knows to be committed. It never decreases, and entries up to it are never
+    /// truncated.
     /// </summary>
     public LogIndex Commit { get; private set; }
 
     /// <summary>
-    /// Given out to the host to be applied, or covered by a RaftSnapshot that it has installed. Applied ≤ Applying ≤
-    /// Commit, and nothing is given out before it is durable.
+    /// The last index that was handed to the host for applying, or that an installed Raft snapshot covers. Applied ≤
+    /// Applying ≤ Commit. An entry is never handed out for applying before it is durable.
     /// </summary>
     public LogIndex Applying { get; private set; }
 
@@ -81,18 +82,20 @@ internal sealed class RaftLog
 
     public MonotonicTime? OldestWriteSince => _writes.OldestSince;
 
-    /// <summary>The term of an entry; none for an index that the log does not hold.</summary>
+    /// <summary>Returns the term of an entry, or <see cref="Term.None"/> if the index is outside the log.</summary>
     public Term TermAt(LogIndex index) => index < SnapshotIndex || index > Last ? Term.None : _terms.At(index);
 
     public bool Matches(LogIndex index, Term term) =>
         index >= SnapshotIndex && index <= Last && _terms.At(index) == term;
 
-    /// <summary>Paper §5.4.1: whether a log that ends in (index, term) is at least as up to date as this one.</summary>
+    /// <summary>
+    /// Whether a log that ends at (index, term) is at least as up to date as this log (Raft paper §5.4.1).
+    /// </summary>
     public bool IsUpToDate(LogIndex index, Term term) => term > LastTerm || (term == LastTerm && index >= Last);
 
     /// <summary>
-    /// Where a log can agree with this one, at most, that has <paramref name="term"/> at <paramref name="from"/> (paper
-    /// §5.3, back-tracking by term).
+    /// Returns the highest index at which this log can match another log that has <paramref name="term"/> at index
+    /// <paramref name="from"/> (Raft paper §5.3, backtracking by term).
     /// </summary>
     public LogIndex LastAtMost(LogIndex from, Term term) =>
         _terms.LastAtMost(LogIndex.Max(LogIndex.Min(from, Last), SnapshotIndex), term);
@@ -103,7 +106,7 @@ internal sealed class RaftLog
         AppendEntry(entry);
     }
 
-    /// <summary>Drops the entries at and after <paramref name="from"/>, which are not committed.</summary>
+    /// <summary>Removes the entries at and after <paramref name="from"/>, which must be uncommitted.</summary>
     public void TruncateFrom(LogIndex from)
     {
         Invariant.That(from > Commit, "committed entries are never truncated");
@@ -127,7 +130,7 @@ internal sealed class RaftLog
         Invariant.That(UncommittedBytes >= 0);
     }
 
-    /// <summary>True when more of the log became durable.</summary>
+    /// <summary>Records a completed write. Returns true if <see cref="Persisted"/> advanced.</summary>
     public bool AcknowledgeWrite(LogIndex index, Term term)
     {
         var durable = _writes.Acknowledge(index, term);
@@ -137,22 +140,25 @@ internal sealed class RaftLog
         return true;
     }
 
-    /// <param name="index">Applied up to here.</param>
-    /// <param name="everywhere">Nobody will ask this replica for entries up to here, as far as it knows.</param>
+    /// <param name="index">The last index that the host has applied.</param>
+    /// <param name="everywhere">The index up to which no other replica is expected to need entries from this
+    /// log.</param>
     public void AcknowledgeApply(LogIndex index, LogIndex everywhere)
     {
-        // What was given out before a snapshot was installed may be reported after it.
+        // The host may report entries as applied after it has installed a newer snapshot.
         if (index <= Applied) return;
         Invariant.That(index <= Commit, "only what is committed is applied");
-        // Beyond what was given out when the host has switched its state machine to a RaftSnapshot of entries that this
-        // log holds, too.
+        // The index exceeds Applying if the host has installed a Raft snapshot that covers entries which are also in
+        // this log.
         Applying = LogIndex.Max(Applying, index);
         Applied = index;
         while (_applies.Count > 0 && _applies.Peek().Last <= index) _applyBytes -= _applies.Dequeue().Bytes;
         Evict(everywhere);
     }
 
-    /// <summary>The entries that the host has not been given yet.</summary>
+    /// <summary>
+    /// Returns the entries that have not yet been handed to the host for writing, and marks them as handed out.
+    /// </summary>
     public IReadOnlyList<Entry> TakeUnwritten(MonotonicTime now)
     {
         if (!HasUnwritten) return [];
@@ -178,8 +184,8 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Entries from <paramref name="from"/> to the end, as many as fit but at least one. Followers that are at the same
-    /// place share one array.
+    /// Returns the entries starting at <paramref name="from"/>, up to the size limit but at least one. Followers at the
+    /// same index share one array.
     /// </summary>
     public IReadOnlyList<Entry> Slice(LogIndex from, long bytesMax)
     {
@@ -193,7 +199,7 @@ internal sealed class RaftLog
         return array;
     }
 
-    /// <summary>The log up to <paramref name="index"/> is covered by a checkpoint.</summary>
+    /// <summary>Discards the entries up to <paramref name="index"/>, which a checkpoint now covers.</summary>
     public void Compact(LogIndex index)
     {
         if (index <= SnapshotIndex) return;
@@ -205,7 +211,7 @@ internal sealed class RaftLog
         SnapshotIndex = index;
     }
 
-    /// <summary>A RaftSnapshot takes the place of the whole log.</summary>
+    /// <summary>Replaces the whole log with a Raft snapshot.</summary>
     public void Reset(LogIndex index, Term term)
     {
         Invariant.That(index > Commit, "a snapshot never takes back what is committed");
@@ -256,8 +262,8 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Only what is durable and committed may leave the memory, since only that is never truncated; what is not applied
-    /// stays longer.
+    /// Evicts entries from memory. Only durable, committed entries are evicted, because they are never truncated.
+    /// Unapplied entries have their own limit and are kept longer.
     /// </summary>
     private void Evict(LogIndex everywhere)
     {

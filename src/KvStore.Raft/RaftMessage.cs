@@ -1,8 +1,6 @@
 namespace KvStore.Raft;
 
-/// <summary>
-/// One message from a replica to another replica of the same group. A field that a kind does not use is zero.
-/// </summary>
+/// <summary>A message between two replicas of a group. Fields that the message's kind does not use are zero.</summary>
 public sealed class RaftMessage
 {
     public required MessageKind Kind { get; init; }
@@ -11,50 +9,53 @@ public sealed class RaftMessage
     public required Term Term { get; init; }
 
     /// <summary>
-    /// AppendEntries: the entry before <see cref="Entries"/>. Votes: the candidate's last entry. AppendEntriesResponse:
-    /// the last matched index (accepted) or the refused one. InstallSnapshot: the snapshot's last index.
-    /// ReadIndexResponse: the read index. Removed: where the configuration was committed.
+    /// A log index whose meaning depends on the kind. In AppendEntries, it is the index before <see cref="Entries"/>.
+    /// In a vote request, it is the candidate's last index. In AppendEntriesResponse, it is the last matching index or
+    /// the rejected index. In InstallSnapshot, it is the snapshot's last index. In ReadIndexResponse, it is the read
+    /// index. In Removed, it is a committed index whose configuration excludes the recipient.
     /// </summary>
     public LogIndex Index { get; init; }
 
     /// <summary>
-    /// Term of the entry at <see cref="Index"/>; in a refusal, the follower's term at <see cref="HintIndex"/>.
+    /// The term of the entry at <see cref="Index"/>. In a rejection, it is the term of the follower's entry at
+    /// <see cref="HintIndex"/>.
     /// </summary>
     public Term LogTerm { get; init; }
 
     public IReadOnlyList<Entry> Entries { get; init; } = [];
 
-    /// <summary>The sender's commit index, never more than what the receiver is known to match (heartbeats).</summary>
+    /// <summary>The sender's commit index. In a heartbeat, it is capped at the recipient's match index.</summary>
     public LogIndex Commit { get; init; }
 
     public bool Reject { get; init; }
 
     /// <summary>
-    /// In a refused AppendEntriesResponse: where the follower's log may still agree (conflict back-tracking by term).
+    /// In a rejecting AppendEntriesResponse, the highest index at which the follower's log may still match the leader's
+    /// log. The leader uses it to backtrack by term.
     /// </summary>
     public LogIndex HintIndex { get; init; }
 
     /// <summary>
-    /// Heartbeat and its response: the id of the round, fresh for every round of a term. ReadIndex and its response:
-    /// the asker's request id.
+    /// In a heartbeat and its response, the number of the heartbeat round, which is unique within the term. In
+    /// ReadIndex and its response, the id of the request.
     /// </summary>
     public ulong Round { get; init; }
 
     /// <summary>
-    /// RequestVote and RequestPreVote: the election was asked for by the leader (leadership transfer), so leader
-    /// stickiness does not hold.
+    /// In a vote request, whether the election is part of a leadership transfer. If so, the recipient may vote even
+    /// though it has recently heard from the leader.
     /// </summary>
     public bool Transfer { get; init; }
 
     /// <summary>
-    /// Heartbeat, its response, and what a leader of an earlier term is told: the sender's clock, in microseconds since
-    /// its start and more than 0. 0: it does not say.
+    /// The sender's clock, in microseconds since the replica started. It is positive in heartbeats, heartbeat responses
+    /// and rejections sent to the leader of an earlier term. Zero means that the message has no clock reading.
     /// </summary>
     public ulong ClockMicroseconds { get; init; }
 
-    /// <summary>ReadIndex: the proof that the asker accepts.</summary>
+    /// <summary>In ReadIndex, the proof of leadership that the requester accepts.</summary>
     public ReadProof Proof { get; init; }
 
-    /// <summary>InstallSnapshot: the configuration as of <see cref="Index"/>.</summary>
+    /// <summary>In InstallSnapshot, the configuration as of <see cref="Index"/>.</summary>
     public Configuration? Configuration { get; init; }
 }

@@ -4,57 +4,64 @@ using KvStore.Raft.Roles;
 namespace KvStore.Raft;
 
 /// <summary>
-/// The consensus algorithm of one replica, a function of its inputs: see docs/internals/decisions/consensus.md. Not
-/// thread-safe: one replica loop owns it. Every input carries the time; a time before that of an earlier input counts
-/// as that one. After any input, <see cref="HasReady"/> says whether there is work for the host.
+/// The Raft algorithm for one replica, as a deterministic function of its inputs (see
+/// docs/internals/decisions/consensus.md). The class is not thread-safe and is owned by one replica loop. Inputs carry
+/// the current time, and a time that goes backwards is replaced by the latest time seen. After each input,
+/// <see cref="HasReady"/> indicates whether the host has work to do.
 /// </summary>
 public sealed class RaftNode
 {
     private readonly Replica _replica;
 
-    /// <param name="options">Checked: an <see cref="ArgumentException"/> names what is wrong.</param>
-    /// <param name="start">The durable state. Its configuration changes count from
-    /// <see cref="RaftStart.SnapshotIndex"/> on, whatever is applied.</param>
-    /// <param name="now">The time of the start: no vote is given for <see cref="RaftOptions.ElectionTimeoutMin"/> after
-    /// it.</param>
+    /// <param name="options">The settings. An invalid setting causes an <see cref="ArgumentException"/>.</param>
+    /// <param name="start">The durable state. All configuration changes after <see cref="RaftStart.SnapshotIndex"/>
+    /// take effect, whether or not they have been applied.</param>
+    /// <param name="now">The start time. The replica grants no vote for <see cref="RaftOptions.ElectionTimeoutMin"/>
+    /// after this time.</param>
     public RaftNode(RaftOptions options, RaftStart start, MonotonicTime now) =>
         _replica = new Replica(options, start, now);
 
     public RaftRole Role => _replica.Role.Kind;
     public Term Term => _replica.Term;
-    /// <summary>None when unknown.</summary>
+    /// <summary>The current leader, or <see cref="ReplicaId.None"/> if it is unknown.</summary>
     public ReplicaId Leader => _replica.Leader;
-    /// <summary>Never goes back. After a restart it is what was applied, until a leader says more.</summary>
+    /// <summary>
+    /// The commit index, which never decreases while the replica runs. After a restart, it equals the applied index
+    /// until the replica learns a higher value.
+    /// </summary>
     public LogIndex Commit => _replica.Log.Commit;
     public LogIndex LastIndex => _replica.Log.Last;
     /// <summary>
-    /// The index after what was compacted or replaced by a snapshot: the log holds [FirstIndex, LastIndex].
+    /// The first index that was not compacted or replaced by a snapshot. The log contains [FirstIndex, LastIndex].
     /// </summary>
     public LogIndex FirstIndex => _replica.Log.First;
     /// <summary>
-    /// The newest configuration in the log. It is in force, committed or not (docs/internals/decisions/consensus.md),
-    /// and rolled back if its entry is truncated; <c>ConfigurationAt(Commit)</c> is the committed one.
+    /// The newest configuration in the log. It is in effect even before it is committed (see
+    /// docs/internals/decisions/consensus.md), and is rolled back if its entry is truncated.
+    /// <c>ConfigurationAt(Commit)</c> returns the committed configuration.
     /// </summary>
     public Configuration Configuration => _replica.Configuration;
     /// <summary>
-    /// This replica was a member and is none any more, for good: its host stops it and forgets its data.
+    /// Whether this replica has been permanently removed from the group. The host then stops it and deletes its data.
     /// </summary>
     public bool IsRemoved => _replica.IsRemoved;
-    /// <summary>The configuration as of an applied index, for checkpoints taken there.</summary>
+    /// <summary>Returns the configuration as of an applied index, to be stored in a checkpoint at that index.</summary>
     public Configuration ConfigurationAt(LogIndex applied) => _replica.Configurations.At(applied);
     /// <summary>
-    /// From where on that configuration holds. Of two replicas' configurations the one with the greater index is newer.
+    /// Returns the index at which the configuration as of <paramref name="applied"/> took effect. When two replicas
+    /// report different configurations, the one with the higher index is newer.
     /// </summary>
     public LogIndex ConfigurationIndexAt(LogIndex applied) => _replica.Configurations.IndexAt(applied);
     /// <summary>
-    /// The host knows from elsewhere that the configuration committed at an index is without this replica:
-    /// <see cref="IsRemoved"/>, unless a newer one has it.
+    /// Reports that the committed configuration at an index excludes this replica, which the host has learned outside
+    /// Raft. This sets <see cref="IsRemoved"/> if only older configurations contain the replica.
     /// </summary>
     public void LearnRemoval(LogIndex committed) => _replica.LearnRemoval(committed);
-    /// <summary>Some configuration of its log or snapshot has this replica.</summary>
+    /// <summary>Whether any configuration in the log or snapshot contains this replica.</summary>
     public bool KnowsOfMembership => _replica.Configurations.NewestWith(_replica.Self) is not null;
     /// <summary>
-    /// The term of the entry at an index, or at the end of what was compacted; none where the log holds nothing.
+    /// Returns the term of the entry at an index, which may be the last compacted index. Returns
+    /// <see cref="Term.None"/> for any other index outside the log.
     /// </summary>
     public Term TermAt(LogIndex index) => _replica.Log.TermAt(index);
     /// <summary>Bytes appended and not yet committed.</summary>
@@ -70,9 +77,7 @@ public sealed class RaftNode
         set => _replica.HastensCommits = value;
     }
 
-    /// <summary>
-    /// Takes a message. One that is addressed to another replica, or that makes no sense, is ignored.
-    /// </summary>
+    /// <summary>Processes a message from another replica. Misaddressed and invalid messages are ignored.</summary>
     public void Step(RaftMessage message, MonotonicTime now)
     {
         _replica.Advance(now);
@@ -81,7 +86,7 @@ public sealed class RaftNode
             _replica.Clocks.Compare(message.From, message.ClockMicroseconds, _replica.Now);
         if (message.Kind == MessageKind.Removed)
         {
-            // What is committed holds in every term.
+            // A committed configuration stays committed, so the message's term does not matter.
             _replica.LearnRemoval(message.Index);
             return;
         }
@@ -91,7 +96,7 @@ public sealed class RaftNode
         else if (message.Term == _replica.Term || StepNewerTerm(message)) _replica.Role.Step(message);
     }
 
-    /// <summary>Called every few milliseconds; all timeouts are measured by <paramref name="now"/>.</summary>
+    /// <summary>Checks all timeouts against <paramref name="now"/>. The host calls it every few milliseconds.</summary>
     public void Tick(MonotonicTime now)
     {
         _replica.Advance(now);
@@ -99,8 +104,8 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Appends an entry, if this replica leads. Nothing is sent before <see cref="TakeReady"/>, so that several
-    /// proposals travel together.
+    /// Appends an entry if this replica is the leader. Nothing is sent until <see cref="TakeReady"/> is called, so
+    /// several proposals can share one message.
     /// </summary>
     public ProposeResult Propose(ReadOnlyMemory<byte> payload, MonotonicTime now)
     {
@@ -109,9 +114,9 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Asks for a read index. A follower forwards it to the leader. The answer comes in <see cref="Ready.ReadStates"/>
-    /// with the same id, also when it failed. A leader's own request always asks a quorum, because its host can read
-    /// the lease directly.
+    /// Requests a read index. A follower forwards the request to the leader. The result, including a failure, is
+    /// delivered in <see cref="Ready.ReadStates"/> with the same id. On the leader, the request always uses a quorum
+    /// round, because the host can check the leader lease directly.
     /// </summary>
     public void ReadIndex(ulong requestId, MonotonicTime now, ReadProof proof = ReadProof.Quorum)
     {
@@ -120,8 +125,8 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Appends a change of members, which is in force at once. Refused until the change before it and an entry of this
-    /// term are committed.
+    /// Appends a membership change, which takes effect immediately. The change is rejected until both the previous
+    /// change and an entry of the current term are committed.
     /// </summary>
     public ProposeResult ProposeConfigurationChange(ConfigurationChange change, MonotonicTime now)
     {
@@ -130,9 +135,9 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Brings a voter up to date and lets it campaign at once. Proposals are refused meanwhile, for at most
-    /// <see cref="RaftOptions.ElectionTimeoutMax"/>; then the attempt is over. False when this replica does not lead or
-    /// the target is no other voter.
+    /// Starts a leadership transfer: brings the target up to date, then tells it to start an election. Proposals are
+    /// rejected during the transfer, which is abandoned after <see cref="RaftOptions.ElectionTimeoutMax"/>. Returns
+    /// false if this replica is not the leader, or if the target is this replica or is not a voter.
     /// </summary>
     public bool TransferLeadership(ReplicaId target, MonotonicTime now)
     {
@@ -141,9 +146,9 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Starts an election without waiting for the timeout (first start of a group, tests): at once in a group of one
-    /// voter, else as soon as this replica's own promise allows it, which is
-    /// <see cref="RaftOptions.ElectionTimeoutMin"/> after its start and after the last message of a leader.
+    /// Starts an election without waiting for the election timeout, for a new group or a test. A sole voter starts
+    /// immediately. Any other voter waits until it may vote, which is <see cref="RaftOptions.ElectionTimeoutMin"/>
+    /// after both its own start and the last message from a leader.
     /// </summary>
     public void Campaign(MonotonicTime now)
     {
@@ -152,14 +157,14 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Makes the surviving voters of a group the only ones, when the others are lost for good and a quorum with them.
-    /// What this replica's log holds is the truth from then on, so it has to be the survivor with the newest log.
-    /// Refused while it hears a leader. Whoever asks for it answers for it that the others never come back: they may
-    /// have committed something else.
+    /// Recovers from permanent quorum loss by making the surviving voters the only voters. This replica's log becomes
+    /// authoritative, so it must be the survivor with the newest log. The call is rejected while the replica is in
+    /// contact with a leader. The caller must ensure that the lost voters never return, because they may have committed
+    /// different entries.
     /// </summary>
-    /// <param name="survivors">The members that are left. A learner may be listed as a voter.</param>
-    /// <param name="first">An entry that is applied before anything that is proposed afterwards; empty: none.</param>
-    /// <param name="now">The time.</param>
+    /// <param name="survivors">The remaining members. A former learner may be listed as a voter.</param>
+    /// <param name="first">The payload of an entry to apply before all later proposals, or empty for no entry.</param>
+    /// <param name="now">The current time.</param>
     public bool TakeOver(Configuration survivors, ReadOnlyMemory<byte> first, MonotonicTime now)
     {
         _replica.Advance(now);
@@ -167,14 +172,14 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// The connection to a replica broke: messages to it may be lost, so replication to it starts over from what it
-    /// acknowledged.
+    /// Reports that the connection to a replica failed. Messages may have been lost, so replication restarts after the
+    /// last index that the replica acknowledged.
     /// </summary>
     public void ReportUnreachable(ReplicaId replica) => _replica.Role.OnUnreachable(replica);
 
     /// <summary>
-    /// The RaftSnapshot that <see cref="Ready.SnapshotsToSend"/> asked for was taken by the follower up to
-    /// <paramref name="index"/>, or was not. Exactly one report for each request.
+    /// Reports whether the follower received a snapshot that <see cref="Ready.SnapshotsToSend"/> requested.
+    /// <paramref name="index"/> is the snapshot's last index. The host must report exactly once per request.
     /// </summary>
     public void ReportSnapshot(ReplicaId replica, SnapshotOutcome outcome, LogIndex index) =>
         _replica.Role.OnSnapshotReport(replica, outcome, index);
@@ -184,8 +189,8 @@ public sealed class RaftNode
             || _replica.Log.HasUnwritten || _replica.Log.HasUnapplied;
 
     /// <summary>
-    /// Takes what is to be done. Several batches may be in the works at a time; see <see cref="Ready"/> for their
-    /// order.
+    /// Returns the next batch of work for the host. Several batches may be in progress at once, and <see cref="Ready"/>
+    /// describes the required order.
     /// </summary>
     public Ready TakeReady()
     {
@@ -195,9 +200,9 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// The entries of a batch, whose last one is (index, term), and of all batches before it are durable. Called once
-    /// for each batch with entries, in order. An acknowledgement of since truncated entries counts only for what is
-    /// still as it was written; one of no batch is ignored.
+    /// Reports that the batch of entries that ends at (index, term) and all earlier batches are durable. The host calls
+    /// this once for each batch that has entries, in order. Entries that were truncated in the meantime do not count as
+    /// durable, and a call that matches no batch is ignored.
     /// </summary>
     public void Persisted(LogIndex index, Term term, MonotonicTime now)
     {
@@ -206,13 +211,13 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// A batch's <see cref="Ready.HardState"/> is durable. A candidate's own vote counts from here on.
+    /// Reports that a batch's <see cref="Ready.HardState"/> is durable. Only then does a candidate count its own vote.
     /// </summary>
     public void HardStatePersisted(HardState state) => _replica.Role.OnHardStatePersisted(state);
 
     /// <summary>
-    /// The state machine has applied everything up to <paramref name="index"/>, or holds it by an installed
-    /// RaftSnapshot: not beyond <see cref="Commit"/>.
+    /// Reports that the state machine has reached <paramref name="index"/>, by applying entries or by installing a Raft
+    /// snapshot. The index must not exceed <see cref="Commit"/>.
     /// </summary>
     public void Applied(LogIndex index, MonotonicTime now)
     {
@@ -221,8 +226,8 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// The log up to and with <paramref name="index"/> is covered by a verified EngineCheckpoint and may be forgotten.
-    /// Not beyond what was applied.
+    /// Discards the log up to and including <paramref name="index"/>, which a verified checkpoint must cover. The index
+    /// must not exceed the applied index.
     /// </summary>
     public void Compact(LogIndex index)
     {
@@ -231,33 +236,34 @@ public sealed class RaftNode
     }
 
     /// <summary>
-    /// Why this replica holds no leader lease any more; null: it may. Seen in the clocks that others send with
-    /// heartbeats and their answers.
+    /// The clock fault that has disabled leader leases on this replica, or null if there is none. Faults are detected
+    /// from the clock readings in heartbeats and their responses.
     /// </summary>
     public ClockFault? ClockFault => _replica.Clocks.Fault;
 
     /// <summary>
-    /// The leader lease, checked before and again after a value was read: null when it does not provably hold at
-    /// <paramref name="now"/>, else the index that must be applied for a linearizable read. Safe to call from the
-    /// replica loop only; <see cref="LeaseView"/> is for other threads.
+    /// Returns the index that must be applied before a linearizable read, or null unless the leader lease is known to
+    /// be valid at <paramref name="now"/>. Call it before reading a value and again afterwards. Only the replica loop
+    /// may call it, and other threads use <see cref="LeaseView"/>.
     /// </summary>
     public LogIndex? LeaseReadIndex(MonotonicTime now) =>
         _replica.Role.Lease(now) is { } lease && now < lease.Until ? Commit : null;
 
     /// <summary>
-    /// Until when the leader lease holds and the term it belongs to, for publication to request threads; null when
-    /// there is none. Publish it after each input and before <see cref="Ready.Messages"/> leave: a TimeoutNow or a
-    /// changed configuration ends it.
+    /// The leader lease's term and expiry time, or null if there is no lease. The host publishes it to request threads
+    /// after each input and before it sends <see cref="Ready.Messages"/>, because a TimeoutNow message or a
+    /// configuration change can invalidate the lease.
     /// </summary>
     public LeaderLease? LeaseView => _replica.Role.Lease(_replica.Now);
 
-    /// <summary>What a leader knows of the other members; nothing on other replicas.</summary>
+    /// <summary>Returns the replication progress of the other members, or an empty list on a non-leader.</summary>
     internal IReadOnlyList<Progress> ProgressOfFollowers() => _replica.Role is Leader leader ? leader.Followers : [];
 
     private void StepOlderTerm(RaftMessage message)
     {
-        // The host has switched to the snapshot, whatever this replica became meanwhile, and takes no second one of
-        // that index: a log that stayed behind it would not be mended while nothing more is committed.
+        // The host has already installed the snapshot, whatever this replica's role is now, and will not accept another
+        // snapshot with the same index. Become a follower to accept it. Otherwise the log would lag behind the snapshot
+        // and could not be repaired until more entries are committed.
         if (message.Kind == MessageKind.InstallSnapshot && _replica.Role is not Follower && message.Index > Commit)
             _replica.BecomeFollower(_replica.Term, ReplicaId.None);
         switch (message.Kind)
@@ -266,7 +272,7 @@ public sealed class RaftNode
                 follower.OnSnapshotOfOlderTerm(message);
                 break;
             case MessageKind.AppendEntries or MessageKind.Heartbeat or MessageKind.InstallSnapshot:
-                // A leader that is behind must learn of our term, or neither it nor we would ever move (etcd #8501).
+                // A stale leader must learn our term, or neither replica would ever make progress (etcd #8501).
                 _replica.Outbox.Send(
                     new RaftMessage
                     {
@@ -286,7 +292,9 @@ public sealed class RaftNode
         }
     }
 
-    /// <summary>True when the message is to be taken in the role that this replica now has.</summary>
+    /// <summary>
+    /// Handles a message from a newer term. Returns true if the current role must also process the message.
+    /// </summary>
     private bool StepNewerTerm(RaftMessage message)
     {
         switch (message.Kind)

@@ -1,6 +1,6 @@
 namespace KvStore.Raft;
 
-/// <summary>Settings of one replica's core. All sizes are bytes, all times real (not ticks).</summary>
+/// <summary>The Raft settings of one replica. Sizes are in bytes, and durations are real time, not ticks.</summary>
 public sealed record RaftOptions
 {
     public required GroupId Group { get; init; }
@@ -9,47 +9,51 @@ public sealed record RaftOptions
     public required ulong Seed { get; init; }
     public TimeSpan HeartbeatInterval { get; init; } = TimeSpan.FromMilliseconds(100);
     /// <summary>
-    /// A follower's news of the commit index waits for entries to travel with, until the next tick. Heartbeats bring it
-    /// in any case, and so does the round that a follower's read asks for.
+    /// Whether the leader delays a new commit index until the next tick, so that it can be piggybacked on new entries.
+    /// Heartbeats always carry the commit index, including the heartbeats that a follower read triggers.
     /// </summary>
     public bool CommitWaitsForTick { get; init; }
-    /// <summary>Election timeouts are drawn evenly from [min, max).</summary>
+    /// <summary>Election timeouts are drawn uniformly from [min, max).</summary>
     public TimeSpan ElectionTimeoutMin { get; init; } = TimeSpan.FromMilliseconds(500);
     public TimeSpan ElectionTimeoutMax { get; init; } = TimeSpan.FromMilliseconds(1000);
     /// <summary>
-    /// Bound on how much faster one node's clock may run than another's, as a fraction; shortens the leader lease.
+    /// The maximum fraction by which one node's clock may run faster than another's. The leader lease is shortened by
+    /// this fraction.
     /// </summary>
     public double ClockDriftMax { get; init; } = 0.05;
     public int AppendMessageBytesMax { get; init; } = 1 << 20;
-    /// <summary>Appends that a follower has not acknowledged yet.</summary>
+    /// <summary>The maximum size of the entries that were sent to a follower and are not yet acknowledged.</summary>
     public long InFlightBytesMax { get; init; } = 16 << 20;
     public int InFlightMessagesMax { get; init; } = 256;
     /// <summary>
-    /// Proposals beyond this many uncommitted bytes are refused (a single proposal is always taken when there are
-    /// none).
+    /// The limit on uncommitted bytes, above which proposals are rejected. A proposal of any size is accepted if there
+    /// are no uncommitted entries.
     /// </summary>
     public long UncommittedBytesMax { get; init; } = 64 << 20;
-    /// <summary>One Ready gives out at most this many bytes of committed entries.</summary>
+    /// <summary>The maximum size of the committed entries in one <see cref="Ready"/>.</summary>
     public int CommittedBytesPerReadyMax { get; init; } = 8 << 20;
     /// <summary>
-    /// Entries that are persisted and applied stay in memory until all followers have them, up to this many bytes; the
-    /// others are read from <see cref="ILogSource"/>. What lived longer would outlive young collections of garbage.
+    /// The size limit for persisted, applied entries that stay in memory until all followers have them. Older entries
+    /// are read from <see cref="ILogSource"/>. With a larger cache, entries would survive into older GC generations.
     /// </summary>
     public long CachedBytesMax { get; init; } = 8 << 20;
     /// <summary>
-    /// Entries that are not applied yet stay in memory up to this many bytes; beyond it durable committed ones are read
-    /// back from <see cref="ILogSource"/> when it is their turn.
+    /// The size limit for unapplied entries in memory. Above it, durable committed entries are evicted and later read
+    /// back from <see cref="ILogSource"/> to be applied.
     /// </summary>
     public long UnappliedBytesMax { get; init; } = 64 << 20;
     /// <summary>
-    /// No more committed entries are given out while this many bytes of them wait for <see cref="RaftNode.Applied"/>.
+    /// The limit on the bytes that the host has been given to apply and has not yet reported through
+    /// <see cref="RaftNode.Applied"/>. At the limit, the host receives no further committed entries.
     /// </summary>
     public long ApplyingBytesMax { get; init; } = 32 << 20;
-    /// <summary>Reads that wait for a read index; more are refused (<see cref="ReadState.Failed"/>).</summary>
+    /// <summary>
+    /// The maximum number of reads that wait for a read index. Further reads fail (see <see cref="ReadState.Failed"/>).
+    /// </summary>
     public int PendingReadsMax { get; init; } = 1 << 16;
     /// <summary>
-    /// A replica whose oldest write has waited this long for <see cref="RaftNode.Persisted"/> gives up leadership and
-    /// does not campaign.
+    /// The time that a write may wait for <see cref="RaftNode.Persisted"/> before the disk counts as stalled. A replica
+    /// with a stalled disk gives up leadership and does not start elections.
     /// </summary>
     public TimeSpan DiskStallMax { get; init; } = TimeSpan.FromMilliseconds(1500);
 

@@ -1,11 +1,13 @@
 namespace KvStore.Raft;
 
-/// <summary>How a leader may prove that it still leads when it answers a forwarded read.</summary>
+/// <summary>How a leader may prove that it is still the leader when it answers a forwarded read.</summary>
 public enum ReadProof
 {
-    /// <summary>A quorum answers a round that began after the read arrived. This does not rely on clocks.</summary>
+    /// <summary>
+    /// A quorum acknowledges a heartbeat round that started after the read arrived. This does not rely on clocks.
+    /// </summary>
     Quorum,
 
-    /// <summary>The leader lease suffices while it holds. Otherwise a quorum is asked.</summary>
+    /// <summary>A valid leader lease is sufficient. Without one, the leader uses a quorum round.</summary>
     Lease,
 }

@@ -1,7 +1,8 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// The answer to <see cref="RaftNode.ReadIndex"/>: when the state machine has applied <see cref="Index"/>, a read is
-/// linearizable. <see cref="Failed"/>: leadership was lost or none is known; ask again.
+/// The result of <see cref="RaftNode.ReadIndex"/>. A read is linearizable once the state machine has applied
+/// <see cref="Index"/>. If <see cref="Failed"/> is set, the caller should retry: the leader changed or is unknown, the
+/// request timed out, or too many reads are pending.
 /// </summary>
 public readonly record struct ReadState(ulong RequestId, LogIndex Index, bool Failed);

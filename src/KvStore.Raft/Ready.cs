@@ -1,17 +1,20 @@
 namespace KvStore.Raft;
 
-/// <summary>
-/// One batch of work. The host must, in this order:
-/// (1) send <see cref="Messages"/> at any time; (2) make <see cref="HardState"/> durable, then <see cref="Entries"/>
-/// (an entry at an index replaces whatever was stored at and after it); (3) only then send
-/// <see cref="MessagesAfterSync"/> and call <see cref="RaftNode.Persisted"/> (and
-/// <see cref="RaftNode.HardStatePersisted"/>); (4) apply <see cref="Committed"/> in order at any time and call
-/// <see cref="RaftNode.Applied"/>.
-/// Several batches may be in flight; they must be made durable in the order in which they were given out, and each
-/// batch with entries is acknowledged by its own call of Persisted with its last entry.
-/// "Sent before it was synced" is the commonest Raft bug: a message in MessagesAfterSync speaks for this batch's hard
-/// state and entries and those of all batches before it, also when this batch has none.
-/// </summary>
+/// <summary>One batch of work for the host.</summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Send <see cref="Messages"/> at any time.</item>
+/// <item>Make <see cref="HardState"/> durable, and then <see cref="Entries"/>. An entry replaces all stored entries at
+/// and after its index.</item>
+/// <item>Only after step 2, send <see cref="MessagesAfterSync"/>, and call <see cref="RaftNode.Persisted"/> and
+/// <see cref="RaftNode.HardStatePersisted"/>.</item>
+/// <item>At any time, apply <see cref="Committed"/> in order and call <see cref="RaftNode.Applied"/>.</item>
+/// </list>
+/// Several batches may be in progress, but they must become durable in the order in which they were taken. Each batch
+/// that has entries needs its own call to Persisted, with its last entry. A message in MessagesAfterSync depends on the
+/// hard state and entries of this batch and of all earlier batches, even if this batch has nothing to write. Sending
+/// such a message before the sync is the most common bug in Raft implementations.
+/// </remarks>
 public sealed class Ready
 {
     public HardState? HardState { get; init; }
@@ -19,21 +22,23 @@ public sealed class Ready
     public IReadOnlyList<RaftMessage> Messages { get; init; } = [];
     public IReadOnlyList<RaftMessage> MessagesAfterSync { get; init; } = [];
     /// <summary>
-    /// Entries to apply: committed, and durable on this replica (acknowledged by <see cref="RaftNode.Persisted"/>), so
-    /// a checkpoint never covers an entry that the WAL lacks.
+    /// The entries to apply. They are committed and also durable on this replica, as reported through
+    /// <see cref="RaftNode.Persisted"/>, so a checkpoint never covers an entry that is missing from the WAL.
     /// </summary>
     public IReadOnlyList<Entry> Committed { get; init; } = [];
     public IReadOnlyList<ReadState> ReadStates { get; init; } = [];
     /// <summary>
-    /// Followers that need a RaftSnapshot: the host streams one and then calls <see cref="RaftNode.ReportSnapshot"/>.
+    /// The followers that need a Raft snapshot. The host streams a snapshot to each follower and then calls
+    /// <see cref="RaftNode.ReportSnapshot"/>.
     /// </summary>
     public IReadOnlyList<ReplicaId> SnapshotsToSend { get; init; } = [];
     /// <summary>
-    /// Set when an InstallSnapshot message was accepted: the log now starts behind it; the host drops its stored log
-    /// and switches its state machine.
+    /// The snapshot that replaced the log, if an InstallSnapshot message was accepted. The log now starts after the
+    /// snapshot. The host discards its stored log and switches its state machine to the snapshot.
     /// </summary>
     /// <remarks>
-    /// It comes before this batch's entries; applications of earlier batches that are still under way no longer matter.
+    /// The host must handle the snapshot before this batch's entries. Entries of earlier batches that are still being
+    /// applied are obsolete.
     /// </remarks>
     public SnapshotMetadata? InstalledSnapshot { get; init; }
     public bool IsEmpty =>

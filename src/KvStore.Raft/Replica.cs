@@ -3,8 +3,8 @@ using KvStore.Raft.Roles;
 namespace KvStore.Raft;
 
 /// <summary>
-/// What all roles of one replica share: its durable state, log, configuration, clock and outbox, and the changes of
-/// role.
+/// The state that all roles of a replica share: the durable state, log, configuration, clock and outbox. This class
+/// also performs the transitions between roles.
 /// </summary>
 internal sealed class Replica
 {
@@ -24,12 +24,12 @@ internal sealed class Replica
         foreach (var entry in start.Entries)
             if (entry.Kind == EntryKind.ConfigurationChange) Configurations.Append(entry);
         _handedOut = start.HardState;
-        // A replica that starts from a snapshot may have a log of a term that it never voted in.
+        // If the replica starts from a snapshot, the snapshot's term may be newer than the term in its hard state.
         var isBehindSnapshot = start.HardState.Term < start.SnapshotTerm;
         Term = isBehindSnapshot ? start.SnapshotTerm : start.HardState.Term;
         Vote = isBehindSnapshot ? ReplicaId.None : start.HardState.Vote;
         Invariant.That(Term >= Log.LastTerm, "the term is made durable before the entries of the term");
-        // The start time is part of the seed, so that no two lives of a replica draw the same numbers.
+        // The seed includes the start time, so that a restarted replica does not repeat its random numbers.
         _random = new SplitMix64(options.Seed ^ (ulong)now.Nanoseconds * 0x9E3779B97F4A7C15);
         Voter = new Voter(this);
         Reads = new ForwardedReads(this, _random.Next());
@@ -52,37 +52,41 @@ internal sealed class Replica
     /// <inheritdoc cref="RaftNode.HastensCommits"/>
     public bool HastensCommits { get; set; }
 
-    /// <summary>The time of the newest input. Never goes back.</summary>
+    /// <summary>The time of the latest input, which never decreases.</summary>
     public MonotonicTime Now { get; private set; }
 
     /// <summary>
-    /// For others to compare with theirs (<see cref="PeerClocks"/>). Since the start, so that a replica that goes on
-    /// elsewhere does not seem to have skipped time.
+    /// The clock reading that this replica sends to its peers (see <see cref="PeerClocks"/>). It counts from the
+    /// replica's start, so that a restart on another machine does not look like a forward jump of the clock.
     /// </summary>
     public ulong ClockMicroseconds => (ulong)((Now.Nanoseconds - _started.Nanoseconds) / 1000) + 1;
 
-    /// <summary>Never goes back.</summary>
+    /// <summary>The current term, which never decreases.</summary>
     public Term Term { get; private set; }
 
-    /// <summary>Whom this replica voted for in <see cref="Term"/>. Once given it stays for the term.</summary>
+    /// <summary>
+    /// The candidate that this replica voted for in <see cref="Term"/>. A vote never changes within a term.
+    /// </summary>
     public ReplicaId Vote { get; private set; }
 
     /// <summary>
-    /// The leader of <see cref="Term"/>, none when unknown. Once known it stays for the term, or becomes unknown; it is
-    /// never another replica.
+    /// The leader of <see cref="Term"/>, or <see cref="ReplicaId.None"/> if it is unknown. Within a term, a known
+    /// leader may become unknown, but never changes to another replica.
     /// </summary>
     public ReplicaId Leader { get; private set; }
 
     public MonotonicTime ElectionDue { get; private set; }
 
-    /// <summary>Rounds of heartbeats so far; every round has its own number for as long as the process lives.</summary>
+    /// <summary>
+    /// The number of heartbeat rounds started. It is never reset, so round numbers are unique until a restart.
+    /// </summary>
     public ulong RoundsStarted { get; set; }
 
     public HardState HardState => new(Term, Vote);
 
     public bool IsHardStateUnwritten => HardState != _handedOut;
 
-    /// <summary>The disk has not acknowledged a write for so long that this replica should not lead.</summary>
+    /// <summary>Whether a write has been pending for so long that this replica should not be the leader.</summary>
     public bool IsDiskStalled => Log.OldestWriteSince is { } since && Now >= since + Options.DiskStallMax;
 
     public void Advance(MonotonicTime now)
@@ -101,7 +105,7 @@ internal sealed class Replica
         ElectionDue = Now + _random.Between(Options.ElectionTimeoutMin, Options.ElectionTimeoutMax);
 
     /// <summary>
-    /// Longer than a heartbeat interval by up to another one, so that two who ask do not stay in step.
+    /// Returns a random delay of one to two heartbeat intervals, so that two candidates do not retry in lockstep.
     /// </summary>
     public TimeSpan PauseBeforeAskingAgain() =>
         _random.Between(Options.HeartbeatInterval, Options.HeartbeatInterval * 2);
@@ -109,24 +113,27 @@ internal sealed class Replica
     public void CampaignNotBefore(MonotonicTime time) => ElectionDue = time;
 
     /// <summary>
-    /// A voter of any configuration that may still decide: it can be the only one whose log is complete, also when a
-    /// later change removes it (dissertation §4.2.2). How far the log is committed is known only in part after a start,
-    /// so all configurations from there on count.
+    /// Whether this replica may start an election. A voter may do so even if an uncommitted change removes it, because
+    /// it may be the only replica with a complete log (Raft dissertation §4.2.2). After a restart, the known commit
+    /// index may lag behind the real one, so every configuration from the known commit index onwards counts.
     /// </summary>
     public bool MayCampaign => !IsRemoved && Configurations.HasVoter(Self, Log.Commit);
 
     /// <summary>
-    /// The committed configuration there is without this replica, which was a member of an earlier one; none while it
-    /// has not heard of that.
+    /// A committed index whose configuration excludes this replica, although an earlier configuration contained it. It
+    /// is <see cref="LogIndex.None"/> until the replica learns of such an index.
     /// </summary>
     private LogIndex _removedAt;
 
-    /// <summary>Only a configuration newer than the one that added this replica removes it.</summary>
+    /// <summary>
+    /// Whether the replica has been removed. A removal counts only if it is newer than every configuration that
+    /// contains the replica.
+    /// </summary>
     public bool IsRemoved => _removedAt > LogIndex.None && !(Configurations.NewestWith(Self) >= _removedAt);
 
     /// <summary>
-    /// The committed configuration at <paramref name="committed"/> is without this replica. Whoever knows of no
-    /// membership is about to get one.
+    /// Records that the committed configuration at <paramref name="committed"/> excludes this replica. A replica that
+    /// has never seen itself in a configuration ignores this, because it is still being added to the group.
     /// </summary>
     public void LearnRemoval(LogIndex committed)
     {
@@ -177,13 +184,13 @@ internal sealed class Replica
     /// <summary>See <see cref="RaftNode.TakeOver"/>.</summary>
     public bool TakeOver(Configuration survivors, ReadOnlyMemory<byte> first)
     {
-        // A learner never campaigns, so it still names its last leader after the election timeout.
+        // A learner never starts an election, so it still remembers its last leader after the election timeout.
         var hearsLeader = Leader != ReplicaId.None && (MayCampaign || Now < Voter.NotBefore);
-        // A replica that has never heard of its own membership can take over only alone.
+        // A replica that has never seen itself in a configuration can take over only as the sole member.
         var areMembers = survivors.Voters.All(Configuration.Contains)
             || (Configurations.NewestWith(Self) is null && survivors.Members().All(member => member == Self));
         if (hearsLeader || IsRemoved || !survivors.IsVoter(Self) || !areMembers) return false;
-        // Above every term that the lost voters may have reached: a message of theirs that is still on its way is old.
+        // Skip past every term that the lost voters may have reached, so that their delayed messages are stale.
         BecomeFollower(new Term(Term.Value + TakeOverTerms), ReplicaId.None);
         if (!first.IsEmpty) Append(new Entry(Term, Log.Last.Next, EntryKind.Normal, first));
         Append(new Entry(Term, Log.Last.Next, EntryKind.ConfigurationChange, survivors.Encode()));
@@ -198,7 +205,9 @@ internal sealed class Replica
         ResetElectionTimer();
     }
 
-    /// <summary>A message came from the leader of this term.</summary>
+    /// <summary>
+    /// Records a message from the current leader, which restarts the election timer and the no-vote period.
+    /// </summary>
     public void HeardLeader(ReplicaId leader)
     {
         Invariant.That(Leader == ReplicaId.None || Leader == leader, "one leader per term");

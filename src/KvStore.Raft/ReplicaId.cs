@@ -1,7 +1,8 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// One group's copy on one node; never reused, stands in every message and configuration. 0 is no replica.
+/// Identifies a replica, which is one group's copy on one node, in messages and configurations. Ids are never reused.
+/// The value 0 means "no replica".
 /// </summary>
 public readonly record struct ReplicaId(ulong Value) : IComparable<ReplicaId>
 {

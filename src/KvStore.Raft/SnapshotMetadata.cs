@@ -1,7 +1,6 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// What the core knows of a RaftSnapshot or EngineCheckpoint: the last entry that it covers and the configuration
-/// there.
+/// Describes a Raft snapshot or checkpoint: the last entry that it covers, and the configuration at that entry.
 /// </summary>
 public sealed record SnapshotMetadata(LogIndex Index, Term Term, Configuration Configuration);

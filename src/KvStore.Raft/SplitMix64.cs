@@ -1,7 +1,8 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// A replica's own random source (Steele, Lea, Flood 2014): eight bytes of state, so that a seed names a whole run.
+/// A replica's pseudorandom number generator (Steele, Lea and Flood, 2014). Its state is eight bytes, so the seed
+/// determines the whole sequence.
 /// </summary>
 internal sealed class SplitMix64(ulong seed)
 {
@@ -16,7 +17,7 @@ internal sealed class SplitMix64(ulong seed)
         return z ^ (z >> 31);
     }
 
-    /// <summary>Evenly from [min, max); min when the interval is empty.</summary>
+    /// <summary>Returns a uniformly distributed value in [min, max), or min if the interval is empty.</summary>
     public TimeSpan Between(TimeSpan min, TimeSpan max)
     {
         var span = max.Ticks - min.Ticks;

@@ -1,6 +1,6 @@
 namespace KvStore.Raft;
 
-/// <summary>A Raft term (dissertation §3.3). 0 before the first election.</summary>
+/// <summary>A Raft term (Raft dissertation §3.3). The term is 0 before the first election.</summary>
 public readonly record struct Term(ulong Value) : IComparable<Term>
 {
     public static readonly Term None = new(0);

@@ -1,14 +1,18 @@
 namespace KvStore.Raft;
 
-/// <summary>The term of every entry of a log, kept as runs, so that back-tracking never reads the disk.</summary>
+/// <summary>
+/// The terms of all log entries, run-length encoded in memory so that backtracking never reads the disk.
+/// </summary>
 internal sealed class TermRuns(LogIndex start, Term term)
 {
-    /// <summary>Ascending by start and by term; the first run starts at the entry before the log's first.</summary>
+    /// <summary>
+    /// The runs in ascending order of index and term. The first run starts at the index before the log's first entry.
+    /// </summary>
     private readonly List<(LogIndex Start, Term Term)> _runs = [(start, term)];
 
     public Term Last => _runs[^1].Term;
 
-    /// <summary>The term at an index that the log holds.</summary>
+    /// <summary>Returns the term at an index, which must be within the log.</summary>
     public Term At(LogIndex index)
     {
         var i = RunOf(index);
@@ -40,8 +44,8 @@ internal sealed class TermRuns(LogIndex start, Term term)
     }
 
     /// <summary>
-    /// The greatest index at or below <paramref name="from"/> whose term is at most <paramref name="term"/>; the start
-    /// of the log when there is none.
+    /// Returns the highest index at or below <paramref name="from"/> whose term is at most <paramref name="term"/>, or
+    /// the start of the log if there is none.
     /// </summary>
     public LogIndex LastAtMost(LogIndex from, Term term)
     {

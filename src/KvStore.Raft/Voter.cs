@@ -1,14 +1,14 @@
 namespace KvStore.Raft;
 
 /// <summary>
-/// How a replica answers candidates, whatever its own role (paper §5.2, §5.4.1; dissertation §4.2.3 and §9.6).
+/// Answers vote and pre-vote requests in every role (Raft paper §5.2 and §5.4.1, dissertation §4.2.3 and §9.6).
 /// </summary>
 internal sealed class Voter(Replica replica)
 {
     /// <summary>
-    /// No vote or pre-vote before this time, except in an election that the leader itself asked for: the minimum
-    /// election timeout after the last message of a leader and after the replica's own start (it may have promised and
-    /// forgotten). The leader lease stands on this.
+    /// The time before which this replica grants no vote or pre-vote, except in a leadership transfer. The leader lease
+    /// relies on this promise. It lasts for the minimum election timeout after the last message from a leader. It also
+    /// applies after the replica starts, because the replica may have made a promise before a restart.
     /// </summary>
     public MonotonicTime NotBefore { get; private set; } = replica.Now + replica.Options.ElectionTimeoutMin;
 
@@ -19,7 +19,10 @@ internal sealed class Voter(Replica replica)
         if (time > NotBefore) NotBefore = time;
     }
 
-    /// <summary>Leader stickiness: the candidate is refused without a look at its term.</summary>
+    /// <summary>
+    /// Whether the request is rejected regardless of its term, because a leader was active recently (leader
+    /// stickiness).
+    /// </summary>
     public bool Refuses(RaftMessage request) =>
         !request.Transfer && (replica.Now < NotBefore || replica.Now < replica.Role.PromisedUntil);
 
@@ -28,8 +31,8 @@ internal sealed class Voter(Replica replica)
         var grants = !Refuses(request) && replica.Log.IsUpToDate(request.Index, request.LogTerm)
             && (request.Term > replica.Term || (request.Term == replica.Term && IsFree(request.From)))
             && !replica.Role.ClaimsBefore(request);
-        // A grant names the term that the candidate asks for; a refusal names ours, so that a candidate behind learns
-        // of it.
+        // A grant carries the term that the candidate requested. A rejection carries our term, so that a candidate with
+        // a stale term learns the current one.
         replica.Outbox.Send(new RaftMessage
         {
             Kind = MessageKind.RequestPreVoteResponse,

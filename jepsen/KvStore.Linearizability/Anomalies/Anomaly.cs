@@ -3,13 +3,13 @@ using System.Text;
 
 namespace KvStore.Linearizability.Anomalies;
 
-/// <summary>One anomaly with the operations that show it.</summary>
-/// <param name="Kind">Its name.</param>
-/// <param name="Operations">Those that take part; of a circle, in order.</param>
-/// <param name="Reasons">Why each operation comes before the next one, or what is wrong with it.</param>
+/// <summary>An isolation anomaly and the operations that demonstrate it.</summary>
+/// <param name="Kind">The class of the anomaly.</param>
+/// <param name="Operations">The operations involved. A cycle lists them in order.</param>
+/// <param name="Reasons">For each operation, why it precedes the next operation or why it is invalid.</param>
 public sealed record Anomaly(AnomalyKind Kind, IReadOnlyList<Operation> Operations, IReadOnlyList<string> Reasons)
 {
-    /// <summary>Several lines.</summary>
+    /// <summary>Returns the anomaly's name, followed by one line per operation.</summary>
     public override string ToString()
     {
         var text = new StringBuilder().Append(Name(Kind));

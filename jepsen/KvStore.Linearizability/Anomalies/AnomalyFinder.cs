@@ -1,18 +1,19 @@
 namespace KvStore.Linearizability.Anomalies;
 
 /// <summary>
-/// Names what is wrong between transactions, by cycles of their dependencies, as Elle does (Kingsbury and Alvaro,
-/// "Elle: Inferring Isolation Anomalies from Experimental Observations", 2020). It needs values that are written once,
-/// or texts that grow behind commas. What it names is there; that it names nothing proves nothing: the verdict is the
-/// checker's.
+/// Classifies isolation anomalies by finding cycles in the dependencies between transactions, as Elle does (Kingsbury
+/// and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental Observations", 2020). Each value must be written
+/// only once, or be a growing comma-separated list. Every reported anomaly is real, but an empty result proves nothing.
+/// <see cref="LinearizabilityChecker"/> decides the verdict.
 /// </summary>
 public static class AnomalyFinder
 {
-    /// <summary>More operations are not looked at: the search takes time quadratic in their number.</summary>
+    /// <summary>The size limit for the analysis, whose running time is quadratic in the number of operations.</summary>
     public const int OperationsMax = 4000;
 
     /// <summary>
-    /// One anomaly of each kind that there is, the worst first. Empty also when there are too many operations.
+    /// Returns one example of each kind of anomaly found, the most severe first. The result is empty if there are more
+    /// than <see cref="OperationsMax"/> operations.
     /// </summary>
     public static IReadOnlyList<Anomaly> Find(IReadOnlyList<Operation> operations)
     {
@@ -73,8 +74,8 @@ public static class AnomalyFinder
     }
 
     /// <summary>
-    /// Circles with one missed write are read skew, those with more are write skew or phantoms; those of a lost update
-    /// have been named.
+    /// Finds cycles with read-write dependencies. A cycle with one such dependency is read skew, and a cycle with
+    /// several is write skew or a phantom. Cycles that were already reported as a lost update are skipped.
     /// </summary>
     private static IEnumerable<Anomaly?> Skews(DependencyGraph graph, Anomaly? lost)
     {

@@ -3,11 +3,11 @@ namespace KvStore.Linearizability.Anomalies;
 /// <summary>Why one operation comes before another.</summary>
 internal enum Dependency
 {
-    /// <summary>It wrote what the other one replaced.</summary>
+    /// <summary>The second operation replaced a value that the first wrote.</summary>
     WriteWrite,
-    /// <summary>It wrote what the other one read.</summary>
+    /// <summary>The second operation read a value that the first wrote.</summary>
     WriteRead,
-    /// <summary>It read what the other one replaced.</summary>
+    /// <summary>The second operation replaced a value that the first read.</summary>
     ReadWrite,
 }
 
@@ -24,7 +24,7 @@ internal readonly record struct Edge(Footprint From, Footprint To, Dependency Ki
     private static string Name(string key) => Value.Of(key).ToString();
 }
 
-/// <summary>The direct serialization graph of what took effect.</summary>
+/// <summary>The direct serialization graph of the committed operations.</summary>
 internal sealed class DependencyGraph
 {
     private readonly Dictionary<Footprint, List<Edge>> _edges = [];
@@ -71,8 +71,8 @@ internal sealed class DependencyGraph
     }
 
     /// <summary>
-    /// The shortest way back from where an edge leads to where it comes from, by edges of some kinds, with the edge
-    /// itself in front; null when there is none.
+    /// Returns the shortest cycle that starts with the given edge and otherwise uses only the allowed kinds of edges,
+    /// or null if there is none.
     /// </summary>
     public List<Edge>? Circle(Edge edge, Func<Dependency, bool> uses)
     {

@@ -1,14 +1,14 @@
 namespace KvStore.Linearizability.Anomalies;
 
-/// <summary>What one operation read from others and left behind.</summary>
+/// <summary>The read set and write set of one operation.</summary>
 internal sealed class Footprint(Operation operation)
 {
     public Operation Operation { get; } = operation;
     /// <summary>The first read of each key that the operation had not written itself.</summary>
     public Dictionary<string, Value> Reads { get; } = [];
-    /// <summary>The last write of each key; absent: deleted.</summary>
+    /// <summary>The last value written to each key. An absent value means that the key was deleted.</summary>
     public Dictionary<string, Value> Writes { get; } = [];
-    /// <summary>Writes that the operation replaced itself.</summary>
+    /// <summary>The intermediate writes, which the operation itself later overwrote.</summary>
     public List<(string Key, Value Value)> Replaced { get; } = [];
 
     public static Footprint Of(Operation operation)
@@ -39,7 +39,9 @@ internal sealed class Footprint(Operation operation)
         return footprint;
     }
 
-    /// <summary>What a transaction that did not answer would have left behind, had it taken this branch.</summary>
+    /// <summary>
+    /// Returns the read and write sets that a transaction without a result would have had in the given branch.
+    /// </summary>
     public static Footprint Of(Operation operation, TransactionBranch branch)
     {
         var footprint = new Footprint(operation);

@@ -1,10 +1,12 @@
 namespace KvStore.Linearizability.Anomalies;
 
-/// <summary>
-/// What is known of the order in which the values of one key followed each other: absence first; what was read before
-/// what the reader put in its place; a text before one that continues it behind a comma; and what was there before
-/// something else was called for, since each key by itself is linearizable (what contradicts that is left out).
-/// </summary>
+/// <summary>The known order of the values of one key.</summary>
+/// <remarks>
+/// The order is derived from four rules. The absent value comes first. A value that an operation read precedes the
+/// value that the operation wrote in its place. A comma-separated list precedes the list that extends it. Because each
+/// key is linearizable on its own, value A precedes value B if an operation on A returned before an operation on B was
+/// called, unless the reverse is also true.
+/// </remarks>
 internal sealed class VersionOrder
 {
     private sealed class Times
@@ -16,7 +18,10 @@ internal sealed class VersionOrder
     private readonly Dictionary<Value, Times> _times = [];
     private readonly HashSet<(Value Before, Value After)> _pairs = [];
 
-    /// <summary>Values that one footprint read and replaced are given by <see cref="Replaced"/>.</summary>
+    /// <summary>
+    /// Records the call and return times of an operation that read or wrote the value. A read followed by a write is
+    /// also recorded through <see cref="Replaced"/>.
+    /// </summary>
     public void Touched(Value value, Operation by)
     {
         if (!_times.TryGetValue(value, out var times)) _times[value] = times = new Times();

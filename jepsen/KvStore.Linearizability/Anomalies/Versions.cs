@@ -1,8 +1,8 @@
 namespace KvStore.Linearizability.Anomalies;
 
 /// <summary>
-/// Who wrote what. A key can be traced when each of its values was written once, it was never deleted and never
-/// appended to: then a value names its writer. Other keys are left out.
+/// Maps values to the operations that wrote them. A key is traceable if each of its values was written only once and
+/// the key was never deleted or appended to. A value then identifies its writer. Other keys are ignored.
 /// </summary>
 internal sealed class Versions
 {
@@ -17,7 +17,7 @@ internal sealed class Versions
     {
     }
 
-    /// <summary>Operations that took effect, as far as anybody can tell, with what can be traced of them.</summary>
+    /// <summary>The read and write sets of the operations that completed or whose writes were observed.</summary>
     public List<Footprint> Committed { get; } = [];
 
     public static Versions Of(IEnumerable<Operation> operations)

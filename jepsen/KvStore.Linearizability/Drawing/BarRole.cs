@@ -1,20 +1,22 @@
 namespace KvStore.Linearizability.Drawing;
 
-/// <summary>What a bar has to do with the verdict; the names in lower case are the page's style classes.</summary>
+/// <summary>
+/// How an operation in the timeline relates to the verdict. The lowercase names are the page's CSS classes.
+/// </summary>
 internal enum BarRole
 {
-    /// <summary>It is drawn for orientation.</summary>
+    /// <summary>The operation is shown only for context.</summary>
     Other,
 
-    /// <summary>It has a place in the order that was found.</summary>
+    /// <summary>The operation is part of the valid order that was found.</summary>
     Placed,
 
-    /// <summary>It ran at the same time as the operation that cannot be placed, or its outcome is unknown.</summary>
+    /// <summary>The operation was concurrent with the offending operation, or its outcome is unknown.</summary>
     Neighbour,
 
-    /// <summary>It wrote a value that the operation that cannot be placed saw.</summary>
+    /// <summary>The operation wrote a value that the offending operation observed.</summary>
     Source,
 
-    /// <summary>It cannot be placed.</summary>
+    /// <summary>The operation cannot be linearized.</summary>
     Offending,
 }

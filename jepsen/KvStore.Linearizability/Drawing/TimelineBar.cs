@@ -2,13 +2,16 @@ namespace KvStore.Linearizability.Drawing;
 
 /// <summary>An operation to be drawn.</summary>
 /// <param name="Operation">The operation.</param>
-/// <param name="Role">What it has to do with the verdict.</param>
-/// <param name="Place">Its place in the order that was found, from 1, or 0.</param>
-/// <param name="StateAfter">What the keys held after it in that order, or null.</param>
+/// <param name="Role">How the operation relates to the verdict.</param>
+/// <param name="Place">The operation's 1-based position in the valid order that was found, or 0.</param>
+/// <param name="StateAfter">The values of the keys after the operation in that order, or null.</param>
 internal sealed record TimelineBar(Operation Operation, BarRole Role, int Place = 0, string? StateAfter = null)
 {
     public string Label => Place > 0 ? $"{Place} · {Operation.Describe()}" : Operation.Describe();
 
-    /// <summary>Where the bar ends; null: at the end of the page, since it may take effect at any time.</summary>
+    /// <summary>
+    /// The time at which the bar ends. It is null if the outcome is unknown: the operation may take effect at any later
+    /// time, so the bar extends to the edge of the page.
+    /// </summary>
     public long? End => Operation.Outcome is Outcome.Unknown ? null : Operation.Return ?? Operation.Call;
 }

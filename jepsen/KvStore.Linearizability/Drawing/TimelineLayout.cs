@@ -1,15 +1,17 @@
 namespace KvStore.Linearizability.Drawing;
 
-/// <summary>A bar's place on the page, in pixels; rows count from 0.</summary>
+/// <summary>A bar's position on the page. Rows are numbered from 0, and the other values are in pixels.</summary>
 internal readonly record struct PlacedBar(TimelineBar Bar, int Row, int Left, int Width);
 
-/// <summary>A client's rows: more than one where its operations of unknown outcome go on.</summary>
+/// <summary>
+/// The rows of one client. A client needs several rows if its operations of unknown outcome overlap later ones.
+/// </summary>
 internal readonly record struct ClientRows(int Client, int FirstRow, int Rows);
 
 /// <summary>
-/// Places for bars. The horizontal axis keeps the order of all calls and returns (at equal times calls come first,
-/// since intervals are closed) but not their distances, so that bars overlap exactly where the operations do, and every
-/// label has room.
+/// Computes the positions of the bars. The horizontal axis preserves the order of all calls and returns, but is not to
+/// scale. Bars therefore overlap exactly when their operations do, and every label has room. At equal times, calls come
+/// before returns, because intervals are closed.
 /// </summary>
 internal sealed class TimelineLayout
 {
@@ -40,7 +42,7 @@ internal sealed class TimelineLayout
 
     public IReadOnlyList<ClientRows> Clients => _clients;
 
-    /// <summary>Times to write on the axis.</summary>
+    /// <summary>The times that label the axis, with their horizontal positions.</summary>
     public IReadOnlyList<(long Time, int Left)> Ticks => _ticks;
 
     public int Width { get; }

@@ -4,8 +4,8 @@ using System.Net;
 namespace KvStore.Linearizability.Drawing;
 
 /// <summary>
-/// The page itself. It is also well-formed XML, loads nothing and runs nothing. Everything that comes from the history
-/// goes through <see cref="Text"/>.
+/// Writes the timeline as an HTML page that is also well-formed XML. The page has no scripts or external resources. All
+/// text from the history is escaped by <see cref="Text"/>.
 /// </summary>
 internal sealed class TimelinePage(CheckResult result, TimelineSelection selection, TimelineLayout layout)
 {
@@ -119,7 +119,7 @@ internal sealed class TimelinePage(CheckResult result, TimelineSelection selecti
         return bar.Place > 0 ? $"{title}\nplace {bar.Place} in the order found; after it: {bar.StateAfter}" : title;
     }
 
-    /// <summary>Milliseconds since the first call that is drawn.</summary>
+    /// <summary>Formats a time as milliseconds since the first call in the timeline.</summary>
     private string Since(long nanoseconds) =>
         string.Create(CultureInfo.InvariantCulture, $"+{((double)nanoseconds - layout.Ticks[0].Time) / 1e6:F3} ms");
 }

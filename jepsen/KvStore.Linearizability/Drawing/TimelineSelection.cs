@@ -1,6 +1,6 @@
 namespace KvStore.Linearizability.Drawing;
 
-/// <summary>The operations of a result that are worth drawing, in order of call, and how many were left out.</summary>
+/// <summary>The operations selected for the timeline, in call order, and the number of omitted operations.</summary>
 internal sealed record TimelineSelection(IReadOnlyList<TimelineBar> Bars, int LeftOut, string Subject)
 {
     private const int WithoutViolationMax = 500;
@@ -46,7 +46,7 @@ internal sealed record TimelineSelection(IReadOnlyList<TimelineBar> Bars, int Le
                 ? new TimelineBar(o, roles[o], p.Place, p.StateAfter) : new TimelineBar(o, roles[o])).ToList();
         return new TimelineSelection(bars, operations.Count - bars.Count, ResultText.Names(violation.Keys));
 
-        // The nearest first, so that of the far ones the nearest are kept.
+        // Operations are considered nearest first, so the limits on distant operations keep the closest ones.
         void Consider(Operation operation, bool isNear)
         {
             if (isNear
@@ -81,7 +81,7 @@ internal sealed record TimelineSelection(IReadOnlyList<TimelineBar> Bars, int Le
         return roles;
     }
 
-    /// <summary>Values that the operation is known to have found, with their keys.</summary>
+    /// <summary>Returns the keys and values that the operation is known to have observed.</summary>
     private static IEnumerable<(string Key, Value Value)> Seen(Operation operation)
     {
         switch (operation.Kind)
@@ -103,7 +103,8 @@ internal sealed record TimelineSelection(IReadOnlyList<TimelineBar> Bars, int Le
     }
 
     /// <summary>
-    /// What the operation may have written. Appends are left out: what they make depends on what was there.
+    /// Returns the keys and values that the operation may have written. Appends are omitted, because their result
+    /// depends on the previous value.
     /// </summary>
     private static IEnumerable<(string Key, Value Value)> Written(Operation operation) =>
         operation.Outcome is Outcome.Failed ? [] : operation.Kind switch

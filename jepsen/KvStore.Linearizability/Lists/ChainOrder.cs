@@ -1,6 +1,6 @@
 namespace KvStore.Linearizability.Lists;
 
-/// <summary>Adds the dependencies between versions whose order no list shows.</summary>
+/// <summary>Adds the dependencies between versions whose order cannot be derived from any observed list.</summary>
 /// <remarks>
 /// A chain is a sequence of versions of which each directly replaced the one before. An unconditional put starts a new
 /// chain, and so does an append that was never read. Chains of one key cannot interleave. The chain that starts with
@@ -68,7 +68,8 @@ internal sealed class ChainOrder(OperationGraph graph, IReadOnlyList<Operation> 
             var last = order.LastBefore(chain.LastCall);
             Precede(order.Junction(Math.Min(last, i - 1)), chain);
 
-            // The path cannot be used beyond the chain's own position, where it would lead from the chain to itself.
+            // The path of time junctions cannot be used past this chain's own position, because it would connect the
+            // chain to itself. Add direct edges for the later chains instead.
             for (var j = i + 1; j <= last; j++)
             {
                 Precede(chains[j].End, chain);
@@ -81,7 +82,9 @@ internal sealed class ChainOrder(OperationGraph graph, IReadOnlyList<Operation> 
     private void Precede(int junction, Chain chain) =>
         graph.Add(junction, chain.First.Writer, EdgeKinds.None, chain.First);
 
-    /// <summary>The junction <see cref="End"/> follows all operations on the chain's last version.</summary>
+    /// <summary>
+    /// A chain of versions. The junction node <see cref="End"/> follows all operations on its last version.
+    /// </summary>
     private sealed record Chain(ListVersion First, int End, EdgeKinds Basis)
     {
         public long FirstReturn { get; set; } = long.MaxValue;

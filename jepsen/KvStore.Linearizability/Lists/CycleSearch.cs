@@ -10,7 +10,10 @@ internal sealed class CycleSearch(OperationGraph graph, IReadOnlyList<Operation>
     private const long StepsPerClassMax = 5_000_000;
     private const EdgeKinds Flow = EdgeKinds.WriteWrite | EdgeKinds.WriteRead;
 
-    /// <summary>The kinds of a cycle's first edge and of its other edges, for each class in order of search.</summary>
+    /// <summary>
+    /// For each anomaly class, in search order, the edge kinds allowed for a cycle's first edge and for its other
+    /// edges.
+    /// </summary>
     private static readonly (EdgeKinds First, EdgeKinds Others)[] Classes =
     [
         (EdgeKinds.WriteWrite, EdgeKinds.WriteWrite),
@@ -78,7 +81,9 @@ internal sealed class CycleSearch(OperationGraph graph, IReadOnlyList<Operation>
         }
     }
 
-    /// <summary>The call time of each operation, and for a junction the earliest among those that follow it.</summary>
+    /// <summary>
+    /// Returns a time for each node: an operation's call time, or the earliest call time among a junction's successors.
+    /// </summary>
     private long[] EarliestCalls()
     {
         var calls = new long[graph.NodeCount];
@@ -93,7 +98,9 @@ internal sealed class CycleSearch(OperationGraph graph, IReadOnlyList<Operation>
         return calls;
     }
 
-    /// <summary>Searches breadth-first for the way back to an edge's source. Junctions add no length.</summary>
+    /// <summary>
+    /// Searches breadth-first for a path back to an edge's source. Junctions do not count towards its length.
+    /// </summary>
     private List<CycleEdge>? Close(int start, int firstEdge, EdgeKinds allowed, int[] components)
     {
         var arrivals = new Dictionary<int, (int From, int Edge)>();

@@ -1,6 +1,6 @@
 namespace KvStore.Linearizability.Lists;
 
-/// <summary>Keeps the first anomaly of each name.</summary>
+/// <summary>Collects anomalies, keeping only the first example of each kind.</summary>
 internal sealed class Findings(IReadOnlyList<Operation> operations)
 {
     private readonly SortedDictionary<(ListAnomalyKind, bool), ListAnomaly> _first = [];
@@ -9,7 +9,9 @@ internal sealed class Findings(IReadOnlyList<Operation> operations)
 
     public void Add(ListAnomaly anomaly) => _first.TryAdd((anomaly.Kind, anomaly.UsesRealTime), anomaly);
 
-    /// <summary>Adds an anomaly that is not a cycle. The reason calls the involved operations T1 and T2.</summary>
+    /// <summary>
+    /// Adds an anomaly that is not a cycle. The reason refers to the involved operations as T1 and T2.
+    /// </summary>
     public void Add(ListAnomalyKind kind, string reason, params int[] involved) =>
         Add(new ListAnomaly(kind, [.. involved.Select(index => operations[index])], [reason]));
 }

@@ -11,10 +11,10 @@ internal sealed class ListKey
 
     public string Name { get; }
 
-    /// <summary>The empty list, with which the key starts.</summary>
+    /// <summary>The key's initial version, which is the empty list.</summary>
     public ListVersion Initial { get; }
 
-    /// <summary>The written versions by their last element.</summary>
+    /// <summary>The written versions, indexed by their last element.</summary>
     public Dictionary<string, ListVersion> Versions { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Whether an anomaly has shown that the versions have no single order.</summary>

@@ -1,6 +1,6 @@
 namespace KvStore.Linearizability.Lists;
 
-/// <summary>One access to a key. A get has the value that was read, and a write has its argument.</summary>
+/// <summary>One access to a key. Its text is the value that a get returned, or the argument of a write.</summary>
 internal readonly record struct ListStep(OperationKind Kind, string Key, string Text)
 {
     public const char Separator = ',';
@@ -14,12 +14,16 @@ internal readonly record struct ListStep(OperationKind Kind, string Key, string 
         }
     }
 
-    /// <summary>The branch that a completed operation took. A compare-and-swap that failed took the second.</summary>
+    /// <summary>
+    /// Returns the branch that a completed operation took. A compare-and-swap mismatch counts as Else.
+    /// </summary>
     public static TransactionBranch BranchTaken(Operation operation) =>
         operation.TransactionResult?.Taken
             ?? (operation.Answer == Answer.Mismatched ? TransactionBranch.Else : TransactionBranch.Then);
 
-    /// <summary>Fills the list with what the operation is known to have done if it took the branch.</summary>
+    /// <summary>
+    /// Fills the list with the operation's known reads and writes, assuming that it took the given branch.
+    /// </summary>
     public static void Collect(Operation operation, TransactionBranch branch, List<ListStep> steps)
     {
         steps.Clear();

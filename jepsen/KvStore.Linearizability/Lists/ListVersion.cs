@@ -18,7 +18,9 @@ internal sealed class ListVersion(int id, ListKey key, string element)
     /// <summary>The branch of the writer that contains the write.</summary>
     public TransactionBranch Branch { get; set; }
 
-    /// <summary>Whether the write named only the element, so that only reads reveal what precedes it.</summary>
+    /// <summary>
+    /// Whether the write specified only the new element, so that only reads can reveal the preceding elements.
+    /// </summary>
     public bool IsBlindAppend { get; set; }
 
     /// <summary>Whether the writer wrote the key again in the same transaction.</summary>
@@ -30,13 +32,15 @@ internal sealed class ListVersion(int id, ListKey key, string element)
     /// <summary>The version that replaced this one, if known.</summary>
     public ListVersion? Next { get; set; }
 
-    /// <summary>The first operation that showed a list containing the element.</summary>
+    /// <summary>The first operation that read or wrote a list containing the element.</summary>
     public int Witness { get; set; } = NoOperation;
 
     /// <summary>The element before this one in the list of <see cref="Witness"/>, or null if it came first.</summary>
     public ListVersion? Prefix { get; set; }
 
-    /// <summary>A list ending in this element that has been verified, so that equal lists need no parsing.</summary>
+    /// <summary>
+    /// An already verified list that ends with this element. Identical lists need not be parsed again.
+    /// </summary>
     public string? VerifiedText { get; set; }
 
     public override string ToString() => Writer == NoOperation ? "the empty list" : $"element {element}";

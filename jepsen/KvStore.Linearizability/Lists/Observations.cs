@@ -1,12 +1,13 @@
 namespace KvStore.Linearizability.Lists;
 
 /// <summary>
-/// Derives from the lists in a history which operations committed, which versions they read, and which version replaced
-/// which. It reports the anomalies that need no graph.
+/// Uses the lists in a history to derive which operations committed, which versions they read, and the order of the
+/// versions. It also reports the anomalies that can be found without a dependency graph.
 /// </summary>
 /// <remarks>
-/// An operation of unknown outcome has committed if a committed operation shows one of its elements. Its conditions and
-/// its other writes then count too. Otherwise it is left out, which is one of the outcomes that its client allows for.
+/// An operation of unknown outcome counts as committed if a committed operation observed one of its elements. Its
+/// conditions and its other writes then count too. Otherwise it is treated as never having happened, which is a valid
+/// outcome for such an operation.
 /// </remarks>
 internal sealed class Observations(IReadOnlyList<Operation> operations, VersionTable versions, Findings findings)
 {
@@ -90,7 +91,9 @@ internal sealed class Observations(IReadOnlyList<Operation> operations, VersionT
         _current[key] = version;
     }
 
-    /// <summary>Records the order of a list's elements and returns its version, or null if it has none.</summary>
+    /// <summary>
+    /// Records the order of a list's elements. Returns the list's version, or null if the list is invalid.
+    /// </summary>
     private ListVersion? Trace(int index, ListKey key, ListStep step)
     {
         if (step.LastElement.IsEmpty) return key.Initial;

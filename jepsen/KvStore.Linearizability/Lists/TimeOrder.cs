@@ -1,6 +1,6 @@
 namespace KvStore.Linearizability.Lists;
 
-/// <summary>A path of junctions, one for each of some instants, that leads from earlier to later instants.</summary>
+/// <summary>A path of junction nodes, one per given instant, that leads from earlier to later instants.</summary>
 internal sealed class TimeOrder
 {
     private readonly long[] _instants;
@@ -18,7 +18,9 @@ internal sealed class TimeOrder
         }
     }
 
-    /// <summary>The junction of the instant at a position, or no node for position -1.</summary>
+    /// <summary>
+    /// Returns the junction of the instant at a position, or <see cref="OperationGraph.None"/> for -1.
+    /// </summary>
     public int Junction(int position) => position < 0 ? OperationGraph.None : _firstJunction + position;
 
     /// <summary>The position of the last instant that is strictly before the given one, or -1.</summary>

@@ -3,16 +3,16 @@ using System.Diagnostics;
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// The limits of one check over all its searches, those that explain a violation included, and what of them is used up.
+/// Tracks the step and time limits of a check across all its searches, including those that explain a violation.
 /// </summary>
 internal sealed class CheckLimits(CheckOptions options, CancellationToken cancellation)
 {
     private readonly long _started = Stopwatch.GetTimestamp();
 
-    /// <summary>Transitions tried.</summary>
+    /// <summary>The number of state transitions tried so far.</summary>
     public long Steps { get; private set; }
 
-    /// <summary>The limit that is reached, or null. To be asked before every slice.</summary>
+    /// <summary>Returns the limit that has been reached, or null. Call it before each slice of search steps.</summary>
     /// <exception cref="OperationCanceledException">The check was cancelled.</exception>
     public UnresolvedReason? Reached()
     {
@@ -21,7 +21,7 @@ internal sealed class CheckLimits(CheckOptions options, CancellationToken cancel
         return options.TimeMax is { } time && Stopwatch.GetElapsedTime(_started) >= time ? UnresolvedReason.Time : null;
     }
 
-    /// <summary>A slice of this length, or what is left.</summary>
+    /// <summary>Returns the requested number of steps, capped at the number that the step limit still allows.</summary>
     public long Slice(long steps) => Math.Min(steps, options.StepsMax - Steps);
 
     public void Spend(long steps) => Steps += steps;

@@ -1,8 +1,9 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// One check: ever longer slices for all components that are not decided, in turn, so that no component waits for a
-/// harder one. When memory runs out, the component that holds most is given up and the others go on.
+/// Runs one check. The undecided components are searched round-robin in increasingly long slices of steps, so that no
+/// component waits for a harder one. When memory runs out, the check abandons the component that uses the most memory
+/// and continues with the others.
 /// </summary>
 internal sealed class CheckRun
 {
@@ -97,7 +98,7 @@ internal sealed class CheckRun
         var isLarge = component.MemoryHeld > CollectedAtBytes;
         component.GiveUp();
         _unresolved.Add(new Unresolved(component.Keys, reason));
-        // What the others take now must not come on top of what this one leaves behind.
+        // Reclaim the abandoned component's memory before the other components allocate more.
         if (isLarge) GC.Collect();
     }
 }

@@ -1,7 +1,8 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// An operation as the search sees it: values are numbers in the component's <see cref="ValueTable"/>, keys are slots.
+/// The compact form of an operation that the search uses. Values are ids in the component's <see cref="ValueTable"/>,
+/// and keys are slot numbers.
 /// </summary>
 internal readonly record struct CompiledOperation(CompiledKind Kind, int Slot, int A, int B)
 {
@@ -23,16 +24,19 @@ internal readonly record struct CompiledOperation(CompiledKind Kind, int Slot, i
         _ => CompiledKind.Put,
     };
 
-    /// <summary>Wherever it is legal, it leaves the state as it is.</summary>
+    /// <summary>Whether the operation leaves the state unchanged whenever it is legal.</summary>
     public bool IsReadOnly =>
         Kind is CompiledKind.Get or CompiledKind.Mismatched or CompiledKind.Missing
             || (Kind is CompiledKind.Swapped && A == B);
 
-    /// <summary>It is legal in every state and the state after it does not depend on the state before.</summary>
+    /// <summary>
+    /// Whether the operation is legal in every state and its result does not depend on the previous state.
+    /// </summary>
     public bool IsBlindWrite => Kind is CompiledKind.Put;
 
     /// <summary>
-    /// The transition of one key from <paramref name="state"/>, or false where the recorded answer is impossible.
+    /// Applies the operation to one key's <paramref name="state"/>. Returns false if the recorded result is impossible
+    /// in that state.
     /// </summary>
     public bool TryStep(ValueTable values, int state, out int next)
     {

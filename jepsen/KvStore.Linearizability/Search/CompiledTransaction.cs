@@ -1,8 +1,8 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// A transaction as the search sees it. Conditions are gets; steps carry their recorded results when the transaction
-/// completed.
+/// The compact form of a transaction that the search uses. Conditions are represented as gets. If the transaction
+/// completed, its steps include their recorded results.
 /// </summary>
 internal sealed class CompiledTransaction
 {
@@ -10,7 +10,7 @@ internal sealed class CompiledTransaction
     private readonly CompiledOperation[] _then;
     private readonly CompiledOperation[] _else;
 
-    /// <summary>The branch that it is known to have taken; null when its outcome is unknown.</summary>
+    /// <summary>The branch that the transaction took, or null if its outcome is unknown.</summary>
     private readonly TransactionBranch? _taken;
 
     public CompiledTransaction(Operation operation, Func<string, int> slotOf, ValueTable values)
@@ -25,11 +25,12 @@ internal sealed class CompiledTransaction
         _else = Compile(transaction.Else, _taken is TransactionBranch.Else ? result : null, slotOf, values);
     }
 
-    /// <summary>It completed, and what it is known to have done only reads.</summary>
+    /// <summary>Whether the transaction completed and the branch that it took changed nothing.</summary>
     public bool IsReadOnly => _taken is { } taken && Array.TrueForAll(Branch(taken), step => step.IsReadOnly);
 
     /// <summary>
-    /// Changes the slots in place; false where the recorded result is impossible, and then the slots mean nothing.
+    /// Applies the transaction to the slots in place. Returns false if the recorded result is impossible, in which case
+    /// the contents of the slots are undefined.
     /// </summary>
     public bool TryApply(Span<int> slots, ValueTable values)
     {
@@ -45,7 +46,7 @@ internal sealed class CompiledTransaction
         return true;
     }
 
-    /// <summary>Two transactions of unknown outcome do the same.</summary>
+    /// <summary>Whether two transactions of unknown outcome have the same conditions and steps.</summary>
     public bool IsLike(CompiledTransaction other) =>
         _taken == other._taken && _conditions.SequenceEqual(other._conditions) && _then.SequenceEqual(other._then)
             && _else.SequenceEqual(other._else);

@@ -1,6 +1,6 @@
 namespace KvStore.Linearizability.Search;
 
-/// <summary>Keys that must be checked together, and the operations on them, as positions in the history.</summary>
+/// <summary>A set of keys that must be checked together, and the history indexes of the operations on them.</summary>
 internal sealed class Component
 {
     public List<string> Keys { get; } = [];

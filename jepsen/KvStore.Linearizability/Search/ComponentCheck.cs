@@ -3,12 +3,14 @@ using System.Runtime.InteropServices;
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// The check of one component. Nothing is built before its first slice, so that a history of many keys needs the memory
-/// of those in work only.
+/// Checks one component. The search structures are built on first use, so a history with many keys needs memory only
+/// for the components that are being searched.
 /// </summary>
 internal sealed class ComponentCheck(History history, Component component, MemoryBudget budget)
 {
-    /// <summary>Limits and cancellation are looked at that often while a violation is explained.</summary>
+    /// <summary>
+    /// The number of steps between checks for limits and cancellation while a violation is explained.
+    /// </summary>
     private const long ExplainingSliceSteps = 200_000;
 
     private readonly MemoryAccount _memory = new(budget);
@@ -21,16 +23,16 @@ internal sealed class ComponentCheck(History history, Component component, Memor
 
     public long Steps { get; private set; }
 
-    /// <summary>How many slices it had.</summary>
+    /// <summary>The number of times that the search has been run for a slice of steps.</summary>
     public int Slices { get; private set; }
 
     public long MemoryHeld => _memory.Held;
 
-    /// <summary>It will stay undecided.</summary>
+    /// <summary>Whether the search was abandoned, which leaves the component undecided.</summary>
     public bool IsGivenUp { get; private set; }
 
-    /// <exception cref="MemoryBudgetException">The budget is used up; it may be called again when there is
-    /// more.</exception>
+    /// <exception cref="MemoryBudgetException">The memory budget is exhausted. The call can be retried after memory has
+    /// been released.</exception>
     public SearchStatus Run(long steps)
     {
         _plan ??= ComponentPlan.Of(history.Operations, CollectionsMarshal.AsSpan(component.Members));
@@ -46,7 +48,7 @@ internal sealed class ComponentCheck(History history, Component component, Memor
         }
     }
 
-    /// <summary>Forgets all and stays undecided.</summary>
+    /// <summary>Abandons the search and releases its memory. The component remains undecided.</summary>
     public void GiveUp()
     {
         IsGivenUp = true;
@@ -54,7 +56,7 @@ internal sealed class ComponentCheck(History history, Component component, Memor
         Close();
     }
 
-    /// <summary>Forgets what was searched.</summary>
+    /// <summary>Discards the search state and returns its memory to the budget.</summary>
     public void Close()
     {
         _search = null;
@@ -62,8 +64,8 @@ internal sealed class ComponentCheck(History history, Component component, Memor
     }
 
     /// <summary>
-    /// After an exhausted search: what could be placed, and what could not. Searches again, up to there, as far as the
-    /// limits allow.
+    /// Builds the evidence after the search has found no valid order: the operations that can be linearized, and the
+    /// first operation that cannot. It repeats the search up to that operation, as far as the limits allow.
     /// </summary>
     public Violation Explain(CheckLimits limits)
     {
@@ -95,8 +97,9 @@ internal sealed class ComponentCheck(History history, Component component, Memor
     }
 
     /// <summary>
-    /// A list's model looks ahead to the longest read, which may be the wrong one. So ask for ever closer goals, each
-    /// with the reads before it.
+    /// Finds the first operation on a list that cannot be linearized. The list model prunes the search using the
+    /// longest read, but that read may itself be the invalid one. This method therefore runs a binary search over
+    /// prefixes of the history, each of which uses only its own reads.
     /// </summary>
     private (int Furthest, UnresolvedReason? Cut) FurthestOfList(int reached, CheckLimits limits)
     {
@@ -114,8 +117,8 @@ internal sealed class ComponentCheck(History history, Component component, Memor
     }
 
     /// <summary>
-    /// A search that placed everything with a smaller return rank; null when that is impossible, or when a limit cut
-    /// the search short.
+    /// Searches for a valid order of the first <paramref name="goal"/> operations to return. The returned search is
+    /// null if no such order exists or a limit was reached.
     /// </summary>
     private (ComponentSearch? Found, UnresolvedReason? Cut) Reach(int goal, CheckLimits limits)
     {

@@ -1,13 +1,16 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// The operations of one component in the form that a search walks. Completed operations have the numbers 0 to
-/// <see cref="CompletedCount"/> − 1 in order of call, unknown ones follow, also in order of call. Failed operations and
-/// unknown reads are not in it.
+/// The operations of one component, numbered for the search. Completed operations have the numbers 0 to
+/// <see cref="CompletedCount"/> − 1, in call order. Operations of unknown outcome follow, also in call order. Failed
+/// operations and reads of unknown outcome are excluded.
 /// </summary>
 internal sealed class ComponentPlan
 {
-    /// <summary>The record of a visited configuration holds positions in 16 bits of 64-operation words.</summary>
+    /// <summary>
+    /// The size limit of a component. <see cref="VisitedSet"/> addresses its bit sets with 16-bit word indexes, and
+    /// each word covers 64 operations.
+    /// </summary>
     public const int OperationsMax = 2_000_000;
 
     private ComponentPlan(Operation[] operations, int completedCount)
@@ -22,15 +25,15 @@ internal sealed class ComponentPlan
         for (var rank = 0; rank < completedCount; rank++) ReturnRank[ByReturn[rank]] = rank;
     }
 
-    /// <summary>By number.</summary>
+    /// <summary>The operations, indexed by their number.</summary>
     public Operation[] Operations { get; }
 
     public int CompletedCount { get; }
 
-    /// <summary>Completed operations in order of return.</summary>
+    /// <summary>The numbers of the completed operations, sorted by return time.</summary>
     public int[] ByReturn { get; }
 
-    /// <summary>The place of a completed operation in <see cref="ByReturn"/>.</summary>
+    /// <summary>The position of each completed operation in <see cref="ByReturn"/>.</summary>
     public int[] ReturnRank { get; }
 
     public static ComponentPlan Of(IReadOnlyList<Operation> operations, ReadOnlySpan<int> members)
@@ -46,7 +49,7 @@ internal sealed class ComponentPlan
 
     public long ReturnOf(int completed) => Operations[completed].Return!.Value;
 
-    /// <summary>Stable, so that the search, and with it the report, depends on the history alone.</summary>
+    /// <summary>Sorts by call time. The sort is stable, so the search and its report are deterministic.</summary>
     private static IEnumerable<Operation> Sorted(List<Operation> operations)
     {
         for (var i = 1; i < operations.Count; i++)

@@ -1,18 +1,25 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// The search of Wing and Gong with Lowe's memory of visited configurations, iterative and resumable. A configuration
-/// is the set of operations placed and the state after them. Three rules cut it down without changing the answer:
-/// a legal read-only operation is placed at once, since it narrows nothing;
-/// an unknown operation is used only if it changes the state, and a blind write never comes right after it, since the
-/// order without it is as good; a configuration is dropped when one that used fewer unknown operations is known
-/// (<see cref="VisitedSet"/>).
+/// Wing and Gong's search for a linearization, with Lowe's cache of visited configurations. The search is iterative and
+/// resumable. It places operations one by one into a candidate order. A configuration is the set of placed operations
+/// and the resulting state.
 /// </summary>
+/// <remarks>
+/// Three rules prune the search without changing its result:
+/// <list type="number">
+/// <item>A legal read-only operation is placed immediately, because this excludes no later choice.</item>
+/// <item>An operation of unknown outcome is placed only if it changes the state, and never directly before a blind
+/// write. In both cases, the order without that operation is equivalent.</item>
+/// <item>A configuration is skipped if it was already reached with fewer operations of unknown outcome (see
+/// <see cref="VisitedSet"/>).</item>
+/// </list>
+/// </remarks>
 internal sealed class ComponentSearch
 {
     private const int StatesReportedMax = 8;
 
-    /// <summary>List, stack and bit sets, roughly.</summary>
+    /// <summary>The approximate memory per operation for the event list, the stack and the bit sets.</summary>
     private const long BytesPerOperation = 64;
 
     private readonly ComponentPlan _plan;
@@ -28,16 +35,19 @@ internal sealed class ComponentSearch
     private int _depth;
     private int _state;
 
-    /// <summary>The highest number of a placed completed operation, or −1.</summary>
+    /// <summary>
+    /// The highest number among the completed operations in the current order, or −1 if there are none.
+    /// </summary>
     private int _lastPlaced = -1;
 
     private Phase _phase = Phase.Arrive;
     private int _position;
 
-    /// <param name="plan">The operations.</param>
-    /// <param name="model">The sequential store.</param>
-    /// <param name="memory">Pays for the search.</param>
-    /// <param name="goal">It is found when every operation with a smaller return rank is placed.</param>
+    /// <param name="plan">The operations to order.</param>
+    /// <param name="model">The sequential specification of the store.</param>
+    /// <param name="memory">The account that is charged for the search's memory.</param>
+    /// <param name="goal">The search succeeds when the first <paramref name="goal"/> operations to return have all been
+    /// placed.</param>
     public ComponentSearch(ComponentPlan plan, IModel model, MemoryAccount memory, int goal)
     {
         _plan = plan;
@@ -53,16 +63,18 @@ internal sealed class ComponentSearch
 
     private enum Phase
     {
-        /// <summary>A configuration was just reached.</summary>
+        /// <summary>The search has just reached a configuration and must check it.</summary>
         Arrive,
 
-        /// <summary>Trying completed operations from event <see cref="_position"/> on.</summary>
+        /// <summary>The search is trying completed operations, starting at event <see cref="_position"/>.</summary>
         TryCompleted,
 
-        /// <summary>Trying unknown operations from index <see cref="_position"/> on.</summary>
+        /// <summary>
+        /// The search is trying operations of unknown outcome, starting at index <see cref="_position"/>.
+        /// </summary>
         TryUnknown,
 
-        /// <summary>Nothing is left to try here.</summary>
+        /// <summary>All choices in this configuration have been tried, so the search must backtrack.</summary>
         Retreat,
     }
 
@@ -75,13 +87,15 @@ internal sealed class ComponentSearch
 
     public IModel Model => _model;
 
-    /// <summary>The state after all that is placed.</summary>
+    /// <summary>The state after all operations in the current order.</summary>
     public int State => _state;
 
-    /// <summary>The highest return rank that some order of the operations before it reached.</summary>
+    /// <summary>
+    /// The furthest progress so far: the highest N for which the first N operations to return could be ordered.
+    /// </summary>
     public int Furthest { get; private set; } = -1;
 
-    /// <summary>Some of the states that were reached there.</summary>
+    /// <summary>A sample of the states that the search reached at <see cref="Furthest"/>.</summary>
     public IReadOnlyList<int> FurthestStates => _furthestStates;
 
     public long Steps { get; private set; }
@@ -97,9 +111,11 @@ internal sealed class ComponentSearch
         }
     }
 
-    /// <summary>Works until something is known or about <paramref name="steps"/> transitions were tried.</summary>
-    /// <exception cref="MemoryBudgetException">The budget is used up; it may be called again when there is
-    /// more.</exception>
+    /// <summary>
+    /// Searches until the result is known or about <paramref name="steps"/> transitions have been tried.
+    /// </summary>
+    /// <exception cref="MemoryBudgetException">The memory budget is exhausted. The call can be retried after memory has
+    /// been released.</exception>
     public SearchStatus Run(long steps)
     {
         var end = Steps + steps;
@@ -124,7 +140,10 @@ internal sealed class ComponentSearch
         return SearchStatus.Running;
     }
 
-    /// <summary>True when the goal is reached. Safe to repeat when memory ran out in it.</summary>
+    /// <summary>
+    /// Visits the current configuration, and returns true if it meets the goal. The call can be retried if it runs out
+    /// of memory.
+    /// </summary>
     private bool TryArrive()
     {
         PlaceReads();
@@ -197,7 +216,9 @@ internal sealed class ComponentSearch
         return false;
     }
 
-    /// <summary>Nothing has seen what the unknown operation on top did.</summary>
+    /// <summary>
+    /// Whether the last placed operation has an unknown outcome, so no operation has observed its effect yet.
+    /// </summary>
     private bool IsAfterUnknown => _depth > 0 && _stack[_depth - 1].Placement is Placement.Unknown;
 
     private void Place(int operation, int next, Placement placement)
@@ -209,7 +230,10 @@ internal sealed class ComponentSearch
         _state = next;
     }
 
-    /// <summary>Takes back the last choice and what followed from it, and goes on behind it.</summary>
+    /// <summary>
+    /// Backtracks to the last choice and continues with the next alternative. Returns false if no choice is left to
+    /// undo.
+    /// </summary>
     private bool TryRetreat()
     {
         while (_depth > 0)
@@ -231,9 +255,10 @@ internal sealed class ComponentSearch
         return false;
     }
 
-    /// <param name="Index">A completed operation's number, or an unknown one's index.</param>
-    /// <param name="StateBefore">The state that it was applied to.</param>
-    /// <param name="LastPlacedBefore">To restore.</param>
-    /// <param name="Placement">Why it is there.</param>
+    /// <param name="Index">The number of a completed operation, or the index of an operation of unknown
+    /// outcome.</param>
+    /// <param name="StateBefore">The state to which the operation was applied.</param>
+    /// <param name="LastPlacedBefore">The value of <see cref="_lastPlaced"/> to restore when backtracking.</param>
+    /// <param name="Placement">The reason why the operation was placed.</param>
     private readonly record struct Frame(int Index, int StateBefore, int LastPlacedBefore, Placement Placement);
 }

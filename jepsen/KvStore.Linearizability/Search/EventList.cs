@@ -1,9 +1,10 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// Calls and returns of the completed operations that are not placed yet, in order of time, as a doubly linked list. At
-/// equal times calls come first, since intervals are closed. Operation i's call is node i, its return node n + i.
-/// Lifting and putting back take constant time and must nest. A lifted call still knows the event after it.
+/// A doubly linked list, in time order, of the calls and returns of the completed operations that are not yet
+/// linearized. At equal times, calls come first, because intervals are closed. The call of operation i is node i, and
+/// its return is node n + i. Removing and restoring an operation take constant time, and operations must be restored in
+/// reverse order. A removed call keeps its link to the next event.
 /// </summary>
 internal sealed class EventList
 {
@@ -38,8 +39,8 @@ internal sealed class EventList
     public int Next(int node) => _next[node];
 
     /// <summary>
-    /// The operation whose return is the earliest one left: it must be placed before any operation that is called
-    /// later.
+    /// The remaining operation with the earliest return. It must be linearized before any operation that is called
+    /// after that return.
     /// </summary>
     public int Blocking
     {

@@ -1,32 +1,34 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// The sequential store that a history is compared with. States are numbers; the initial one (all keys absent) is 0.
+/// The sequential specification against which a history is checked. States are identified by numbers. State 0 is the
+/// initial state, in which all keys are absent.
 /// </summary>
 internal interface IModel
 {
     /// <summary>
-    /// The state after an operation, or false where its recorded answer is impossible. Numbers are as in
-    /// <see cref="ComponentPlan"/>.
+    /// Computes the state after an operation. Returns false if the operation's recorded result is impossible in the
+    /// given state. Operations are numbered as in <see cref="ComponentPlan"/>.
     /// </summary>
     bool TryStep(int state, int operation, out int next);
 
-    /// <summary>Wherever the operation is legal, it leaves the state as it is.</summary>
+    /// <summary>Whether the operation leaves the state unchanged whenever it is legal.</summary>
     bool IsReadOnly(int operation);
 
-    /// <summary>It is legal in every state, and the whole state after it does not depend on the state before.</summary>
+    /// <summary>Whether the operation is legal in every state and overwrites the whole state.</summary>
     bool IsBlindWrite(int operation);
 
     /// <summary>
-    /// The operation of unknown outcome can be left out: whatever order has it, has an equivalent without it.
+    /// Whether an operation of unknown outcome can be ignored, because every valid order that includes it has an
+    /// equivalent order without it.
     /// </summary>
     bool IsUseless(int operation);
 
-    /// <summary>Two operations of unknown outcome do the same.</summary>
+    /// <summary>Whether two operations of unknown outcome have the same effect.</summary>
     bool AreAlike(int left, int right);
 
     int AlikeHash(int operation);
 
-    /// <summary>A state in words.</summary>
+    /// <summary>Formats a state as text.</summary>
     string Describe(int state);
 }

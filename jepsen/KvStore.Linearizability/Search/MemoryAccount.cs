@@ -1,6 +1,6 @@
 namespace KvStore.Linearizability.Search;
 
-/// <summary>One search's share of the budget, given back as a whole when the search ends.</summary>
+/// <summary>The part of the memory budget that one search uses. All of it is released when the search ends.</summary>
 internal sealed class MemoryAccount(MemoryBudget budget)
 {
     public long Held { get; private set; }
@@ -8,11 +8,10 @@ internal sealed class MemoryAccount(MemoryBudget budget)
     public bool CanAfford(long bytes) => budget.CanAfford(bytes);
 
     /// <summary>
-    /// To be called before memory is taken and before anything changes, so that the caller can be asked again when
-    /// others have released theirs.
+    /// Reserves memory from the budget. Call it before allocating and before changing any state, so that the caller can
+    /// be retried after other searches have released memory.
     /// </summary>
-    /// <exception cref="MemoryBudgetException">The budget does not have that much left; nothing was
-    /// charged.</exception>
+    /// <exception cref="MemoryBudgetException">The remaining budget is too small. Nothing was charged.</exception>
     public void Charge(long bytes)
     {
         budget.Charge(bytes);

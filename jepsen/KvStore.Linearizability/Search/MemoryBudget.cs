@@ -1,8 +1,9 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// Bytes that all searches of one check hold together. What is charged includes arrays that were outgrown and may not
-/// have been collected yet, so that the process stays within the bound and not only what is reachable.
+/// The memory budget that all searches of one check share. Arrays that were replaced by larger ones stay charged,
+/// because they may not have been garbage collected yet. The limit therefore bounds actual memory use, not only the
+/// reachable objects.
 /// </summary>
 internal sealed class MemoryBudget(long bytesMax)
 {
@@ -12,7 +13,7 @@ internal sealed class MemoryBudget(long bytesMax)
 
     public bool CanAfford(long bytes) => Held + bytes <= bytesMax;
 
-    /// <exception cref="MemoryBudgetException">Not that much is left; nothing was charged.</exception>
+    /// <exception cref="MemoryBudgetException">The remaining budget is too small. Nothing was charged.</exception>
     public void Charge(long bytes)
     {
         if (!CanAfford(bytes)) throw new MemoryBudgetException();

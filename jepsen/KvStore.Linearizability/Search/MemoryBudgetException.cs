@@ -1,6 +1,7 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// A search needs more memory than the check may use. It can go on where it stopped when others have released theirs.
+/// Thrown when a search would exceed the memory budget. The search can resume after other searches have released
+/// memory.
 /// </summary>
 internal sealed class MemoryBudgetException() : Exception("the memory limit of the check was reached");

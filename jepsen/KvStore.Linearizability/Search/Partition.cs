@@ -3,8 +3,9 @@ using System.Runtime.InteropServices;
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// Cuts a history into components that can be checked apart: a key, or the keys that transactions connect. A history is
-/// linearizable if and only if each component is (Herlihy and Wing's locality; a component is one object).
+/// Splits a history into components that can be checked independently. A component is a single key, or a set of keys
+/// that transactions connect. The history is linearizable if and only if every component is linearizable (Herlihy and
+/// Wing's locality theorem, with each component as one object).
 /// </summary>
 internal sealed class Partition
 {
@@ -12,7 +13,7 @@ internal sealed class Partition
     private readonly List<string> _keys = [];
     private readonly List<int> _parents = [];
 
-    /// <summary>The key of each operation that can matter, −1 for the others.</summary>
+    /// <summary>The number of each operation's key, or −1 if the operation cannot affect the verdict.</summary>
     private readonly int[] _keyOf;
 
     private Partition(IReadOnlyList<Operation> operations)
@@ -21,7 +22,7 @@ internal sealed class Partition
         for (var i = 0; i < _keyOf.Length; i++) _keyOf[i] = CanMatter(operations[i]) ? KeyOf(operations[i]) : -1;
     }
 
-    /// <summary>The components in order of the first key's appearance.</summary>
+    /// <summary>Returns the components, in the order in which their first keys appear in the history.</summary>
     public static List<Component> Of(IReadOnlyList<Operation> operations) =>
         new Partition(operations).Components(operations);
 

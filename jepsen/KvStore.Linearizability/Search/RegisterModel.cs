@@ -1,14 +1,15 @@
 namespace KvStore.Linearizability.Search;
 
-/// <summary>One key that no transaction touches. Its state is the number of its value.</summary>
+/// <summary>The model of a single key that no transaction uses. The state is the id of the key's value.</summary>
 internal sealed class RegisterModel : IModel
 {
     private readonly CompiledOperation[] _operations;
     private readonly ValueTable _values;
 
     /// <summary>
-    /// Values that some completed operation, or an unknown swap, needs to find. Null when values are also seen in other
-    /// ways: by a mismatch, by what an append makes of them, or by whether a delete found something.
+    /// The values that a completed operation, or a compare-and-swap of unknown outcome, expects to find. The set is
+    /// null if values are also observed indirectly: through a compare-and-swap mismatch, an append, or a delete that
+    /// reports whether the key existed.
     /// </summary>
     private readonly HashSet<int>? _needed = [];
 
@@ -32,11 +33,14 @@ internal sealed class RegisterModel : IModel
         IsList = appends > 0 && appends + reads == _operations.Length;
     }
 
-    /// <summary>The key is only appended to and read, so that all reads must be prefixes of the longest one.</summary>
+    /// <summary>
+    /// Whether the key has only appends and reads. Every read must then be a prefix of the longest read.
+    /// </summary>
     public bool IsList { get; }
 
     /// <summary>
-    /// Tells the model of a list which reads will have to be placed: those with a smaller return rank than the goal.
+    /// Prunes the states of a list by using the longest read among the first <paramref name="goal"/> operations to
+    /// return. Those are the reads that the search must linearize.
     /// </summary>
     public void AimAt(ComponentPlan plan, int goal)
     {

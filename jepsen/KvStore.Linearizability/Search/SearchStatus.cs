@@ -1,14 +1,14 @@
 namespace KvStore.Linearizability.Search;
 
-/// <summary>Where a search stands after a slice of work.</summary>
+/// <summary>The status of a search after it has run for a limited number of steps.</summary>
 internal enum SearchStatus
 {
-    /// <summary>The slice is used up.</summary>
+    /// <summary>The search has used its steps and is not finished.</summary>
     Running,
 
-    /// <summary>All operations up to the goal were placed.</summary>
+    /// <summary>The search found a valid order of all required operations.</summary>
     Found,
 
-    /// <summary>Every possibility was tried.</summary>
+    /// <summary>The search tried every possibility and found no valid order.</summary>
     Exhausted,
 }

@@ -1,7 +1,8 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// States of several keys as numbers: equal states have the same number, and 0 is the one where every key is absent.
+/// Assigns ids to the states of several keys. Equal states have the same id, and id 0 is the state in which every key
+/// is absent.
 /// </summary>
 internal sealed class StateTable
 {
@@ -21,7 +22,9 @@ internal sealed class StateTable
         Invariant.That(initial == 0);
     }
 
-    /// <summary>The value number of each key. Valid until the next <see cref="Intern"/>.</summary>
+    /// <summary>
+    /// The value id of each key in a state. The span is valid until the next <see cref="Intern"/> call.
+    /// </summary>
     public ReadOnlySpan<int> this[int state] => _slots.AsSpan(state * _width, _width);
 
     public int Intern(ReadOnlySpan<int> state)

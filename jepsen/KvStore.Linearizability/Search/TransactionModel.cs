@@ -1,8 +1,8 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// Several keys that transactions connect. A state is the tuple of their values, so that a transaction is one step:
-/// strict serializability.
+/// The model of several keys that transactions connect. A state is the tuple of their values, and a transaction is a
+/// single step, so the search checks strict serializability.
 /// </summary>
 internal sealed class TransactionModel : IModel
 {
@@ -48,7 +48,7 @@ internal sealed class TransactionModel : IModel
         _operations[operation].Kind is CompiledKind.Transaction
             ? _transactions[_operations[operation].A].IsReadOnly : _operations[operation].IsReadOnly;
 
-    /// <summary>A write of one key leaves the others to be seen.</summary>
+    /// <summary>Always false, because a write to one key does not overwrite the other keys in the state.</summary>
     public bool IsBlindWrite(int operation) => false;
 
     public bool IsUseless(int operation) => false;

@@ -1,8 +1,8 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// The operations of unknown outcome that a search may use, in order of call. Of operations that do the same, the one
-/// called first is used first: neither has a deadline, so the other order adds nothing.
+/// The operations of unknown outcome that a search may use, in call order. Operations with the same effect are always
+/// used in call order. They have no return time that constrains them, so other orders would give nothing new.
 /// </summary>
 internal sealed class UnknownOperations
 {
@@ -33,7 +33,7 @@ internal sealed class UnknownOperations
 
     public int Count => _numbers.Length;
 
-    /// <summary>One bit for each; those used so far.</summary>
+    /// <summary>A bit set of the operations that the current order uses.</summary>
     public ReadOnlySpan<ulong> Used => _used;
 
     public int NumberOf(int index) => _numbers[index];

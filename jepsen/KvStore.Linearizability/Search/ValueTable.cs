@@ -3,17 +3,17 @@ using System.Runtime.InteropServices;
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// Values as numbers: equal values have the same number. The result of an append is held as (what was there, what was
-/// added) with a hash of the text, so that a long list costs a few bytes a step; texts are compared only when their
-/// hashes agree, and then exactly.
+/// Assigns ids to values, so that equal values have the same id. The result of an append is stored as a pair (previous
+/// value, appended value) and a hash of its text, so each append to a long list needs only a small, constant amount of
+/// memory. Full texts are compared only when their hashes are equal.
 /// </summary>
 internal sealed class ValueTable(MemoryAccount memory)
 {
     public const int Absent = 0;
 
     /// <summary>
-    /// Bytes charged for one appended value: its node, its cached transition and its place in the index, each with room
-    /// to grow.
+    /// The bytes charged per appended value. They cover its node, its cached transition and its index entry, including
+    /// the spare capacity of those collections.
     /// </summary>
     private const int AppendBytes = 320;
 
@@ -24,22 +24,23 @@ internal sealed class ValueTable(MemoryAccount memory)
     private readonly Dictionary<(int State, int Added), int> _appended = [];
 
     /// <summary>
-    /// First node for a text's hash and length; the others hang on <see cref="_sameHash"/>. Null while nothing was
-    /// appended.
+    /// Maps a text's hash and length to the first node that has them. Further nodes are chained through
+    /// <see cref="_sameHash"/>. The index is null until <see cref="PrepareAppends"/> is called.
     /// </summary>
     private Dictionary<(ulong Hash, int Length), int>? _byText;
     private readonly Dictionary<int, int> _sameHash = [];
 
     /// <summary>
-    /// Hashes of all prefixes of the only text that a list of appends can grow to; null when there is no such text.
+    /// The hashes of all prefixes of the text that the appends must produce, or null if no such text is known.
     /// </summary>
     private ulong[]? _prefixes;
     private int _longest = -1;
 
-    /// <param name="Flat">The value, when the node was interned from one.</param>
-    /// <param name="Parent">What was there, or −1 for a flat node.</param>
-    /// <param name="Added">What was added.</param>
-    /// <param name="Length">Characters of text.</param>
+    /// <param name="Flat">The value, if the node was created by <see cref="Intern"/> and not by an append.</param>
+    /// <param name="Parent">The id of the value before the append, or −1 if the node is not the result of an
+    /// append.</param>
+    /// <param name="Added">The id of the appended value.</param>
+    /// <param name="Length">The length of the text in characters.</param>
     /// <param name="Hash">Polynomial hash of the text.</param>
     /// <param name="Power">Base to the power of <paramref name="Length"/>.</param>
     private readonly record struct Node(Value Flat, int Parent, int Added, int Length, ulong Hash, ulong Power);
@@ -77,8 +78,9 @@ internal sealed class ValueTable(MemoryAccount memory)
     }
 
     /// <summary>
-    /// Says that the key is only ever appended to and read, and that this is the longest text read (absent: none is
-    /// known). Then a shorter state that is no prefix of it, or a step that jumps over it, can never lead to that read.
+    /// Declares that the key has only appends and reads, and gives the longest text that was read (absent if there is
+    /// none). The table then rejects appends that can never lead to that text: appends to a shorter state whose result
+    /// is not a prefix of the text.
     /// </summary>
     public void GrowTo(int longest)
     {
@@ -93,7 +95,7 @@ internal sealed class ValueTable(MemoryAccount memory)
     }
 
     /// <summary>
-    /// The state after adding the text of one value to another; false when the component's reads exclude it.
+    /// Computes the state after appending a value. Returns false if the result contradicts the longest read.
     /// </summary>
     public bool TryAppend(int state, int added, out int next)
     {
@@ -102,7 +104,7 @@ internal sealed class ValueTable(MemoryAccount memory)
         return !IsExcluded(state, added) && Append(state, added, out next);
     }
 
-    /// <summary>The value that a number stands for.</summary>
+    /// <summary>Returns the value that has the given id.</summary>
     public Value ValueOf(int number) => _nodes[number].Parent < 0 ? _nodes[number].Flat : Value.Of(TextOf(number));
 
     private bool IsExcluded(int state, int added)

@@ -1,19 +1,25 @@
 namespace KvStore.Linearizability.Search;
 
 /// <summary>
-/// The configurations that a search has seen: which completed operations are placed, which unknown ones were used, and
-/// the state. A record is the window of the bit set between the first operation not placed and the last one placed, so
-/// its size follows the concurrency and not the length of the history. A configuration is also known when a record has
-/// the same placed operations and state and used a subset of its unknown operations: whatever can follow the one can
-/// follow the other.
+/// The configurations that a search has visited. A configuration consists of the completed operations that are
+/// linearized, the operations of unknown outcome that were used, and the state.
 /// </summary>
+/// <remarks>
+/// A record stores only a window of the bit set of completed operations, from the first operation that is not
+/// linearized to the last operation that is. Its size therefore depends on the concurrency, not on the length of the
+/// history. A configuration also counts as visited if a record has the same completed operations and state, and used a
+/// subset of its operations of unknown outcome. Every continuation of the new configuration is also a continuation of
+/// the recorded one.
+/// </remarks>
 internal sealed class VisitedSet
 {
     private const int ChunkBits = 17;
     private const int ChunkWords = 1 << ChunkBits;
     private const int FirstChunkWords = 256;
 
-    /// <summary>Positions have 32 bits; that is 32 GiB, more than any budget.</summary>
+    /// <summary>
+    /// Record positions are 32-bit word indexes. They can address 32 GiB, which exceeds any memory budget.
+    /// </summary>
     private const int ChunksMax = 1 << (32 - ChunkBits);
 
     private const int HeaderWords = 2;
@@ -22,13 +28,15 @@ internal sealed class VisitedSet
     private readonly int _unknownWords;
     private readonly List<ulong[]> _chunks = [];
 
-    /// <summary>Heads of the chains of records, as position + 1; its length is a power of two.</summary>
+    /// <summary>
+    /// The hash buckets. Each holds the position + 1 of its first record. The length is a power of two.
+    /// </summary>
     private uint[] _buckets = new uint[64];
     private int _count;
     private uint _tail;
 
-    /// <param name="memory">Pays for what the set holds.</param>
-    /// <param name="unknownWords">Words of the bit set of unknown operations.</param>
+    /// <param name="memory">The account that is charged for the set's memory.</param>
+    /// <param name="unknownWords">The number of words in the bit set of operations of unknown outcome.</param>
     public VisitedSet(MemoryAccount memory, int unknownWords)
     {
         _memory = memory;
@@ -37,12 +45,14 @@ internal sealed class VisitedSet
         memory.Charge((FirstChunkWords * sizeof(ulong)) + (_buckets.Length * sizeof(uint)));
     }
 
-    /// <summary>Adds a configuration; false when it, or a better one, is known.</summary>
-    /// <param name="firstWord">Where the window starts: all words of the set before it are full.</param>
-    /// <param name="window">The words from the one with the first operation not placed to the one with the last one
-    /// placed.</param>
-    /// <param name="unknown">The unknown operations used.</param>
-    /// <param name="state">The state.</param>
+    /// <summary>
+    /// Adds a configuration. Returns false if it was already visited, or if a visited configuration subsumes it.
+    /// </summary>
+    /// <param name="firstWord">The index of the window's first word. All bits in earlier words are set.</param>
+    /// <param name="window">The words of the bit set from the first operation that is not linearized to the last
+    /// operation that is.</param>
+    /// <param name="unknown">The bit set of the operations of unknown outcome that were used.</param>
+    /// <param name="state">The id of the state.</param>
     public bool TryAdd(int firstWord, ReadOnlySpan<ulong> window, ReadOnlySpan<ulong> unknown, int state)
     {
         var shape = ((ulong)(uint)state << 32) | ((ulong)(uint)firstWord << 16) | (uint)window.Length;
@@ -91,7 +101,7 @@ internal sealed class VisitedSet
     private Span<ulong> RecordAt(uint position) =>
         _chunks[(int)(position >> ChunkBits)].AsSpan((int)(position & (ChunkWords - 1)));
 
-    /// <summary>Room for a record that does not cross a chunk's end.</summary>
+    /// <summary>Allocates space for a record within a single chunk, and returns its position.</summary>
     private uint Reserve(int words)
     {
         Invariant.That(words <= ChunkWords);
@@ -103,7 +113,8 @@ internal sealed class VisitedSet
     }
 
     /// <summary>
-    /// The first chunk grows by doubling, so that small searches stay small; the others are whole from the start.
+    /// Adds or enlarges a chunk. The first chunk grows by doubling, so that small searches use little memory. Later
+    /// chunks are allocated at full size.
     /// </summary>
     private void Extend(int chunk, int words)
     {
@@ -121,7 +132,8 @@ internal sealed class VisitedSet
     }
 
     /// <summary>
-    /// Without memory for a larger table the chains grow longer; the next chunk will then be refused.
+    /// Enlarges the hash table if the memory budget allows it. Otherwise the bucket chains grow longer until the
+    /// allocation of a chunk exceeds the budget.
     /// </summary>
     private void Grow()
     {

@@ -1,6 +1,6 @@
 namespace KvStore.Raft.Replication;
 
-/// <summary>The appends that a follower has not acknowledged yet, oldest first, with their bytes.</summary>
+/// <summary>The append messages that a follower has not yet acknowledged, oldest first, with their sizes.</summary>
 internal sealed class InFlight
 {
     private (LogIndex Last, long Bytes)[] _ring = [];

@@ -1,7 +1,8 @@
 namespace KvStore.Raft.Replication;
 
 /// <summary>
-/// A transfer of leadership that is under way (dissertation §3.10), and whether lease reads are over for this term.
+/// Tracks a leadership transfer in progress (Raft dissertation §3.10), and whether a transfer has disabled the leader
+/// lease for this term.
 /// </summary>
 internal sealed class LeadershipTransfer
 {
@@ -9,8 +10,8 @@ internal sealed class LeadershipTransfer
     public MonotonicTime Until { get; private set; }
 
     /// <summary>
-    /// TimeoutNow was sent in this term. The target may win at any later time without regard to promises, so the lease
-    /// is gone for good.
+    /// Whether TimeoutNow was sent in this term. The target may then win an election at any later time, even if the
+    /// followers have recently heard from this leader, so the lease stays disabled for the rest of the term.
     /// </summary>
     public bool LeaseGivenUp { get; private set; }
 

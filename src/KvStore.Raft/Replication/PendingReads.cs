@@ -1,9 +1,9 @@
 namespace KvStore.Raft.Replication;
 
 /// <summary>
-/// A leader's reads that wait for proof that it still leads (dissertation §6.4): they wait until the term's first
-/// commit, then all that came since the last round share the next one, and are answered when a quorum answered that
-/// round or a later one.
+/// The reads that wait for the leader to confirm its leadership (Raft dissertation §6.4). They first wait until an
+/// entry of the current term is committed. All waiting reads then share the next heartbeat round, and are answered when
+/// a quorum has acknowledged that round or a later one.
 /// </summary>
 internal sealed class PendingReads(int countMax)
 {
@@ -13,7 +13,7 @@ internal sealed class PendingReads(int countMax)
 
     public bool HasWaiting => _waiting.Count > 0;
 
-    /// <summary>False when too many wait already.</summary>
+    /// <summary>Queues a read. Returns false if too many reads are pending.</summary>
     public bool TryAdd(Read read)
     {
         if (_count >= countMax) return false;
@@ -23,7 +23,8 @@ internal sealed class PendingReads(int countMax)
     }
 
     /// <summary>
-    /// A round that starts now proves that <paramref name="index"/> covers everything committed before the reads came.
+    /// Assigns the waiting reads to a heartbeat round that starts now. Once acknowledged, the round proves that
+    /// <paramref name="index"/> covers everything that was committed before the reads arrived.
     /// </summary>
     public void Start(ulong round, LogIndex index)
     {
@@ -32,7 +33,7 @@ internal sealed class PendingReads(int countMax)
         _waiting = [];
     }
 
-    /// <summary>The oldest batch whose round is at or below <paramref name="quorumRound"/>.</summary>
+    /// <summary>Removes and returns the oldest batch if its round is at most <paramref name="quorumRound"/>.</summary>
     public bool TryTake(ulong quorumRound, out LogIndex index, out IReadOnlyList<Read> reads)
     {
         (index, reads) = (LogIndex.None, []);
@@ -43,7 +44,7 @@ internal sealed class PendingReads(int countMax)
         return true;
     }
 
-    /// <summary>All that are not answered, when leadership ends.</summary>
+    /// <summary>Removes and returns all unanswered reads. It is called when the leader steps down.</summary>
     public IReadOnlyList<Read> TakeAll()
     {
         List<Read> all = [];
@@ -54,7 +55,7 @@ internal sealed class PendingReads(int countMax)
         return all;
     }
 
-    /// <param name="Asker">Who forwarded the read; this replica itself for its own reads.</param>
+    /// <param name="Asker">The replica that forwarded the read, or the leader itself for a local read.</param>
     public readonly record struct Read(ReplicaId Asker, ulong RequestId);
 
     private readonly record struct Batch(ulong Round, LogIndex Index, List<Read> Reads);

@@ -2,57 +2,68 @@ namespace KvStore.Raft.Replication;
 
 internal enum ProgressState
 {
-    /// <summary>Where the logs agree is not known: one append at a time.</summary>
+    /// <summary>The leader does not know how far the logs match, so it sends one append at a time.</summary>
     Probe,
-    /// <summary>The logs agree up to Match: appends are pipelined.</summary>
+    /// <summary>The logs are known to match up to Match, so the leader pipelines its appends.</summary>
     Replicate,
     /// <summary>
-    /// The follower needs entries that the leader no longer has: nothing is sent until the host reports on the
-    /// RaftSnapshot.
+    /// The follower needs a Raft snapshot. The leader sends no entries until the host reports the result of the
+    /// snapshot transfer.
     /// </summary>
     Snapshot,
 }
 
-/// <summary>What a leader knows of one replica (paper figure 2: nextIndex, matchIndex), its own one included.</summary>
+/// <summary>
+/// The leader's replication state for one member, which may be the leader itself (nextIndex and matchIndex in figure 2
+/// of the Raft paper).
+/// </summary>
 internal sealed class Progress(ReplicaId replica, LogIndex next, MonotonicTime now)
 {
     public ReplicaId Replica { get; } = replica;
 
-    /// <summary>The replica durably holds the leader's log up to here. Only grows within a term.</summary>
+    /// <summary>
+    /// The index up to which the replica has durably stored the leader's log. It never decreases in a term.
+    /// </summary>
     public LogIndex Match { get; private set; }
 
-    /// <summary>The next entry to send: always above <see cref="Match"/>.</summary>
+    /// <summary>The index of the next entry to send, which is always greater than <see cref="Match"/>.</summary>
     public LogIndex Next { get; private set; } = next;
 
     public ProgressState State { get; private set; } = ProgressState.Probe;
 
-    /// <summary>Probe: an append is on its way, so wait for an answer or a heartbeat's answer.</summary>
+    /// <summary>
+    /// In the Probe state, whether the leader must wait for an append or heartbeat response before it probes again.
+    /// </summary>
     public bool IsProbing { get; set; }
 
     /// <summary>
-    /// Replicate: a heartbeat was answered while entries were unacknowledged, so ask with an empty append whether they
-    /// got lost.
+    /// In the Replicate state, whether the leader should send an empty append to check for lost entries. It is set when
+    /// the replica answers a heartbeat while entries are still unacknowledged.
     /// </summary>
     public bool NeedsCheck { get; set; }
 
     /// <summary>
-    /// The highest commit index that was sent and that the replica can take at once. A hint: a lost message is made up
-    /// for by the next heartbeat.
+    /// The highest commit index that was sent to the replica and that the replica can use immediately. It is only a
+    /// hint: if the message is lost, the next heartbeat repeats the commit index.
     /// </summary>
     public LogIndex CommitSent { get; set; }
 
-    /// <summary>A read on the replica waits for the commit index, so the next flush sends it.</summary>
+    /// <summary>
+    /// Whether a read on the replica is waiting for the commit index, which the next flush must then send.
+    /// </summary>
     public bool AwaitsCommit { get; set; }
 
-    /// <summary>When the last message of this term came from the replica; at first when it was added.</summary>
+    /// <summary>
+    /// The time of the replica's last response in this term. Initially, the time at which tracking started.
+    /// </summary>
     public MonotonicTime Contact { get; set; } = now;
 
     /// <summary>The newest heartbeat round that the replica answered.</summary>
     public ulong Round { get; private set; }
 
     /// <summary>
-    /// When that round was sent, by the leader's clock: from then on the replica grants no vote for the minimum
-    /// election timeout.
+    /// The time at which <see cref="Round"/> was sent, on the leader's clock. The replica grants no vote for at least
+    /// the minimum election timeout after this time.
     /// </summary>
     public MonotonicTime RoundSent { get; private set; } = new(long.MinValue / 2);
 
@@ -67,8 +78,8 @@ internal sealed class Progress(ReplicaId replica, LogIndex next, MonotonicTime n
     public void BecomeSnapshot() => Enter(ProgressState.Snapshot);
 
     /// <summary>
-    /// A snapshot that ends at <paramref name="index"/> was received, or none was (index 0). Probes only after the
-    /// replica was heard again, so that failures do not spin.
+    /// Records that the replica received a snapshot that ends at <paramref name="index"/>, or that the transfer failed
+    /// (index 0). Probing resumes only after the replica's next response, so that failures cause no busy loop.
     /// </summary>
     public void SnapshotEnded(LogIndex index)
     {
@@ -85,7 +96,10 @@ internal sealed class Progress(ReplicaId replica, LogIndex next, MonotonicTime n
         InFlight.Clear();
     }
 
-    /// <summary>The replica matches up to <paramref name="index"/>. True when that was news.</summary>
+    /// <summary>
+    /// Records that the replica's log matches up to <paramref name="index"/>. Returns true if <see cref="Match"/>
+    /// advanced.
+    /// </summary>
     public bool Accepted(LogIndex index, LogIndex logFirst)
     {
         var news = index > Match;
@@ -102,8 +116,8 @@ internal sealed class Progress(ReplicaId replica, LogIndex next, MonotonicTime n
     }
 
     /// <summary>
-    /// The replica's log does not hold the entry before an append at <paramref name="refused"/>. False when the answer
-    /// is a stale one.
+    /// Records that the replica rejected an append because its log does not match at <paramref name="refused"/>, the
+    /// index before the appended entries. Returns false if the rejection is stale.
     /// </summary>
     public bool Refused(LogIndex refused, LogIndex agreesAtMost)
     {
@@ -136,7 +150,9 @@ internal sealed class Progress(ReplicaId replica, LogIndex next, MonotonicTime n
         RoundSent = sent;
     }
 
-    /// <summary>The leader's own log is durable up to here.</summary>
+    /// <summary>
+    /// Updates the leader's own progress with its persisted index, its newest round and the current time.
+    /// </summary>
     public void SetOwn(LogIndex persisted, ulong round, MonotonicTime now)
     {
         Match = persisted;

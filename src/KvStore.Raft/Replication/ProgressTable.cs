@@ -1,8 +1,8 @@
 namespace KvStore.Raft.Replication;
 
 /// <summary>
-/// A leader's progress of all members of its newest configuration; arrays, since groups are small and every
-/// acknowledgement looks here.
+/// The leader's replication progress for all members of its newest configuration. It uses arrays, because groups are
+/// small and every acknowledgement needs a lookup.
 /// </summary>
 internal sealed class ProgressTable(ReplicaId self)
 {
@@ -24,7 +24,7 @@ internal sealed class ProgressTable(ReplicaId self)
     }
 
     /// <summary>
-    /// Takes over a configuration. Known members keep their progress, new ones start probing at
+    /// Switches to a new configuration. Existing members keep their progress, and new members are probed starting at
     /// <paramref name="next"/>.
     /// </summary>
     public void Configure(Configuration configuration, LogIndex next, MonotonicTime now)
@@ -40,7 +40,8 @@ internal sealed class ProgressTable(ReplicaId self)
     }
 
     /// <summary>
-    /// The largest index that all other members durably hold; <paramref name="last"/> when there is none.
+    /// Returns the highest index that all other members have durably stored, or <paramref name="last"/> if there are no
+    /// other members.
     /// </summary>
     public LogIndex LeastMatch(LogIndex last)
     {
@@ -48,16 +49,16 @@ internal sealed class ProgressTable(ReplicaId self)
         return last;
     }
 
-    /// <summary>The largest index that a quorum durably holds.</summary>
+    /// <summary>Returns the highest index that a quorum has durably stored.</summary>
     public LogIndex QuorumMatch() => new((ulong)Math.Min(OfMatch(_voters), OfMatch(_outgoing)));
 
-    /// <summary>The newest round that a quorum answered.</summary>
+    /// <summary>Returns the newest heartbeat round that a quorum has acknowledged.</summary>
     public ulong QuorumRound() => (ulong)Math.Min(OfRound(_voters), OfRound(_outgoing));
 
-    /// <summary>The latest send time such that a quorum answered a round sent then or later.</summary>
+    /// <summary>Returns the latest time T such that a quorum has acknowledged heartbeats sent at or after T.</summary>
     public MonotonicTime QuorumRoundSent() => new(Math.Min(OfRoundSent(_voters), OfRoundSent(_outgoing)));
 
-    /// <summary>The latest time such that a quorum was heard of then or later.</summary>
+    /// <summary>Returns the latest time T such that the leader has heard from a quorum at or after T.</summary>
     public MonotonicTime QuorumContact() => new(Math.Min(OfContact(_voters), OfContact(_outgoing)));
 
     private static long OfMatch(Progress[] voters)

@@ -1,13 +1,14 @@
 namespace KvStore.Raft.Replication;
 
 /// <summary>
-/// Majority arithmetic. A joint configuration decides by the lower of both halves; an empty half decides nothing.
+/// Majority calculations. In a joint configuration, the result is the lower of the results for the old and the new
+/// voters. An empty set of voters does not constrain the result.
 /// </summary>
 internal static class Quorum
 {
     /// <summary>
-    /// The largest value that a majority reaches; the greatest possible one when there are no voters. Sorts
-    /// <paramref name="values"/>.
+    /// Returns the highest value that a majority of the voters has reached, or <see cref="long.MaxValue"/> if there are
+    /// no voters. Sorts <paramref name="values"/> in place.
     /// </summary>
     public static long MajorityReaches(Span<long> values)
     {
@@ -19,8 +20,8 @@ internal static class Quorum
     }
 
     /// <summary>
-    /// The outcome among <paramref name="voters"/> voters of whom <paramref name="granted"/> said yes and
-    /// <paramref name="refused"/> no.
+    /// Returns the outcome of an election in which, out of <paramref name="voters"/> voters, <paramref name="granted"/>
+    /// granted their vote and <paramref name="refused"/> refused it.
     /// </summary>
     public static VoteOutcome Votes(int voters, int granted, int refused)
     {

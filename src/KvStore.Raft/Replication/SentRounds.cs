@@ -1,17 +1,22 @@
 namespace KvStore.Raft.Replication;
 
 /// <summary>
-/// When the newest heartbeat rounds of a leader were sent. Bounded: an answer to a round that is forgotten extends no
-/// lease.
+/// The send times of a leader's recent heartbeat rounds. The history is bounded, and a response to a round that has
+/// been discarded does not extend the leader lease.
 /// </summary>
 internal sealed class SentRounds
 {
     private const int RoundsMax = 4096;
 
-    /// <summary>Send times by round modulo the length, a power of two. Rounds are numbered without gaps.</summary>
+    /// <summary>
+    /// The send times, indexed by the round number modulo the array's length, which is a power of two. Round numbers
+    /// have no gaps.
+    /// </summary>
     private MonotonicTime[] _ring = new MonotonicTime[8];
 
-    /// <summary>The oldest and newest round that are remembered; none when the oldest is the higher one.</summary>
+    /// <summary>
+    /// The oldest round that is stored. The history is empty if it is greater than <see cref="Newest"/>.
+    /// </summary>
     private ulong _oldest = 1;
 
     public ulong Newest { get; private set; }
@@ -26,7 +31,7 @@ internal sealed class SentRounds
         At(round) = now;
     }
 
-    /// <summary>Null for a round of another leadership or one that is forgotten.</summary>
+    /// <summary>Returns a round's send time, or null if the round was discarded or belongs to another term.</summary>
     public MonotonicTime? SentAt(ulong round) => round < _oldest || round > Newest ? null : At(round);
 
     private ref MonotonicTime At(ulong round) => ref _ring[(int)(round & (ulong)(_ring.Length - 1))];

@@ -2,17 +2,19 @@ using KvStore.Raft.Replication;
 
 namespace KvStore.Raft.Roles;
 
-/// <summary>Makes a leader's messages to one follower: as few and as full as the limits allow.</summary>
+/// <summary>
+/// Builds a leader's messages to a follower, packing entries into as few messages as the limits allow.
+/// </summary>
 internal sealed class Appender(Replica replica)
 {
     private RaftLog Log => replica.Log;
     private RaftOptions Options => replica.Options;
 
     /// <summary>
-    /// What the follower is to be sent now; of a commit index that nothing else brings it only if
-    /// <paramref name="tellsCommit"/>.
+    /// Queues the messages that the follower needs now. If no append carries the new commit index, a separate message
+    /// is sent only if <paramref name="tellsCommit"/> is set or the follower needs the index immediately.
     /// </summary>
-    /// <returns>Whether the commit index is left to be told.</returns>
+    /// <returns>Whether the commit index still has to be sent.</returns>
     public bool Send(Progress progress, bool tellsCommit)
     {
         if (progress.State == ProgressState.Snapshot) return false;
@@ -35,15 +37,16 @@ internal sealed class Appender(Replica replica)
             if (reachable > progress.Match && reachable > progress.CommitSent) SendAppend(progress, bytesMax: 0);
         }
         if (LogIndex.Min(progress.Match, Log.Commit) <= progress.CommitSent) return false;
-        // Nobody waits for an answer to a mere commit index: a heartbeat of no round.
+        // A commit index update needs no response, so it is sent as a heartbeat with round number 0.
         if (tellsCommit) SendHeartbeat(progress, round: 0);
         return !tellsCommit;
     }
 
     /// <summary>
-    /// A replica that joins with an empty log gets a snapshot even when the log is whole: it knows no member of the
-    /// group, and a snapshot names those at its index. Where nothing is applied yet there is none to send, and a voter
-    /// that never was a learner may be needed for the first commit: it gets the log.
+    /// Whether the replica joined with an empty log and must start from a snapshot, even if the leader's log is
+    /// complete. Such a replica knows no members of the group, and the snapshot contains the configuration. If nothing
+    /// has been applied yet, there is no snapshot, so the replica receives the log instead: a voter that was added
+    /// without first being a learner may be needed for the first commit.
     /// </summary>
     private bool IsToBeginWithSnapshot(Progress progress) =>
         progress.Next == LogIndex.None.Next && Log.Applied > LogIndex.None
@@ -83,8 +86,9 @@ internal sealed class Appender(Replica replica)
         }
     }
 
-    /// <param name="progress">Whom to send to.</param>
-    /// <param name="bytesMax">0 for an append without entries, which asks whether the earlier ones arrived.</param>
+    /// <param name="progress">The progress of the recipient.</param>
+    /// <param name="bytesMax">The size limit. 0 sends an empty append, which checks whether earlier appends
+    /// arrived.</param>
     private void SendAppend(Progress progress, long bytesMax)
     {
         IReadOnlyList<Entry> entries = bytesMax > 0 && progress.Next <= Log.Last
@@ -110,7 +114,7 @@ internal sealed class Appender(Replica replica)
 
     private void NeedSnapshot(Progress progress)
     {
-        // No snapshot for a replica that is not there to take it.
+        // Do not send a snapshot to an unresponsive replica.
         if (replica.Now >= progress.Contact + Options.ElectionTimeoutMax) return;
         progress.BecomeSnapshot();
         replica.Outbox.SendSnapshot(progress.Replica);

@@ -2,13 +2,13 @@ using KvStore.Raft.Replication;
 
 namespace KvStore.Raft.Roles;
 
-/// <summary>The answers of one election, each replica counted once, in both halves of a joint configuration.</summary>
+/// <summary>Counts the votes of one election, once per replica, for both halves of a joint configuration.</summary>
 internal sealed class Ballot(Configuration configuration)
 {
     private readonly Dictionary<ReplicaId, bool> _answers = [];
 
     /// <summary>
-    /// A grant stays, whatever comes behind it. A refusal stands until the replica, asked again, grants.
+    /// Records a response. A granted vote is final, but a refusal is replaced if the replica later grants its vote.
     /// </summary>
     public void Record(ReplicaId replica, bool granted) => _answers[replica] = granted || HasGranted(replica);
 

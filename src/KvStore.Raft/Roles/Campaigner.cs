@@ -2,15 +2,15 @@ using KvStore.Raft.Replication;
 
 namespace KvStore.Raft.Roles;
 
-/// <summary>What pre-candidates and candidates have in common: they ask all voters and count.</summary>
+/// <summary>The base class of the pre-candidate and candidate roles, which request votes and count them.</summary>
 internal abstract class Campaigner(Replica replica) : Role(replica)
 {
     private readonly Ballot _ballot = new(replica.Configuration);
     private MonotonicTime _askAgain = replica.Now + replica.Options.HeartbeatInterval;
 
     /// <summary>
-    /// Asks those who have not granted: at first all, later those whose answer got lost or who were bound by a promise
-    /// (paper §5.1: servers retry).
+    /// Requests a vote from every voter that has not granted one. Later calls retry (Raft paper §5.1), because a
+    /// response may have been lost, or a voter may have refused after recently hearing from a leader.
     /// </summary>
     protected virtual void AskAll()
     {
@@ -51,7 +51,7 @@ internal abstract class Campaigner(Replica replica) : Role(replica)
         }
     }
 
-    /// <summary>Somebody else won this term.</summary>
+    /// <summary>Becomes a follower, because another replica has won the election for this term.</summary>
     protected override void OnLeaderMessage(RaftMessage message)
     {
         Replica.BecomeFollower(Replica.Term, message.From);

@@ -1,7 +1,8 @@
 namespace KvStore.Raft.Roles;
 
 /// <summary>
-/// Stands for election in a term of its own (paper §5.2). Its own vote counts once it is durable, like everybody's.
+/// The role of a replica that runs an election in a new term (Raft paper §5.2). Like any other vote, its own vote
+/// counts only once it is durable.
 /// </summary>
 internal sealed class Candidate(Replica replica, CampaignKind kind) : Campaigner(replica)
 {
@@ -15,7 +16,8 @@ internal sealed class Candidate(Replica replica, CampaignKind kind) : Campaigner
 
     public override void Tick()
     {
-        // Alone there is nobody to ask again: a new term would only make a slow disk start over.
+        // A sole voter only waits for its own vote to be synced. Starting a new term would restart that wait on a slow
+        // disk.
         if (!Replica.Configuration.IsSoleVoter(Replica.Self)) base.Tick();
     }
 

@@ -1,6 +1,9 @@
 namespace KvStore.Raft.Roles;
 
-/// <summary>Takes what the leader sends (paper §5.3), forwards reads, and campaigns when it hears nothing.</summary>
+/// <summary>
+/// The role that accepts the leader's entries (Raft paper §5.3), forwards reads, and starts an election when the leader
+/// is unresponsive.
+/// </summary>
 internal sealed class Follower(Replica replica) : Role(replica)
 {
     public override RaftRole Kind => RaftRole.Follower;
@@ -14,8 +17,8 @@ internal sealed class Follower(Replica replica) : Role(replica)
     }
 
     /// <summary>
-    /// A snapshot is of committed entries, so it is welcome even when its sender no longer leads. Today's leader is
-    /// told.
+    /// Accepts a snapshot from a former leader, which is safe because a snapshot covers only committed entries. The
+    /// acknowledgement goes to the current leader.
     /// </summary>
     public void OnSnapshotOfOlderTerm(RaftMessage message)
     {
@@ -45,7 +48,7 @@ internal sealed class Follower(Replica replica) : Role(replica)
         if (!IsWellFormed(message)) return;
         if (message.Index < Log.Commit)
         {
-            // Old news: everything up to the commit index agrees with every leader of this term.
+            // The message is stale. The log already matches the leader's log up to the commit index.
             Accept(message.From, Log.Commit);
             return;
         }
@@ -61,7 +64,8 @@ internal sealed class Follower(Replica replica) : Role(replica)
     }
 
     /// <summary>
-    /// Skips what the log already holds: a late or repeated message must not truncate what came after it.
+    /// Appends the entries that the log does not already contain. Matching entries are skipped, so that a delayed or
+    /// duplicate message does not truncate newer entries.
     /// </summary>
     private void AppendNew(IReadOnlyList<Entry> entries)
     {
@@ -90,12 +94,13 @@ internal sealed class Follower(Replica replica) : Role(replica)
 
     private void OnHeartbeat(RaftMessage message)
     {
-        // More than the log holds: this replica lost entries that it had acknowledged. Taking less than it was told is
-        // always safe.
+        // A commit index beyond the end of the log means that this replica has lost entries that it had acknowledged.
+        // Ignoring a commit index is always safe.
         if (message.Commit <= Log.Last) CommitTo(message.Commit);
         if (message.Round == 0) return;
-        // Leaves before the term is synced: it speaks for no vote and no entry, and the promise not to vote survives a
-        // restart by time alone.
+        // The response need not wait for the term to be synced, because it confirms no vote and no entry. The implied
+        // promise not to vote survives a crash, because a replica grants no vote for an election timeout after it
+        // starts.
         Replica.Outbox.Send(new RaftMessage
         {
             Kind = MessageKind.HeartbeatResponse,
@@ -134,7 +139,10 @@ internal sealed class Follower(Replica replica) : Role(replica)
             Replica.LearnRemoval(index);
     }
 
-    /// <summary>Says that the log durably matches up to <paramref name="index"/>: never before the sync.</summary>
+    /// <summary>
+    /// Acknowledges that the log matches up to <paramref name="index"/>. The message is sent only after the log is
+    /// synced.
+    /// </summary>
     private void Accept(ReplicaId leader, LogIndex index) => Replica.Outbox.AcknowledgeAfterSync(new RaftMessage
     {
         Kind = MessageKind.AppendEntriesResponse,

@@ -3,8 +3,8 @@ using KvStore.Raft.Replication;
 namespace KvStore.Raft.Roles;
 
 /// <summary>
-/// Replicates its log, proves by rounds of heartbeats that it still leads, and answers proposals and reads (paper §5.3,
-/// dissertation §6.4).
+/// The role that replicates the log, confirms its leadership with heartbeat rounds, and serves proposals and reads
+/// (Raft paper §5.3, dissertation §6.4).
 /// </summary>
 internal sealed class Leader(Replica replica) : Role(replica)
 {
@@ -14,15 +14,17 @@ internal sealed class Leader(Replica replica) : Role(replica)
     private readonly LeadershipTransfer _transfer = new();
     private readonly Appender _appender = new(replica);
     private readonly LogIndex _termStart = replica.Log.Last.Next;
-    /// <summary>How long a lease holds from the sending of a round that a quorum answered.</summary>
+    /// <summary>
+    /// The lease duration, measured from the send time of a heartbeat round that a quorum acknowledged.
+    /// </summary>
     private readonly TimeSpan _leaseTime = LeaseTimeOf(replica.Options);
     private MonotonicTime _heartbeatDue = replica.Now;
     private MonotonicTime _lastTick = replica.Now;
     private MonotonicTime _stepDownNotBefore = replica.Now;
     private bool _unsent;
-    /// <summary>A follower was left without a commit index that no entry has brought it yet.</summary>
+    /// <summary>Whether a follower has not yet been sent the current commit index.</summary>
     private bool _owesCommit;
-    /// <summary>A tick has come upon that: the next flush tells it.</summary>
+    /// <summary>Whether the next flush must send the delayed commit index, because a tick has passed.</summary>
     private bool _tellsCommit;
 
     public override RaftRole Kind => RaftRole.Leader;
@@ -33,7 +35,10 @@ internal sealed class Leader(Replica replica) : Role(replica)
 
     public IReadOnlyList<Progress> Followers => _progress.Others;
 
-    /// <summary>Only then does the leader know everything that earlier terms committed (paper §5.4.2).</summary>
+    /// <summary>
+    /// Whether an entry of this term is committed. Only then does the leader's commit index cover everything that
+    /// earlier terms committed (Raft paper §5.4.2).
+    /// </summary>
     private bool HasCommittedInTerm => Log.Commit >= _termStart;
 
     public override MonotonicTime PromisedUntil => _progress.QuorumRoundSent() + Replica.Options.ElectionTimeoutMin;
@@ -57,7 +62,8 @@ internal sealed class Leader(Replica replica) : Role(replica)
     public override void Tick()
     {
         var now = Replica.Now;
-        // After a pause the answers may be waiting in the inbox: give them time before concluding that there are none.
+        // After a process pause, responses may still be queued in the inbox. Allow time to process them before stepping
+        // down for lack of a quorum.
         if (now >= _lastTick + Replica.Options.ElectionTimeoutMin)
             _stepDownNotBefore = now + Replica.Options.HeartbeatInterval * 2;
         _lastTick = now;
@@ -104,8 +110,8 @@ internal sealed class Leader(Replica replica) : Role(replica)
     public override ProposeResult ProposeConfigurationChange(ConfigurationChange change)
     {
         if (Refusal() is { } refusal) return refusal;
-        // The first entry of the term must be committed, or two leaders' changes could both win (Ongaro's correction of
-        // 2015).
+        // The first entry of the term must be committed first. Otherwise, conflicting changes by two leaders could both
+        // be committed (Ongaro's 2015 correction to the dissertation).
         string? reason;
         Configuration? next = null;
         if (!HasCommittedInTerm) reason = "no entry of this term is committed yet";
@@ -131,14 +137,16 @@ internal sealed class Leader(Replica replica) : Role(replica)
     }
 
     /// <summary>
-    /// The host read the time after the request had arrived. If the lease holds at that time, no other leader has
-    /// committed anything before the read began, however late the answer arrives.
+    /// Answers a forwarded read without a heartbeat round if the lease is valid. The host read the clock after the
+    /// request arrived. If the lease is valid at that time, no other leader can have committed anything before the read
+    /// began, regardless of how late the response is delivered.
     /// </summary>
     private bool TryAnswerUnderLease(PendingReads.Read read)
     {
         if (_progress.Find(read.Asker) is not { } progress || !(Replica.Now < Lease(Replica.Now)?.Until)) return false;
         Answer(read, Log.Commit, failed: false);
-        // No round of heartbeats brings the asker the commit index that it now waits for.
+        // The follower now waits for this commit index. No heartbeat round will deliver it, so send it in the next
+        // flush.
         progress.AwaitsCommit = _unsent = true;
         return true;
     }
@@ -183,7 +191,7 @@ internal sealed class Leader(Replica replica) : Role(replica)
         progress.SnapshotEnded(outcome == SnapshotOutcome.Sent ? LogIndex.Min(index, Log.Last) : LogIndex.None);
     }
 
-    /// <summary>A replica that was cut off when it was removed does not know it.</summary>
+    /// <summary>Tells a removed replica of its removal, which it may have missed during a network partition.</summary>
     public override void OnCampaignOf(ReplicaId replica)
     {
         if (HasCommittedInTerm && Replica.Configurations.LatestIndex <= Log.Commit
@@ -284,8 +292,8 @@ internal sealed class Leader(Replica replica) : Role(replica)
     }
 
     /// <summary>
-    /// Commits what a quorum holds, if it is of this term: entries of earlier terms only along with one of this term
-    /// (paper figure 8).
+    /// Commits up to the highest index that a quorum has stored, if that entry belongs to the current term. Entries of
+    /// earlier terms are committed only together with an entry of the current term (Raft paper, figure 8).
     /// </summary>
     private void CommitWhatQuorumHolds()
     {
@@ -331,7 +339,7 @@ internal sealed class Leader(Replica replica) : Role(replica)
     }
 
     /// <summary>
-    /// Gives up leadership for good reason and hands it to a voter that has the whole log, if there is one.
+    /// Steps down voluntarily, and transfers leadership to a voter that has the whole log if there is one.
     /// </summary>
     private void Abdicate()
     {

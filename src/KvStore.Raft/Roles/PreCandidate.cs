@@ -1,22 +1,22 @@
 namespace KvStore.Raft.Roles;
 
 /// <summary>
-/// Asks whether an election could be won before it raises its term (dissertation §9.6), so that a replica which was cut
-/// off disturbs nobody.
+/// The role that runs a pre-vote, which checks whether the replica could win an election before it increments its term
+/// (Raft dissertation §9.6). This prevents a partitioned replica from disrupting the group.
 /// </summary>
 internal sealed class PreCandidate(Replica replica) : Campaigner(replica)
 {
     /// <summary>
-    /// Until the answers to what it asked last must have come. After that, until it asks again, nobody else is kept
-    /// from being elected.
+    /// The time by which the responses to the latest pre-vote requests are expected. From then until its next requests,
+    /// this replica does not claim priority over other pre-candidates.
     /// </summary>
     private MonotonicTime _claimsUntil;
 
     public override RaftRole Kind => RaftRole.PreCandidate;
 
     /// <summary>
-    /// Of two that ask for the same term at once and hold the same log, the lower one goes on. If each granted to the
-    /// other, both would vote for themselves, and nobody won.
+    /// Breaks a tie between two pre-candidates that have the same log and request the same term: the replica with the
+    /// lower id continues. If each granted the other's pre-vote, both would vote for themselves and split the vote.
     /// </summary>
     public override bool ClaimsBefore(RaftMessage rival) =>
         Replica.Now < _claimsUntil && rival.Term == Replica.Term.Next && rival.From > Replica.Self

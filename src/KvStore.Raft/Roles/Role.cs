@@ -1,7 +1,8 @@
 namespace KvStore.Raft.Roles;
 
 /// <summary>
-/// What a replica does in one of its roles. Messages that come here are of the replica's term, but for pre-votes.
+/// The behaviour of a replica in one Raft role. All messages that reach a role belong to the replica's current term,
+/// except for pre-vote messages.
 /// </summary>
 internal abstract class Role(Replica replica)
 {
@@ -11,16 +12,19 @@ internal abstract class Role(Replica replica)
     public abstract RaftRole Kind { get; }
 
     /// <summary>
-    /// Promises to followers and to itself that forbid a vote until then; only a leader has some of its own.
+    /// The time until which this role forbids voting for another candidate. Only a leader has such a time: it refuses
+    /// votes for as long as a quorum has promised to refuse them.
     /// </summary>
     public virtual MonotonicTime PromisedUntil => new(long.MinValue);
 
     /// <summary>
-    /// Somebody asks for a pre-vote while this replica asks for one itself, and is to be elected rather.
+    /// Whether this replica is itself running a pre-vote and has priority over the sender of a competing request.
     /// </summary>
     public virtual bool ClaimsBefore(RaftMessage rival) => false;
 
-    /// <summary>Every replica that this one sends entries to holds the log up to here.</summary>
+    /// <summary>
+    /// The index up to which every replica that receives entries from this replica has stored the log.
+    /// </summary>
     public virtual LogIndex HeldEverywhere => Log.Last;
 
     public virtual bool HasUnsent => Replica.Reads.HasWaiting;
@@ -31,9 +35,9 @@ internal abstract class Role(Replica replica)
     public virtual void Flush() => Replica.Reads.Flush();
     public virtual void OnPersisted() { }
     public virtual void OnHardStatePersisted(HardState state) { }
-    /// <summary>This replica granted somebody a pre-vote.</summary>
+    /// <summary>Called when this replica has granted a pre-vote to another replica.</summary>
     public virtual void OnPreVoteGranted() { }
-    /// <summary>Somebody wants to be elected.</summary>
+    /// <summary>Called when another replica requests a vote or pre-vote.</summary>
     public virtual void OnCampaignOf(ReplicaId replica) { }
     public virtual void OnUnreachable(ReplicaId replica) { }
     public virtual void OnSnapshotReport(ReplicaId replica, SnapshotOutcome outcome, LogIndex index) { }
@@ -69,7 +73,7 @@ internal abstract class Role(Replica replica)
     protected virtual void OnVoteResponse(RaftMessage message) { }
     protected virtual void OnTimeoutNow(RaftMessage message) { }
 
-    /// <summary>Only a leader knows a read index.</summary>
+    /// <summary>Rejects the request by default, because only a leader can provide a read index.</summary>
     protected virtual void OnReadIndex(RaftMessage message) => Replica.Outbox.Send(new RaftMessage
     {
         Kind = MessageKind.ReadIndexResponse,
@@ -81,7 +85,8 @@ internal abstract class Role(Replica replica)
     });
 
     /// <summary>
-    /// Starts an election, or waits until the promise not to vote allows it, since a candidate votes for itself.
+    /// Starts an election. A candidate votes for itself, so the election is postponed while the replica's promise not
+    /// to vote is in effect.
     /// </summary>
     public virtual void Campaign()
     {
@@ -96,6 +101,6 @@ internal abstract class Role(Replica replica)
 internal enum CampaignKind
 {
     Timeout,
-    /// <summary>The leader asked for it with TimeoutNow.</summary>
+    /// <summary>The leader requested the election with a TimeoutNow message.</summary>
     Transfer,
 }
